@@ -61,7 +61,8 @@ impl Asked {
         self.command.map_or("other", Command::name)
     }
 
-    fn key(&self) -> &[u8] {
+    /// The beginning of its first key.
+    pub(crate) fn key(&self) -> &[u8] {
         self.key.get(..usize::from(self.length)).unwrap_or_default()
     }
 

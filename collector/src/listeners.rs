@@ -95,7 +95,7 @@ impl Bound {
         if let Some(own) = self.own {
             otlp(own, "otlp_grpc", "listener of own telemetry");
         }
-        listeners.web.serve("listener of the API", self.web, server.clone(), web_front, faces.web);
+        listeners.web.serve("listener of the API", self.web, server.for_page(), web_front, faces.web);
         listeners
     }
 }

@@ -138,11 +138,12 @@ fn connection_plan(config: &OutriggerConfig) -> ConnectionPlan {
     // Before a backend a client may need a connection there of its own.
     let per_cache_client = if config.cache.backend.url.is_some() { 2 } else { 1 };
     let plan = ConnectionPlan::within(open_files_max, per_cache_client);
-    let ConnectionPlan { per_port, cache_clients } = plan;
+    let ConnectionPlan { per_port, page, cache_clients } = plan;
     if open_files_max < OPEN_FILES_WANTED {
         tracing::warn!(
             open_files_max,
             connections_per_port = per_port,
+            connections_of_page = page,
             cache_clients,
             "few files may be open, so there are few connections; LimitNOFILE or `ulimit -Hn` raise the hard limit"
         );

@@ -3,6 +3,7 @@
 //! Start: the port is bound, what is on disk is read back, threads run, the port is served. Stop: pulls that wait are
 //! answered, the listener, the upkeep of files, the log.
 
+use crate::answers::AnswerMemory;
 use crate::app::{self, HttpApp};
 use crate::config::{HTTP_KEY, QueueBridgeConfig};
 use crate::error::QueueBridgeError;
@@ -81,8 +82,10 @@ impl QueueBridge {
         let allows_private_webhooks = config.webhooks.allow_private;
         let traces = Arc::new(Traces::new(clock.clone()));
         let broker_routes = Arc::new(BrokerRoutes::new(&config.rabbitmq));
+        let answers = Arc::new(AnswerMemory::new(&budget));
         let pages = Arc::new(Semaphore::new(PAGES_AT_ONCE));
-        let state = ApiState { engine, waiters, clock, budget, traces, broker_routes, pages, allows_private_webhooks };
+        let state =
+            ApiState { engine, waiters, clock, budget, traces, broker_routes, answers, pages, allows_private_webhooks };
         Ok(Prepared { http, state, threads, surroundings, lock })
     }
 

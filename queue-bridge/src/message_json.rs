@@ -20,7 +20,7 @@ pub(crate) struct MessageBody<'m>(pub(crate) &'m Message);
 /// Writes a payload as one of the two fields that CloudEvents knows too.
 pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Result<(), M::Error> {
     let payload = message.payload();
-    let text = std::str::from_utf8(&payload).ok().filter(|text| !text.contains('\0'));
+    let text = std::str::from_utf8(&payload).ok().filter(|text| is_readable(text));
     let raw = text.filter(|_| is_json(message.content_type())).map(str::trim);
     if let Some(raw) = raw.and_then(|raw| serde_json::from_str::<&RawValue>(raw).ok()) {
         return map.serialize_entry("data", raw);
@@ -29,6 +29,12 @@ pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Res
         Some(text) => map.serialize_entry("data", text),
         None => map.serialize_entry("data_base64", &Base64(&payload)),
     }
+}
+
+/// Bytes that happen to be UTF-8 are no text: with many control characters JSON would make them six times as long.
+fn is_readable(text: &str) -> bool {
+    let is_control = |byte: &u8| *byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r');
+    !text.contains('\0') && text.bytes().filter(is_control).count() <= 64 + text.len() / 16
 }
 
 struct Base64<'b>(&'b [u8]);

@@ -99,7 +99,7 @@ pub(crate) async fn pull(
     let receipts: Vec<_> = deliveries.iter().map(|delivery| (delivery.receipt, Action::Release)).collect();
     state.traces.pulled(target.subscription(), &deliveries);
     let shown = Shown { deliveries, format: asked.format, topic: target.topic.to_string() };
-    let answer = answers::json(&state.budget, bytes, Deliveries { messages: shown }).await;
+    let answer = answers::json(&state.answers.of(&target.tenant), bytes, Deliveries { messages: shown }).await;
     if answer.is_err() {
         // Nobody was shown them: the next pull gets them, and it counts as no attempt.
         let released = state.engine.settle(target.subscription(), receipts, Box::new(|_| ()));

@@ -193,7 +193,7 @@ impl Push {
         let receipt = delivery.receipt;
         let copies = if self.webhook.format == WebhookFormat::Structured { 3 } else { 1 };
         let bytes = delivery.message.stored_len() as u64 * copies;
-        let limits = BodyLimits { budget: self.state.budget.clone(), bytes_max: bytes };
+        let limits = BodyLimits { budget: self.state.answers.of(&self.target.tenant), bytes_max: bytes };
         let Ok(memory) = limits.reserve(bytes).await else {
             // Others need the memory for the moment.
             let release = vec![(receipt, Action::Release)];

@@ -3,6 +3,7 @@
 //! Names are those of the field: a topic keeps messages, consumers of one subscription share them, a message is leased until
 //! it is settled.
 
+use crate::answers::AnswerMemory;
 use crate::api_error::ApiError;
 use crate::rabbitmq::status::BrokerRoutes;
 use crate::traces::Traces;
@@ -31,6 +32,8 @@ pub(crate) struct ApiState {
     pub(crate) budget: MemoryBudget,
     pub(crate) traces: Arc<Traces>,
     pub(crate) broker_routes: Arc<BrokerRoutes>,
+    /// For what waits to be read by callers and webhooks.
+    pub(crate) answers: Arc<AnswerMemory>,
     /// Turns of those who read pages of messages from the disk.
     pub(crate) pages: Arc<Semaphore>,
     /// Whether messages may be pushed to addresses of private networks.

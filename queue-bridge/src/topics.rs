@@ -112,14 +112,14 @@ impl TopicBody {
 
 /// `GET …/topics`.
 pub(crate) async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) -> Result<Response, ApiError> {
-    let (now, engine) = (state.clock.now(), state.engine.clone());
+    let (now, engine, memory) = (state.clock.now(), state.engine.clone(), state.answers.of(&tenant));
     let topics = blocking(move || {
         let views = engine.topics(Some(&tenant));
         Ok(views.iter().map(|view| TopicBody::new(view, now)).collect::<Vec<TopicBody>>())
     });
     let topics = topics.await?;
     let bytes = if topics.len() > INLINE_TOPICS { INLINE_BYTES_MAX + 1 } else { 0 };
-    answers::json(&state.budget, bytes, Topics { topics }).await
+    answers::json(&memory, bytes, Topics { topics }).await
 }
 
 /// `GET …/topics/{topic}`.
@@ -193,10 +193,11 @@ pub(crate) async fn browse(
     let (from, limit) = PageParams::read(params)?;
     let engine = state.engine.clone();
     let most = PageSize { messages: limit, bytes: PAGE_BYTES_MAX };
+    let memory = state.answers.of(&target.tenant);
     let turn = state.pages.acquire().await;
     let Page { messages, next } = blocking(move || engine.browse(&target.tenant, &target.topic, from, most)).await?;
     let bytes = messages.iter().map(|message| message.stored_len() as u64).sum();
-    let answer = answers::json(&state.budget, bytes, Messages { messages, next }).await;
+    let answer = answers::json(&memory, bytes, Messages { messages, next }).await;
     drop(turn);
     answer
 }

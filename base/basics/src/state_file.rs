@@ -70,7 +70,7 @@ impl StateFile {
             Err(error) => return Err(error),
         };
         let bytes = usize::try_from(file.len()? / 2).unwrap_or(usize::MAX);
-        if bytes < HEADER_BYTES || bytes > STATE_BYTES_MAX + SLOT_STEP_BYTES {
+        if !(HEADER_BYTES..=STATE_BYTES_MAX + SLOT_STEP_BYTES).contains(&bytes) {
             return Ok((state, Found::Damaged));
         }
         let read = |slot: usize| {

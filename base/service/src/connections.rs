@@ -77,7 +77,7 @@ pub(crate) struct PlaceNotes(Arc<Standing>);
 
 impl Connections {
     /// Room for `total_max` connections, and for `per_peer_max` of one address (one /64 of IPv6), at most half of all. A
-    /// peer on this machine always has half: it may be a proxy that speaks for many.
+    /// peer on this machine has three quarters: it may be a proxy that speaks for many.
     pub fn new(total_max: usize, per_peer_max: usize) -> Arc<Connections> {
         Arc::new(Connections {
             total_max,
@@ -146,8 +146,10 @@ impl Connections {
     }
 
     fn max_of(&self, peer: IpAddr) -> usize {
-        let half = self.total_max.div_ceil(2);
-        if peer.is_loopback() { half } else { half.min(self.per_peer_max) }
+        if peer.is_loopback() {
+            return (self.total_max * 3).div_ceil(4);
+        }
+        self.total_max.div_ceil(2).min(self.per_peer_max)
     }
 
     /// Tells one connection to end, and frees its place.

@@ -3,13 +3,17 @@
 //! Always true: connections of one kind never take descriptors that were meant for another, and none takes those of our own
 //! files. A process that can open no file can keep no promise.
 
-use crate::limits::{CACHE_CLIENTS_MAX, CONNECTIONS_PER_PORT_MAX, HTTP_PORTS, LEAVING_CONNECTIONS_MAX, OWN_FILES_MAX};
+use crate::limits::{
+    CACHE_CLIENTS_MAX, CONNECTIONS_PER_PORT_MAX, HTTP_PORTS, LEAVING_CONNECTIONS_MAX, OWN_FILES_MAX, PAGE_SHARES,
+};
 
 /// How many connections of each kind there may be at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConnectionPlan {
-    /// To each port that speaks HTTP.
+    /// To each port that speaks HTTP, but for the next one.
     pub per_port: usize,
+    /// To the port of page and API.
+    pub page: usize,
     /// Clients of the cache that speak the protocol of Redis.
     pub cache_clients: usize,
 }
@@ -22,9 +26,10 @@ impl ConnectionPlan {
         let leaving = (HTTP_PORTS + 1) * LEAVING_CONNECTIONS_MAX;
         let rest = all.saturating_sub((all / 4).min(OWN_FILES_MAX) + leaving);
         // The cache has two shares: its clients are more than those of any other port.
-        let per_port = (rest / (HTTP_PORTS + 2)).clamp(1, CONNECTIONS_PER_PORT_MAX);
-        let clients = rest.saturating_sub(per_port * HTTP_PORTS) / per_cache_client.max(1);
-        ConnectionPlan { per_port, cache_clients: clients.clamp(1, CACHE_CLIENTS_MAX) }
+        let share = rest / (HTTP_PORTS - 1 + PAGE_SHARES + 2);
+        let [per_port, page] = [share, share * PAGE_SHARES].map(|places| places.clamp(1, CONNECTIONS_PER_PORT_MAX));
+        let clients = rest.saturating_sub(per_port * (HTTP_PORTS - 1) + page) / per_cache_client.max(1);
+        ConnectionPlan { per_port, page, cache_clients: clients.clamp(1, CACHE_CLIENTS_MAX) }
     }
 }
 

@@ -44,7 +44,7 @@ pub const HEADERS_MAX: usize = 100;
 /// per body.
 pub const CONNECTION_WINDOW_BYTES: u32 = 512 * 1024;
 /// The same where memory is short. Less would cost senders more round trips than more connections are worth.
-pub const CONNECTION_WINDOW_BYTES_MIN: u32 = 128 * 1024;
+pub const CONNECTION_WINDOW_BYTES_MIN: u32 = 32 * 1024;
 const _: () = assert!(
     HEADER_BYTES_MAX * 2 <= CONNECTION_WINDOW_BYTES_MIN && CONNECTION_WINDOW_BYTES_MIN <= CONNECTION_WINDOW_BYTES
 );
@@ -69,6 +69,9 @@ pub(crate) const OWN_FILES_MAX: usize = 4_096;
 /// Ports of a process that speak HTTP: two for OTLP, one each for the page, the cache and the queue. (A further one takes the
 /// telemetry of the process itself, by a connection or two.)
 pub(crate) const HTTP_PORTS: usize = 5;
+/// The port of page and API has so many times the places of another one: a browser opens six connections for a board, and a Grafana beside us
+/// asks for all that look at one.
+pub(crate) const PAGE_SHARES: usize = 3;
 /// Connections to each of them at once. At the ceiling the one that has kept us waiting for longest makes room.
 pub(crate) const CONNECTIONS_PER_PORT_MAX: usize = 1_024;
 /// Clients at once that speak the protocol of Redis, as many as Redis allows. The same happens at the ceiling.

@@ -66,10 +66,14 @@ impl Secret<String> {
 /// What may be shown of an address: its scheme and its host. A password stands before the `@`, the key of a webhook in the path
 /// or in the query. Other texts are shown as they are.
 pub fn shown(text: &str) -> Cow<'_, str> {
-    let (scheme, rest) = match text.split_once("://") {
-        Some((scheme, rest)) => (format!("{scheme}://"), rest),
-        None if text.contains('@') => (String::new(), text),
-        None => return Cow::Borrowed(text),
+    // With a slip in its scheme it is still an address, and most often a message is about that slip.
+    let slip = ["://", "//", ":/"].into_iter().find_map(|sign| Some((text.split_once(sign)?, sign)));
+    let (scheme, rest) = match slip {
+        Some(((scheme, rest), sign)) if !scheme.is_empty() && !scheme.contains('/') => {
+            (format!("{scheme}{sign}"), rest)
+        }
+        _ if text.contains('@') || text.contains('?') => (String::new(), text),
+        _ => return Cow::Borrowed(text),
     };
     // A password that was not encoded may have any sign in it, so the last `@` counts.
     let (user, rest) = rest.rsplit_once('@').map_or(("", rest), |(_, host)| ("…@", host));

@@ -67,6 +67,8 @@ pub struct Server {
     pub counts: Arc<ServerCounts>,
     /// The places of all ports.
     ports: Arc<Mutex<Vec<Arc<Connections>>>>,
+    /// What differs at the port of page and API, which has more places and smaller windows.
+    page: Arc<ServerSettings>,
 }
 
 /// What a server has seen since it was started.
@@ -93,15 +95,19 @@ impl Server {
     pub fn new(settings: ServerSettings) -> Arc<Server> {
         let connections = Connections::new(settings.connections_max, settings.connections_per_peer_max);
         let ports = Arc::new(Mutex::new(vec![Arc::clone(&connections)]));
-        Arc::new(Server { settings, connections, counts: Arc::default(), ports })
+        let page = Arc::new(settings.clone());
+        Arc::new(Server { settings, connections, counts: Arc::default(), ports, page })
     }
 
     /// The server of a process: each port has as many connections as planned, what they may send before it is read fits into
     /// the memory budget, and what they do is shown by the registry.
     pub fn within(budget: &MemoryBudget, plan: &ConnectionPlan, registry: &Registry) -> Arc<Server> {
-        let settings =
-            ServerSettings { drain: PROCESS_DRAIN, connections_max: plan.per_port, ..ServerSettings::default() };
-        let server = Server::new(settings.fit_into(budget.limit_bytes() / CONNECTION_SHARE_OF_BUDGET));
+        let [others, page] = [plan.per_port, plan.page].map(|connections_max| {
+            let settings = ServerSettings { drain: PROCESS_DRAIN, connections_max, ..ServerSettings::default() };
+            settings.fit_into(budget.limit_bytes() / CONNECTION_SHARE_OF_BUDGET)
+        });
+        let server = Server { page: Arc::new(page), ..Arc::unwrap_or_clone(Server::new(others)) };
+        let server = Arc::new(server);
         request_metrics::show(registry, &server, budget);
         server
     }
@@ -113,6 +119,12 @@ impl Server {
         let connections = Connections::new(self.settings.connections_max, self.settings.connections_per_peer_max);
         self.ports.lock().unwrap_or_else(PoisonError::into_inner).push(Arc::clone(&connections));
         Arc::new(Server { connections, ..self.clone() })
+    }
+
+    /// The same for the port of page and API: [`Server::for_port`] then has its settings.
+    #[must_use]
+    pub fn for_page(&self) -> Arc<Server> {
+        Arc::new(Server { settings: (*self.page).clone(), ..self.clone() })
     }
 
     /// Connections to all ports, and how many made room for others so far.

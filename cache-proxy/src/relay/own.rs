@@ -418,6 +418,7 @@ impl Relay {
 
     fn begin_anew(&mut self) -> Step {
         self.own = OwnConnection::default();
+        self.singles_left = 0;
         self.guest.reset();
         self.known_lanes.clear();
         // It is answered there, and finds nothing left to forget.
@@ -481,7 +482,12 @@ impl Relay {
             if scanned.is_complete && !is_push {
                 self.backend.answered.fetch_add(1, Ordering::Relaxed);
                 if let Some(Owed::Backend { asked, .. }) = self.own.owed.front() {
-                    self.book.show(Some(asked), if is_begin { piece } else { b"" }, self.own.progress);
+                    // A reply of which the beginning has left is no miss and no error.
+                    let told = if is_begin { piece } else { b"" };
+                    self.book.show(Some(asked), told, self.own.progress);
+                    if scanned.mark != b'-' && asked.command().is_some_and(|command| command.flags().reads()) {
+                        self.backend.reads.note(self.backend.reads.group_of(asked.key()), told);
+                    }
                 }
                 // Which reply it was does not matter: forgetting too often is no harm.
                 self.own.changes.iter().for_each(Forget::run);

@@ -273,11 +273,13 @@ impl Relay {
     /// Sends one request on its way, or says what has to be done first.
     fn take_request(&mut self, request: &Request<'_>, raw: &[u8], now: Instant) -> Option<Step> {
         let owed = self.book.owed();
+        // One connection does not reach all servers of a cluster, and knows nothing of values that are kept here.
         let is_cluster = matches!(&*self.layout, Layout::Cluster(_));
-        if owed >= if is_cluster { CLUSTER_OWED_MAX } else { SHARED_OWED_MAX } {
-            if is_cluster {
+        if is_cluster || self.cache.near.is_some() {
+            if owed >= if is_cluster { CLUSTER_OWED_MAX } else { SHARED_OWED_MAX } {
                 return Some(Step::Wait);
             }
+        } else if owed >= SHARED_OWED_MAX || self.singles_left > 0 {
             self.singles_left = SINGLE_REQUESTS;
             return Some(Step::Go(Next::Own));
         }

@@ -322,10 +322,13 @@ fn row_text(format: Format, row: &ExportRow) -> String {
     }
 }
 
+/// A step that is being made.
+type NextStep = Pin<Box<dyn Future<Output = Result<Made, ExportFailed>> + Send>>;
+
 /// The text as it is made.
 struct ExportBody {
     ready: VecDeque<Bytes>,
-    step: Option<Pin<Box<dyn Future<Output = Result<Made, ExportFailed>> + Send>>>,
+    step: Option<NextStep>,
     has_failed: bool,
 }
 
@@ -346,7 +349,7 @@ impl http_body::Body for ExportBody {
         {
             self.has_failed = made.is_err();
             let Made { chunks, rest } = made.unwrap_or(Made { chunks: VecDeque::new(), rest: None });
-            self.step = rest.map(|rest| -> Pin<Box<dyn Future<Output = _> + Send>> { Box::pin(rest.step()) });
+            self.step = rest.map(|rest| -> NextStep { Box::pin(rest.step()) });
             self.ready.extend(chunks);
         }
         match self.ready.pop_front() {

@@ -21,7 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const ONE_RECORD: &str = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"front door"}}]}]}]}"#;
 
 /// More than any test needs.
-const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, cache_clients: 100 };
+const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, page: 100, cache_clients: 100 };
 
 fn surroundings(dir: &Path) -> Surroundings {
     let (budget, registry) = (MemoryBudget::new(GIB), Registry::new());

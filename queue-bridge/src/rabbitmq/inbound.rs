@@ -173,7 +173,7 @@ impl Inbound<'_> {
         let teller = &self.route.teller;
         match self.parking.park(delivery, &message.payload, reason).await {
             Ok(()) => {
-                teller.refused(&message.id, reason, "in the queue .refused of the broker");
+                teller.refused(&message.id, reason, &format!("in the queue {} of the broker", self.parking.queue));
                 teller.parked_one_more();
                 Fate::Parked
             }

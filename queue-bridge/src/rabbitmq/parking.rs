@@ -27,7 +27,7 @@ pub(super) fn name_for(queue: &str) -> String {
 /// Where refused messages of a queue go.
 pub(super) struct Parking<'c> {
     connection: &'c Connection,
-    queue: String,
+    pub(super) queue: String,
     /// Messages that are there from earlier.
     pub(super) count: u64,
     /// The queue may be new, and is not used before.

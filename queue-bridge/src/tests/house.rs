@@ -25,7 +25,7 @@ pub(super) struct House {
 }
 
 /// More than any test needs.
-const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, cache_clients: 100 };
+const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, page: 100, cache_clients: 100 };
 
 fn surroundings(dir: &Path, token_file: Option<&Path>) -> Surroundings {
     let (budget, registry) = (MemoryBudget::new(GIB), Registry::new());

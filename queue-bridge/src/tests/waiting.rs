@@ -1,6 +1,7 @@
 //! Pulls that wait: woken by a publish, by a lease that ends, and by a stop.
 
 use super::house::{House, PATIENCE};
+use crate::answers::AnswerMemory;
 use crate::config::RabbitMqConfig;
 use crate::limits::WAITING_PULLS_MAX;
 use crate::pull::next_messages;
@@ -104,6 +105,7 @@ fn a_consumer_of_the_house_waits_also_when_callers_take_all_places() {
         engine: opened.engine,
         waiters,
         clock: clock.clone(),
+        answers: Arc::new(AnswerMemory::new(&budget)),
         budget,
         traces: Arc::new(Traces::new(clock)),
         broker_routes: Arc::new(BrokerRoutes::new(&RabbitMqConfig::default())),

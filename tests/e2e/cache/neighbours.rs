@@ -3,24 +3,14 @@
 
 use super::ask;
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, Typist, request};
 use super::services::{security, token};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-use testkit::outrigger_process::free_address;
-
-/// A request of any bytes.
-fn request(words: &[&[u8]]) -> Vec<u8> {
-    let mut bytes = format!("*{}\r\n", words.len()).into_bytes();
-    for word in words {
-        bytes.extend_from_slice(format!("${}\r\n", word.len()).as_bytes());
-        bytes.extend_from_slice(word);
-        bytes.extend_from_slice(b"\r\n");
-    }
-    bytes
-}
+use testkit::http_client::HttpConnection;
+use testkit::outrigger_process::{NETWORK_DEADLINE, free_address};
 
 /// The longest of many short requests, while `is_over` is not set.
 fn worst_wait(is_over: &AtomicBool, mut ask: impl FnMut()) -> Duration {
@@ -48,24 +38,24 @@ fn long_commands_of_one_tenant_hold_up_neither_other_tenants_nor_requests_over_h
     };
     let mut large = open(&own);
     for part in 0..50 {
-        let elements: String = (0..10_000).map(|number| format!(" {}", (number * 7919 + part) % 1_000_003)).collect();
-        let pairs: String = (0..5_000).map(|number| format!(" {part}:{number} x")).collect();
-        assert!(large.say(&format!("rpush list{elements}")).parse::<u32>().is_ok());
-        assert_eq!(large.say(&format!("mset{pairs}")), "OK");
+        let elements = (0..10_000).map(|number| ((number * 7919 + part) % 1_000_003).to_string());
+        assert_eq!(large.say_words("rpush list", elements), (10_000 * (part + 1)).to_string());
+        let pairs = (0..10_000).map(|number| format!("{part}:{number}"));
+        assert_eq!(large.say_words("mset", pairs), "OK");
     }
     let is_over = AtomicBool::new(false);
+    let mut neighbours = [open(&other), open(&other), open(&other), open(&other)];
+    let bearer = format!("Bearer {other}");
+    let read = || assert_eq!(ask(&cache, "GET", "/v1/cache/a/b", &[("authorization", &bearer)], "").0, 404);
+    let look = || assert_eq!(ask(&cache, "GET", "/healthz", &[], "").0, 200);
     let (waits, longest) = std::thread::scope(|threads| {
-        let mut neighbours = [open(&other), open(&other), open(&other), open(&other)];
-        let mut waiting: Vec<_> = Vec::new();
-        for neighbour in &mut neighbours {
-            waiting.push(threads.spawn(|| worst_wait(&is_over, || assert_eq!(neighbour.say("get a"), ""))));
-        }
-        let bearer = format!("Bearer {other}");
-        let http = || assert_eq!(ask(&cache, "GET", "/v1/cache/a/b", &[("authorization", &bearer)], "").0, 404);
-        waiting.push(threads.spawn(|| worst_wait(&is_over, http)));
-        waiting.push(
-            threads.spawn(|| worst_wait(&is_over, || assert_eq!(ask(&cache, "GET", "/healthz", &[], "").0, 200))),
-        );
+        let is_over = &is_over;
+        let own = neighbours.iter_mut();
+        let mut waiting: Vec<_> = own
+            .map(|client| threads.spawn(move || worst_wait(is_over, || assert_eq!(client.say("get a"), ""))))
+            .collect();
+        waiting.push(threads.spawn(move || worst_wait(is_over, read)));
+        waiting.push(threads.spawn(move || worst_wait(is_over, look)));
         let longest = ["sort list alpha limit 0 1", "keys *nothing*", "sort list limit 0 1", "flushall"].map(|line| {
             let begun = Instant::now();
             large.say(line);
@@ -113,18 +103,24 @@ fn answers_that_nobody_reads_and_bytes_that_are_only_announced_stay_within_the_m
     std::thread::sleep(Duration::from_millis(500));
     assert!(cache.memory_kib() < 400 * 1024, "{} KiB", cache.memory_kib());
     drop(held);
-    // Their memory comes back as the connections end.
-    let begun = Instant::now();
-    while ask(&cache, "GET", "/v1/cache/big/1", &[], "").0 != 200 {
-        assert!(begun.elapsed() < Duration::from_secs(20));
-    }
+    // Memory and places come back as connections end, or have rested for long enough.
+    let wait_for = |method: &str, path: &str, body: &str, status: u16| {
+        let begun = Instant::now();
+        let ask = || HttpConnection::connect(cache.http, NETWORK_DEADLINE)?.request(method, path, &[], body.as_bytes());
+        while ask().map_or(0, |answer| answer.status) != status {
+            assert!(begun.elapsed() < Duration::from_secs(10), "{method} {path}");
+            std::thread::sleep(Duration::from_millis(50));
+        }
+    };
+    wait_for("GET", "/v1/cache/big/1", "", 200);
     let mut liars = Vec::new();
     for _ in 0..80 {
         let mut liar = TcpStream::connect(cache.http).unwrap();
         liar.write_all(b"PUT /v1/cache/a/1 HTTP/1.1\r\nHost: localhost\r\nContent-Length: 16777216\r\n\r\nx").unwrap();
         liars.push(liar);
     }
-    assert_eq!(ask(&cache, "PUT", "/v1/cache/a/2", &[], &value).0, 204);
+    wait_for("PUT", "/v1/cache/a/2", &value, 204);
+    drop(liars);
     cache.stop();
 }
 

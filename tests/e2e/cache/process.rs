@@ -101,6 +101,17 @@ impl CacheProcess {
     }
 }
 
+/// A request of any bytes.
+pub(crate) fn request(words: &[&[u8]]) -> Vec<u8> {
+    let mut bytes = format!("*{}\r\n", words.len()).into_bytes();
+    for word in words {
+        bytes.extend_from_slice(format!("${}\r\n", word.len()).as_bytes());
+        bytes.extend_from_slice(word);
+        bytes.extend_from_slice(b"\r\n");
+    }
+    bytes
+}
+
 /// A connection that is spoken to line by line.
 pub(crate) struct Typist(BufReader<TcpStream>);
 
@@ -115,6 +126,14 @@ impl Typist {
     /// What a line is answered with: a text, a number, or an error. Nothing is an empty text.
     pub(crate) fn say(&mut self, line: &str) -> String {
         self.send(line);
+        self.hear()
+    }
+
+    /// The same with more words than a line may have.
+    pub(crate) fn say_words(&mut self, begin: &str, words: impl Iterator<Item = String>) -> String {
+        let words: Vec<String> = begin.split(' ').map(str::to_owned).chain(words).collect();
+        let words: Vec<&[u8]> = words.iter().map(|word| word.as_bytes()).collect();
+        self.0.get_mut().write_all(&request(&words)).unwrap();
         self.hear()
     }
 

@@ -25,6 +25,7 @@ const BANNED: &[(&str, &str)] = &[
 /// The oldest versions without a known hole.
 const OLDEST: &[(&str, [u64; 3])] = &[
     ("h2", [0, 4, 20]),
+    ("parquet", [60, 2, 0]),
     ("rustls-webpki", [0, 103, 16]),
     ("tracing-subscriber", [0, 3, 20]),
     ("crossbeam-channel", [0, 5, 15]),

@@ -14,11 +14,16 @@ fn of_an_address_only_scheme_and_host_are_shown() {
     check("https://hooks.example/services/T0/KEY", "https://hooks.example/…");
     check("https://hooks.example?token=KEY", "https://hooks.example?…");
     check("user:AMSECRET@host:1", "…@host:1");
+    check("https//hooks.example/KEY", "https//hooks.example/…");
+    check("https:/hooks.example/KEY", "https:/hooks.example/…");
+    check("hooks.example?token=KEY", "hooks.example?…");
 }
 
 #[test]
 fn what_has_no_secret_is_shown_whole() {
-    for text in ["https://host:1", "http://host", "127.0.0.1:80", "plain words", ""] {
+    for text in
+        ["https://host:1", "http://host", "/var/lib//data", "data/x", "[::1]:80", "127.0.0.1:80", "plain words", ""]
+    {
         check(text, text);
     }
 }

@@ -166,7 +166,7 @@ fn long_texts_keep_to_their_memory_and_their_time() {
     drop(ask(&memory, &format!("count without ({names}) (a_total)")));
     drop(ask(&memory, &format!("a_total + on (pod) group_left ({names}) a_total")));
     drop(ask(&memory, &format!("1{}", "+1".repeat(32_000))));
-    drop(ask(&memory, &"a_total".repeat(1).replace("a_total", &vec!["a_total"; 1_900].join("+"))));
+    drop(ask(&memory, &vec!["a_total"; 1_900].join("+")));
     drop(ask(&memory, &vec!["a_total"; 240].join(" or ")));
     drop(ask(&memory, &format!("{}a_total{}", "(".repeat(60), ")".repeat(60))));
     drop(ask(&memory, &format!("{}1", "-".repeat(60_000))));
