@@ -47,6 +47,5 @@ pub(crate) async fn retake(
         return Err(ApiError::new(ErrorClass::NotFound, "route_not_found", message));
     }
     let count = rabbitmq::retake(&state, &queue).await?;
-    state.broker_routes.retaken(&queue, count);
     Ok(Json(Retaken { count }))
 }

@@ -50,6 +50,10 @@ pub enum Metric {
     BrokerMessages,
     /// RabbitMQ: messages that the other side never takes.
     BrokerRefusedMessages,
+    /// RabbitMQ: messages that are parked there.
+    BrokerParkedMessages,
+    /// RabbitMQ: parked messages that are gone.
+    BrokerExpiredMessages,
     /// RabbitMQ: whether a route is open.
     BrokerConnected,
     /// Pulls that wait.
@@ -66,7 +70,7 @@ pub enum Metric {
 
 impl Metric {
     /// All of them, in the order of the page.
-    pub const ALL: [Metric; 25] = [
+    pub const ALL: [Metric; 27] = [
         Metric::PublishedMessages,
         Metric::DuplicateMessages,
         Metric::RefusedPublishes,
@@ -86,6 +90,8 @@ impl Metric {
         Metric::Pushes,
         Metric::BrokerMessages,
         Metric::BrokerRefusedMessages,
+        Metric::BrokerParkedMessages,
+        Metric::BrokerExpiredMessages,
         Metric::BrokerConnected,
         Metric::WaitingPulls,
         Metric::WalUsedBytes,
@@ -118,8 +124,10 @@ impl Metric {
                 MetricDef::counter(name, help, &["tenant", "topic", "subscription", "reason"])
             }
             Metric::Pushes => MetricDef::counter(name, help, &["outcome"]),
-            Metric::BrokerMessages | Metric::BrokerRefusedMessages => MetricDef::counter(name, help, &["route"]),
-            Metric::BrokerConnected => MetricDef::gauge(name, help, &["route"]),
+            Metric::BrokerMessages | Metric::BrokerRefusedMessages | Metric::BrokerExpiredMessages => {
+                MetricDef::counter(name, help, &["route"])
+            }
+            Metric::BrokerConnected | Metric::BrokerParkedMessages => MetricDef::gauge(name, help, &["route"]),
             Metric::WaitingPulls | Metric::WalUsedBytes | Metric::WalLimitBytes => MetricDef::gauge(name, help, &[]),
             Metric::WalSyncs | Metric::WalFailures => MetricDef::counter(name, help, &[]),
         }
@@ -178,6 +186,13 @@ impl Metric {
                 "outrigger_queue_broker_refused_messages_total",
                 "Messages that a route to RabbitMQ can never hand on. They are kept: dead letters here, or a queue .refused there.",
             ),
+            Metric::BrokerParkedMessages => {
+                ("outrigger_queue_broker_parked_messages", "Messages in the queue .refused of a route from RabbitMQ.")
+            }
+            Metric::BrokerExpiredMessages => (
+                "outrigger_queue_broker_expired_messages_total",
+                "Messages that left a queue .refused without a retake: they expired, or were removed at the broker.",
+            ),
             Metric::BrokerConnected => {
                 ("outrigger_queue_broker_connected", "1 while a route to RabbitMQ can move messages.")
             }
@@ -224,6 +239,16 @@ impl BrokerCounts {
 
     pub(crate) fn refused(&self, route: &str, count: u64) {
         self.0.counter(&Metric::BrokerRefusedMessages.def(), &[route]).add(count);
+    }
+
+    pub(crate) fn parked(&self, route: &str, count: u64) {
+        self.0
+            .gauge(&Metric::BrokerParkedMessages.def(), &[route])
+            .set(u32::try_from(count).unwrap_or(u32::MAX).into());
+    }
+
+    pub(crate) fn expired(&self, route: &str, count: u64) {
+        self.0.counter(&Metric::BrokerExpiredMessages.def(), &[route]).add(count);
     }
 
     pub(crate) fn connected(&self, route: &str, is_connected: bool) {

@@ -18,8 +18,10 @@ mod inbound;
 mod outbound;
 mod parking;
 pub(crate) mod properties;
+mod raw_client;
 pub(crate) mod status;
 mod topology;
+mod unreadable;
 
 use crate::api_error::ApiError;
 use crate::config::{ConsumeConfig, PublishConfig};
@@ -31,7 +33,7 @@ use queue_engine::Name;
 use service::Shutdown;
 use status::{Teller, consume_name, publish_name};
 use std::future::Future;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 use tokio::task::JoinSet;
 
@@ -73,6 +75,9 @@ pub(crate) enum RouteError {
     /// A message found no queue where there had been one.
     #[error("the queue {0:?} is gone; it is made anew")]
     QueueGone(String),
+    /// The search for messages that the library cannot parse failed.
+    #[error("cannot park messages with unreadable properties: {0}")]
+    Unreadable(#[from] std::io::Error),
     /// The built-in queue refused.
     #[error("the queue refused: {0}")]
     Queue(String),
@@ -143,6 +148,8 @@ struct Route {
     teller: Teller,
     /// The first messages of the topic that are sent one at a time, since the last connection may have broken of one of them.
     suspects: AtomicUsize,
+    /// The last connection ended at a message that the library cannot parse.
+    has_unreadable: AtomicBool,
 }
 
 #[derive(Debug, Clone)]
@@ -169,8 +176,8 @@ impl RabbitMq {
             let (Ok(tenant), Ok(topic)) = (tenant.parse(), topic.parse()) else { continue };
             let (state, routes, counts) = (self.state.clone(), self.state.broker_routes.clone(), self.counts.clone());
             let teller = Teller { routes, index, counts, name };
-            let suspects = AtomicUsize::new(0);
-            running.spawn(Route { state, tenant, topic, way, teller, suspects }.supervise());
+            let (suspects, has_unreadable) = (AtomicUsize::new(0), AtomicBool::new(false));
+            running.spawn(Route { state, tenant, topic, way, teller, suspects, has_unreadable }.supervise());
         }
         while running.join_next().await.is_some() {}
     }
@@ -181,7 +188,7 @@ pub(crate) async fn retake(state: &ApiState, queue: &str) -> Result<u64, ApiErro
     let failed = |error: RouteError| {
         ApiError::new(ErrorClass::Unavailable, "broker_failed", format!("RabbitMQ did not do it: {error}"))
     };
-    parking::retake(&state.broker_routes.config.url, queue).await.map_err(failed)
+    parking::retake(&state.broker_routes, queue).await.map_err(failed)
 }
 
 impl Route {

@@ -33,6 +33,7 @@ pub(super) fn blame(error: &RouteError) -> Blame {
         },
         RouteError::Lost => Blame::Unclear(text),
         RouteError::Late { .. }
+        | RouteError::Unreadable(_)
         | RouteError::Cancelled
         | RouteError::QueueGone(_)
         | RouteError::NotStored(_)

@@ -3,22 +3,24 @@
 use super::parking::Parking;
 use super::properties::{expires_at, headers_of};
 use super::topology::ensure_queue;
-use super::{Route, RouteError, lost, within};
+use super::{Route, RouteError, lost, unreadable, within};
 use crate::config::ConsumeConfig;
 use crate::publish::{new_id, publish_durably};
-use basics::MIB;
+use basics::{ErrorClass, MIB};
 use futures_core::Stream;
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicCancelOptions, BasicConsumeOptions, BasicQosOptions};
 use lapin::types::FieldTable;
 use lapin::{Connection, Consumer};
 use queue_engine::limits::FIELD_BYTES_MAX;
-use queue_engine::{HeaderValue, NewMessage, Published, QueueError};
+use queue_engine::{HeaderValue, NewMessage, Published, QueueError, Verdicts};
 use std::collections::{HashSet, VecDeque};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::Poll;
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// Messages that the broker hands over before the first is acknowledged. They wait in memory, so there are fewer while messages are
 /// large; it begins with the fewest.
@@ -33,6 +35,8 @@ const BATCH_BYTES: u64 = 16 * MIB;
 const KNOWN_IDS: usize = 16 * 1024;
 /// Pause while the queue has no room. The broker keeps the messages meanwhile.
 const FULL_PAUSE: Duration = Duration::from_millis(500);
+/// How often parked messages are counted.
+const COUNT_INTERVAL: Duration = Duration::from_secs(10);
 /// Names the consumer on its channel.
 const CONSUMER: &str = "outrigger";
 
@@ -60,36 +64,36 @@ impl KnownIds {
     }
 }
 
-/// What became of a message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Fate {
-    Stored,
-    /// It can never be stored; the broker keeps it elsewhere.
-    Parked,
-    /// It can be neither stored nor parked, and stays where it is.
-    Held,
-}
-
 /// One life of the connection.
 struct Inbound<'c> {
     route: &'c Route,
     connection: &'c Connection,
     known: KnownIds,
     parking: Parking<'c>,
-    /// Messages that can be neither taken nor parked. They stay with the broker, unacknowledged.
-    held: u64,
 }
 
 pub(super) async fn run(route: &Route, config: &ConsumeConfig, connection: &Connection) -> Result<(), RouteError> {
     ensure_queue(connection, &config.queue).await?;
-    let parking = Parking::open(connection, &config.queue).await?;
-    route.teller.parked(parking.count);
-    let mut inbound = Inbound { route, connection, known: KnownIds::default(), parking, held: 0 };
-    let mut prefetch = PREFETCH_MIN;
-    while let Some(better) = inbound.consume(&config.queue, prefetch).await? {
-        prefetch = better;
+    let parking = Parking::new(connection, &route.teller, &config.queue);
+    parking.count().await?;
+    if route.has_unreadable.load(Ordering::Relaxed) {
+        // Further than the prefetch, so that the next connection gets well ahead before it can meet another one.
+        unreadable::park_among_first(2 * PREFETCH_MAX, &route.state.broker_routes.config.url, &config.queue, &parking)
+            .await?;
     }
-    Ok(())
+    let events = connection.events_listener();
+    let mut inbound = Inbound { route, connection, known: KnownIds::default(), parking };
+    let mut prefetch = PREFETCH_MIN;
+    loop {
+        match inbound.consume(&config.queue, prefetch).await {
+            Ok(Some(better)) => prefetch = better,
+            Ok(None) => return Ok(()),
+            Err(error) => {
+                route.has_unreadable.store(unreadable::is_reported(events).await, Ordering::Relaxed);
+                return Err(error);
+            }
+        }
+    }
 }
 
 /// How many messages are best handed over ahead, when the largest has so many bytes.
@@ -109,20 +113,25 @@ impl Inbound<'_> {
         self.route.teller.open(true);
         let stop = self.route.state.waiters.stop.clone();
         let mut better = None;
+        let mut count_at = Instant::now() + COUNT_INTERVAL;
         loop {
             let (batch, has_ended) = tokio::select! {
                 batch = next_batch(&mut consumer) => batch?,
+                () = tokio::time::sleep_until(count_at) => {
+                    self.parking.count().await?;
+                    count_at = Instant::now() + COUNT_INTERVAL;
+                    continue;
+                }
                 error = lost(self.connection) => return Err(error),
                 () = stop.requested() => return Ok(None),
             };
             let largest = batch.iter().map(|delivery| delivery.data.len()).max().unwrap_or(0);
             let tags: Vec<u64> = batch.iter().map(|delivery| delivery.delivery_tag).collect();
-            let Some(fates) = self.store(batch).await? else { return Ok(None) };
-            let moved = fates.iter().filter(|fate| **fate == Fate::Stored).count();
-            for (tag, _) in tags.into_iter().zip(fates).filter(|(_, fate)| *fate != Fate::Held) {
+            let Some(moved) = self.store(batch).await? else { return Ok(None) };
+            for tag in tags {
                 within("take an acknowledgement", channel.basic_ack(tag, BasicAckOptions::default())).await?;
             }
-            self.route.teller.moved(moved as u64);
+            self.route.teller.moved(moved);
             if has_ended {
                 // When it was ended by us, all that it had handed over has been stored, and the order stays.
                 let closed = within("close a channel", channel.close(200, "OK".into())).await;
@@ -138,12 +147,13 @@ impl Inbound<'_> {
         }
     }
 
-    /// Stores messages, waiting for room when there is none; `None` when the house stops meanwhile. Tells what became of each.
-    async fn store(&mut self, mut batch: Vec<Delivery>) -> Result<Option<Vec<Fate>>, RouteError> {
+    /// Stores messages, waiting for room when there is none; `None` when the house stops meanwhile. Returns how many
+    /// were stored; the others are parked.
+    async fn store(&mut self, mut batch: Vec<Delivery>) -> Result<Option<u64>, RouteError> {
         let messages = batch.iter_mut().map(|delivery| message_of(self.route, delivery)).collect();
         let messages = Arc::new(messages);
         let Some((verdicts, is_repeated)) = self.publish_patiently(&messages).await? else { return Ok(None) };
-        let (mut again, mut fates) = (Vec::new(), Vec::with_capacity(batch.len()));
+        let (mut again, mut stored) = (Vec::new(), 0);
         for ((delivery, verdict), message) in batch.iter().zip(verdicts).zip(messages.iter()) {
             let has_come = message.is_id_idempotent && !self.known.is_new(&message.id);
             let is_another = has_come || !(delivery.redelivered || is_repeated);
@@ -153,47 +163,43 @@ impl Inbound<'_> {
                 Err(QueueError::IdReused) => true,
                 Ok(_) => false,
                 Err(error) => {
-                    fates.push(self.park(delivery, message, &error.to_string()).await);
+                    self.parking.park(&delivery.properties, &message.payload, &error.to_string()).await?;
                     continue;
                 }
             };
             if is_missing {
                 again.push(NewMessage { is_id_idempotent: false, ..message.clone() });
             }
-            fates.push(Fate::Stored);
+            stored += 1;
         }
-        if !again.is_empty() && self.publish_patiently(&Arc::new(again)).await?.is_none() {
-            return Ok(None);
+        if !again.is_empty() {
+            let Some((verdicts, _)) = self.publish_patiently(&Arc::new(again)).await? else { return Ok(None) };
+            if let Some(error) = verdicts.into_iter().find_map(Result::err) {
+                return Err(RouteError::Queue(error.to_string()));
+            }
         }
-        Ok(Some(fates))
+        Ok(Some(stored))
     }
 
-    /// Parks a message that can never be taken. When the broker does not take it there either, it stays where it is.
-    async fn park(&mut self, delivery: &Delivery, message: &NewMessage, reason: &str) -> Fate {
-        let teller = &self.route.teller;
-        match self.parking.park(delivery, &message.payload, reason).await {
-            Ok(()) => {
-                teller.refused(&message.id, reason, &format!("in the queue {} of the broker", self.parking.queue));
-                teller.parked_one_more();
-                Fate::Parked
-            }
-            Err(error) => {
-                self.held += 1;
-                let kept = format!("unacknowledged, since it cannot be parked: {error}");
-                teller.refused(&message.id, reason, &kept);
-                let held = self.held;
-                teller
-                    .waiting_for(Some(format!("{held} messages can be neither taken nor parked; the last: {reason}")));
-                Fate::Held
-            }
+    /// Publishes a batch that is too large as a whole. A single message of that kind is refused.
+    async fn publish_halves(&self, messages: &[NewMessage], why: &str) -> Result<Option<(Verdicts, bool)>, RouteError> {
+        if messages.len() == 1 {
+            return Ok(Some((vec![Err(QueueError::Invalid(why.to_owned()))], false)));
         }
+        let (mut all, mut is_any_repeated) = (Vec::new(), false);
+        for half in messages.chunks(messages.len().div_ceil(2)) {
+            let Some((verdicts, is_repeated)) = Box::pin(self.publish_patiently(&Arc::new(half.to_vec()))).await?
+            else {
+                return Ok(None);
+            };
+            all.extend(verdicts);
+            is_any_repeated |= is_repeated;
+        }
+        Ok(Some((all, is_any_repeated)))
     }
 
     /// The verdicts, and whether an earlier try may have stored the same messages.
-    async fn publish_patiently(
-        &self,
-        messages: &Arc<Vec<NewMessage>>,
-    ) -> Result<Option<(queue_engine::Verdicts, bool)>, RouteError> {
+    async fn publish_patiently(&self, messages: &Arc<Vec<NewMessage>>) -> Result<Option<(Verdicts, bool)>, RouteError> {
         let route = self.route;
         let stop = route.state.waiters.stop.clone();
         let (mut has_waited, mut is_repeated) = (false, false);
@@ -212,6 +218,9 @@ impl Inbound<'_> {
                         tracing::warn!(route = name, why, "messages of RabbitMQ wait there until they can be stored");
                         route.teller.waiting_for(Some(why.to_owned()));
                     }
+                }
+                Err(error) if error.class() == ErrorClass::TooLarge => {
+                    return self.publish_halves(messages, error.message()).await;
                 }
                 Err(error) => return Err(RouteError::Queue(error.message().to_owned())),
             }

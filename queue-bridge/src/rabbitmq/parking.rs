@@ -2,17 +2,19 @@
 //! what came later goes on.
 //!
 //! To reject them would be a loss: whether a dead letter exchange is set, and leads anywhere, cannot be seen from here. A message
-//! is acknowledged in its queue once the broker has confirmed it in the other one.
+//! is acknowledged in its queue once the broker has confirmed it in the other one. Until then the route waits and keeps its
+//! connection: handing a message back counts against the delivery limit of a quorum queue, at which the broker drops it.
 
 use super::properties::header_frame_bytes;
-use super::topology::{REST, make_queue};
-use super::{RouteError, connect, within};
-use lapin::message::Delivery;
+use super::status::{BrokerRoutes, Teller};
+use super::topology::{ensure_queue_with, message_count};
+use super::{PAUSE_MAX, RouteError, connect, lost, within, within_unless_blocked};
 use lapin::options::{BasicAckOptions, BasicGetOptions, BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
-use tokio::time::Instant;
 
+/// Ceilings of a new queue for parked messages, the same as of dead letters. Beyond them the broker drops the oldest.
+const CEILINGS: [(&str, i64); 2] = [("x-max-length-bytes", 1 << 30), ("x-message-ttl", 30 * 86_400_000)];
 /// Says why a message is parked.
 const REASON: &str = "outrigger-refused";
 /// Headers by which a publisher names further queues. They have done their work.
@@ -27,67 +29,85 @@ pub(super) fn name_for(queue: &str) -> String {
 /// Where refused messages of a queue go.
 pub(super) struct Parking<'c> {
     connection: &'c Connection,
-    pub(super) queue: String,
-    /// Messages that are there from earlier.
-    pub(super) count: u64,
-    /// The queue may be new, and is not used before.
-    usable_at: Instant,
-    /// Of its own: a refusal here does not disturb the messages that are on their way.
-    channel: Option<Channel>,
+    teller: &'c Teller,
+    queue: String,
 }
 
 impl<'c> Parking<'c> {
-    /// Makes the queue when it is missing.
-    pub(super) async fn open(connection: &'c Connection, queue: &str) -> Result<Parking<'c>, RouteError> {
-        let queue = name_for(queue);
-        let count = match make_queue(connection, &queue).await {
-            // Somebody made it with other arguments, or may not make any: whether it can be used shows when it is needed.
-            Err(RouteError::Broker(_)) if connection.status().connected() => 0,
-            made => made?.into(),
-        };
-        Ok(Parking { connection, queue, count, usable_at: Instant::now() + REST, channel: None })
+    pub(super) fn new(connection: &'c Connection, teller: &'c Teller, queue: &str) -> Parking<'c> {
+        Parking { connection, teller, queue: name_for(queue) }
     }
 
-    /// Keeps a message, with the reason in a header. On an error it is only where it was.
-    pub(super) async fn park(&mut self, message: &Delivery, payload: &[u8], reason: &str) -> Result<(), RouteError> {
-        let channel = match self.channel.take().filter(|channel| channel.status().connected()) {
-            Some(channel) => channel,
-            None => {
-                tokio::time::sleep_until(self.usable_at).await;
-                confirming(self.connection).await?
-            }
-        };
-        let most = usize::try_from(self.connection.configuration().frame_max()).unwrap_or(usize::MAX);
-        let with_reason = parked(&message.properties, Some(reason));
-        let fits = header_frame_bytes(&with_reason).is_ok_and(|bytes| bytes <= most);
-        let properties = if fits { with_reason } else { parked(&message.properties, None) };
-        publish(&channel, &self.queue, payload, properties).await?;
-        self.channel = Some(channel);
+    /// Asks the broker how many messages are parked, and so finds out how many have expired.
+    pub(super) async fn count(&self) -> Result<(), RouteError> {
+        let Ok(_alone) = self.teller.routes.retaking.try_read() else { return Ok(()) };
+        self.teller.parked(message_count(self.connection, &self.queue).await?.unwrap_or(0));
         Ok(())
+    }
+
+    /// Keeps a message, with the reason in a header. Retries for as long as the connection lives.
+    pub(super) async fn park(
+        &self,
+        properties: &BasicProperties,
+        payload: &[u8],
+        reason: &str,
+    ) -> Result<(), RouteError> {
+        let most = usize::try_from(self.connection.configuration().frame_max()).unwrap_or(usize::MAX);
+        let with_reason = parked(properties, Some(reason));
+        let fits = header_frame_bytes(&with_reason).is_ok_and(|bytes| bytes <= most);
+        let properties = if fits { with_reason } else { parked(properties, None) };
+        loop {
+            let outcome = tokio::select! {
+                outcome = self.try_park(properties.clone(), payload) => outcome,
+                error = lost(self.connection) => return Err(error),
+            };
+            let Err(error) = outcome else { break };
+            let why = format!("a refused message cannot be parked in {}: {error}", self.queue);
+            tracing::error!(route = self.teller.name.as_str(), why, reason, "messages of RabbitMQ wait there");
+            self.teller.waiting_for(Some(why));
+            tokio::time::sleep(PAUSE_MAX).await;
+        }
+        let id = properties.message_id().as_ref().map_or("", ShortString::as_str);
+        self.teller.waiting_for(None);
+        self.teller.parked_one_more();
+        self.teller.refused(id, reason, &format!("in the queue {} of the broker", self.queue));
+        Ok(())
+    }
+
+    async fn try_park(&self, properties: BasicProperties, payload: &[u8]) -> Result<(), RouteError> {
+        let mut arguments = FieldTable::default();
+        for (name, value) in CEILINGS {
+            arguments.insert(name.into(), AMQPValue::LongLongInt(value));
+        }
+        ensure_queue_with(self.connection, &self.queue, arguments).await?;
+        // On a channel of its own: a refusal here does not disturb the messages that are on their way.
+        publish(self.connection, &confirming(self.connection).await?, &self.queue, payload, properties).await
     }
 }
 
 /// Hands the messages that are parked now to their queue again; returns how many.
-pub(super) async fn retake(url: &str, queue: &str) -> Result<u64, RouteError> {
-    let connection = connect(url, "outrigger retake").await?;
-    let outcome = retake_over(&connection, queue).await;
+pub(super) async fn retake(routes: &BrokerRoutes, queue: &str) -> Result<u64, RouteError> {
+    let _alone = routes.retaking.write().await;
+    let connection = connect(&routes.config.url, "outrigger retake").await?;
+    let outcome = retake_over(&connection, routes, queue).await;
     let closed = tokio::time::timeout(super::CLOSE_DEADLINE, connection.close(200, "OK".into())).await;
     basics::carry_on(closed, "the broker notices by its heartbeat");
     outcome
 }
 
-async fn retake_over(connection: &Connection, queue: &str) -> Result<u64, RouteError> {
-    let parking = Parking::open(connection, queue).await?;
+async fn retake_over(connection: &Connection, routes: &BrokerRoutes, queue: &str) -> Result<u64, RouteError> {
+    let parking = name_for(queue);
     let channel = confirming(connection).await?;
     // Those that are refused again come back to the end, and are not taken twice.
-    let there = parking.count;
+    let there = message_count(connection, &parking).await?.unwrap_or(0);
     for taken in 0..there {
-        let get = channel.basic_get(parking.queue.as_str().into(), BasicGetOptions::default());
+        let get = channel.basic_get(parking.as_str().into(), BasicGetOptions::default());
         let Some(message) = within("give a parked message", get).await? else { return Ok(taken) };
         let properties = parked(&message.delivery.properties, None);
-        publish(&channel, queue, &message.delivery.data, properties).await?;
+        publish(connection, &channel, queue, &message.delivery.data, properties).await?;
         let ack = channel.basic_ack(message.delivery.delivery_tag, BasicAckOptions::default());
         within("take an acknowledgement", ack).await?;
+        routes.retaken(queue);
     }
     Ok(there)
 }
@@ -100,6 +120,7 @@ async fn confirming(connection: &Connection) -> Result<Channel, RouteError> {
 
 /// Publishes to a queue, and waits until the broker has the message there.
 async fn publish(
+    connection: &Connection,
     channel: &Channel,
     queue: &str,
     payload: &[u8],
@@ -107,8 +128,8 @@ async fn publish(
 ) -> Result<(), RouteError> {
     let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
     let sending = channel.basic_publish("".into(), queue.into(), options, payload, properties);
-    let confirm = within("take a message", sending).await?;
-    match within("confirm a message", confirm).await? {
+    let confirm = within_unless_blocked("take a message", connection, sending).await?;
+    match within_unless_blocked("confirm a message", connection, confirm).await? {
         Confirmation::Ack(None) => Ok(()),
         Confirmation::Ack(Some(_)) | Confirmation::Nack(_) | Confirmation::NotRequested => {
             Err(RouteError::NotStored(queue.to_owned()))

@@ -13,6 +13,8 @@ use std::sync::{Arc, PoisonError, RwLock};
 pub(crate) struct BrokerRoutes {
     pub(super) config: RabbitMqConfig,
     routes: RwLock<Vec<RouteStatus>>,
+    /// Held for writing while parked messages are taken again, so that they are not counted as expired.
+    pub(super) retaking: tokio::sync::RwLock<()>,
 }
 
 /// One route as the API shows it.
@@ -95,7 +97,7 @@ impl BrokerRoutes {
     pub(crate) fn new(config: &RabbitMqConfig) -> BrokerRoutes {
         let consume = config.consume.iter().map(RouteStatus::of_queue);
         let routes = consume.chain(config.publish.iter().map(RouteStatus::of_topic)).collect();
-        BrokerRoutes { config: config.clone(), routes: RwLock::new(routes) }
+        BrokerRoutes { config: config.clone(), routes: RwLock::new(routes), retaking: tokio::sync::RwLock::default() }
     }
 
     /// Tells whether messages of a topic wait for the broker.
@@ -116,11 +118,11 @@ impl BrokerRoutes {
         self.config.consume.iter().any(|route| route.tenant == tenant.as_str() && route.queue == queue)
     }
 
-    /// So many messages left the place where they were parked.
-    pub(crate) fn retaken(&self, queue: &str, count: u64) {
+    /// A parked message went back to its queue.
+    pub(super) fn retaken(&self, queue: &str) {
         let mut routes = self.routes.write().unwrap_or_else(PoisonError::into_inner);
         for route in routes.iter_mut().filter(|route| route.queue.as_deref() == Some(queue)) {
-            route.parked = route.parked.saturating_sub(count);
+            route.parked = route.parked.saturating_sub(1);
         }
     }
 
@@ -171,9 +173,12 @@ impl Teller {
         tracing::error!(route, id, reason, kept, "a message was refused for good and is kept; what came later goes on");
     }
 
-    /// So many messages are parked on the broker.
+    /// Notes how many messages the broker has parked. Those that are missing count as expired.
     pub(super) fn parked(&self, count: u64) {
-        self.routes.change(self.index, |route| route.parked = count);
+        let mut before = 0;
+        self.routes.change(self.index, |route| before = std::mem::replace(&mut route.parked, count));
+        self.counts.parked(&self.name, count);
+        self.counts.expired(&self.name, before.saturating_sub(count));
     }
 
     pub(super) fn parked_one_more(&self) {

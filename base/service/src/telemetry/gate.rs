@@ -20,6 +20,10 @@ use super::request_span::UNTRACED_TARGET;
 const OUTSIDE: [&str; 9] =
     ["h2", "hyper", "hyper_util", "tonic", "tower", "rustls", "tokio", "opentelemetry", "tracing"];
 
+/// The AMQP client logs an error for every refusal, even for a check whether a queue exists. Routes report the ones that matter, so its
+/// own records pass only at level `trace`.
+const AMQP_CLIENT: &str = "lapin";
+
 /// The target of records that say who changed what. They pass whatever the level is and however many there are.
 pub const AUDIT_TARGET: &str = "audit";
 
@@ -65,6 +69,9 @@ impl Gate {
         }
         if metadata.target() == AUDIT_TARGET {
             return true;
+        }
+        if metadata.target().starts_with(AMQP_CLIENT) {
+            return self.level == LevelFilter::TRACE;
         }
         let is_loud = *metadata.level() <= Level::WARN || self.level == LevelFilter::TRACE;
         *metadata.level() <= self.level && (is_loud || !is_outside(metadata.target()))

@@ -3,7 +3,9 @@
 use super::broker::Broker;
 use super::{count, house, on_channel, until};
 use crate::tests::house::House;
-use lapin::options::{BasicGetOptions, BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions};
+use lapin::options::{
+    BasicGetOptions, BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions, QueueDeleteOptions,
+};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Confirmation};
 use serde_json::{Value, json};
@@ -66,6 +68,7 @@ fn a_message_of_rabbitmq_that_can_never_be_taken_is_parked_there_and_what_came_l
     send_to_broker(&broker, &[1_000, 17 << 20, 2_000]);
     until("the others are in the topic", || messages_in(&house, "orders") == 2);
     until("it is parked", || count(&broker, "in.refused") == 1 && count(&broker, "in") == 0);
+    until("they are counted", || route(&house, "in -> orders")["moved"] == 2);
     let shown = route(&house, "in -> orders");
     assert_eq!((&shown["moved"], &shown["refused"], &shown["parked"]), (&json!(2), &json!(1), &json!(1)), "{shown}");
     let metrics = house.request("GET", "/metrics", &[], &[]).text();
@@ -82,6 +85,58 @@ fn a_message_of_rabbitmq_that_can_never_be_taken_is_parked_there_and_what_came_l
         let text = |name: &str| format!("{:?}", headers.inner().get(name));
         assert!(text("outrigger-refused").contains("16MiB") && text("a").contains('b'), "{headers:?}");
     });
+}
+
+#[test]
+fn a_small_topic_takes_a_backlog_in_pieces_and_parking_survives_the_deletion_of_its_queue() {
+    let broker = Broker::start();
+    let house = house(&broker);
+    assert_eq!(house.request("PUT", "/api/v1/queue/topics/orders", &[], br#"{"max_bytes":3000}"#).status, 200);
+    until("the route is open", || route(&house, "in -> orders")["open"] == true);
+    send_to_broker(&broker, &[5_000]);
+    until("it is parked", || route(&house, "in -> orders")["parked"] == 1);
+    on_channel(&broker, async |channel| {
+        channel.queue_delete("in.refused".into(), QueueDeleteOptions::default()).await.unwrap();
+    });
+    // The topic is full after two. The others come as one batch, which is larger than the whole topic.
+    send_to_broker(&broker, &[1_000, 1_000, 1_000, 1_000, 5_000, 1_000, 1_000, 1_000]);
+    let mut done = 0;
+    until("all that fit arrive", || {
+        done += house.pull(json!({})).iter().filter(|message| house.settle(message, "ack") == "done").count();
+        done == 7
+    });
+    let counted =
+        ["expired_messages_total", "parked_messages"].map(|name| format!("{name}{{route=\"in -> orders\"}} 1"));
+    until("one is parked, and one is counted as gone", || {
+        let metrics = house.request("GET", "/metrics", &[], &[]).text();
+        counted.iter().all(|line| metrics.contains(line))
+    });
+}
+
+/// Services that correlate by the bytes of a UUID send such messages.
+const BINARY_CORRELATION: &str = "
+import pika, sys, uuid
+channel = pika.BlockingConnection(pika.URLParameters(sys.argv[1])).channel()
+channel.confirm_delivery()
+channel.queue_declare('in.refused', durable=True)
+for body, correlation in ('first', 'a'), ('binary', uuid.NAMESPACE_DNS.bytes), ('last', 'b'):
+    channel.basic_publish('', 'in', body, pika.BasicProperties(message_id=body, correlation_id=correlation))
+";
+
+#[test]
+fn a_message_with_a_binary_correlation_id_is_parked_and_arrives_by_a_retake() {
+    let broker = Broker::start();
+    let house = house(&broker);
+    until("the route is open", || route(&house, "in -> orders")["open"] == true);
+    let mut python = std::process::Command::new(testkit::rabbitmq::prepared().join("venv/bin/python"));
+    assert!(python.args(["-c", BINARY_CORRELATION, &broker.url()]).status().unwrap().success());
+    until("the others are in the topic", || messages_in(&house, "orders") == 2);
+    // From a queue that the operator made, with other arguments than ours.
+    let again = house.request("POST", "/api/v1/queue/routes/retake", &[], br#"{"queue":"in"}"#);
+    assert_eq!(again.json().unwrap(), json!({ "count": 1 }));
+    until("it is in the topic too", || messages_in(&house, "orders") == 3);
+    let last = house.pull(json!({})).remove(2);
+    assert!(last["data"] == "binary" && last["headers"]["outrigger-properties"]["base64"].is_string(), "{last}");
 }
 
 fn publish(house: &House, messages: &Value) {

@@ -127,3 +127,10 @@ fn a_place_that_repeats_itself_is_held_back_but_not_at_debug() {
     assert_eq!(count("warn"), REPEATS_PER_WINDOW);
     assert_eq!(count("debug"), 1_000);
 }
+
+#[test]
+fn a_check_for_a_missing_queue_of_rabbitmq_logs_no_error() {
+    let closed = || tracing::error!(target: "lapin::channel", "Channel closed");
+    assert!(passing(LogLevel::Info, SpansWanted::None, closed).is_empty());
+    assert_eq!(passing(LogLevel::Trace, SpansWanted::None, closed).len(), 1);
+}
