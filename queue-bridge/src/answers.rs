@@ -1,46 +1,18 @@
 //! Answers that may be long: encoded where that holds up nobody, and charged to the memory budget until the socket has taken
 //! them.
 //!
-//! Always true:
-//! - the memory of an answer is reserved before it is encoded, and a reader that does not read holds what was reserved for it
-//!   and nothing more;
-//! - all answers together leave half of the budget to those who publish, and one tenant's leave room for another's.
+//! Always true: the memory of an answer is reserved before it is encoded, and a reader that does not read holds what was reserved
+//! for it and nothing more.
 
 use crate::api_error::ApiError;
 use crate::limits::INLINE_BYTES_MAX;
 use axum::response::{IntoResponse, Response};
-use basics::{ErrorClass, MemoryBudget, TenantName};
+use basics::{ErrorClass, MemoryBudget};
 use bytes::Bytes;
 use http::header;
 use serde::Serialize;
 use service::{BodyLimits, paid};
-use std::collections::HashMap;
 use std::io;
-use std::sync::{Mutex, PoisonError};
-
-/// Shares of tenants beyond which those that hold nothing are forgotten.
-const IDLE_SHARES_MAX: usize = 1_000;
-
-/// The memory of what waits to be read by somebody else.
-pub(crate) struct AnswerMemory {
-    all: MemoryBudget,
-    by_tenant: Mutex<HashMap<TenantName, MemoryBudget>>,
-}
-
-impl AnswerMemory {
-    pub(crate) fn new(budget: &MemoryBudget) -> AnswerMemory {
-        AnswerMemory { all: budget.share(budget.limit_bytes() / 2), by_tenant: Mutex::default() }
-    }
-
-    /// The share of a tenant.
-    pub(crate) fn of(&self, tenant: &TenantName) -> MemoryBudget {
-        let mut shares = self.by_tenant.lock().unwrap_or_else(PoisonError::into_inner);
-        if shares.len() >= IDLE_SHARES_MAX && !shares.contains_key(tenant) {
-            shares.retain(|_, share| share.used_bytes() > 0);
-        }
-        shares.entry(tenant.clone()).or_insert_with(|| self.all.fair_share()).clone()
-    }
-}
 
 /// Counts what is written, and keeps none of it.
 struct Counter(usize);
@@ -91,7 +63,7 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it maps an error")]
-fn unwritable(error: serde_json::Error) -> ApiError {
+pub(crate) fn unwritable(error: serde_json::Error) -> ApiError {
     tracing::error!(error = error.to_string().as_str(), "an answer cannot be written as JSON");
     ApiError::new(ErrorClass::Internal, "internal", "internal error")
 }

@@ -1,5 +1,6 @@
 //! What the API answers when it does not do what was asked, and the one table from reasons to statuses.
 
+use crate::limits::ERROR_BYTES_MAX;
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
@@ -31,7 +32,9 @@ pub(crate) struct Reason {
 
 impl ApiError {
     pub(crate) fn new(class: ErrorClass, code: &'static str, message: impl Into<String>) -> ApiError {
-        let error = Reason { class: class.name(), code, message: message.into() };
+        let mut message: String = message.into();
+        message.truncate(message.floor_char_boundary(ERROR_BYTES_MAX));
+        let error = Reason { class: class.name(), code, message };
         ApiError { status: status_of(class, code), class, error }
     }
 

@@ -1,12 +1,19 @@
 //! Request bodies: read whole, up to a ceiling, with their memory reserved as they come.
 
+use crate::answers::{off_loop, unwritable};
 use crate::api_error::ApiError;
-use crate::limits::BODY_BYTES_MAX;
+use crate::limits::SETTINGS_BYTES_MAX;
 use axum::body::Body;
-use basics::{MemoryBudget, Reservation};
+use axum::response::{IntoResponse, Response};
+use basics::{ErrorClass, MemoryBudget, Reservation};
 use bytes::Bytes;
+use http::header;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
-use service::{BodyLimits, collect};
+use service::{BodyLimits, CollectError, collect, paid};
+
+/// A body is in memory as it came, as it is parsed, and as it is stored.
+const COPIES: u64 = 3;
 
 /// A body, and the memory it takes for as long as it lives.
 pub(crate) struct WholeBody {
@@ -16,16 +23,39 @@ pub(crate) struct WholeBody {
 }
 
 impl WholeBody {
-    /// Reserves memory for as many copies of it as are made on its way to the disk.
-    pub(crate) async fn reserve_copies(&mut self, count: u64) -> Result<(), ApiError> {
-        let bytes = self.bytes.len() as u64 * (count + 1);
-        Ok(self.limits.grow(&mut self.memory, bytes).await?)
+    /// Reserves more, for what takes more memory than its text.
+    pub(crate) fn charge(&mut self, bytes: u64) -> Result<(), ApiError> {
+        let (total, limit_bytes) = (self.memory.bytes() + bytes, self.limits.budget.limit_bytes());
+        if total > limit_bytes {
+            let message = "this request needs more memory than a tenant has of memory.budget; send smaller batches";
+            return Err(ApiError::new(ErrorClass::TooLarge, "too_large", message));
+        }
+        if self.memory.try_grow_to(total) { Ok(()) } else { Err(CollectError::Memory { limit_bytes }.into()) }
+    }
+
+    /// Answers within the memory of the request: what has been done must not be refused for want of memory.
+    pub(crate) async fn answer(self, value: impl Serialize + Send + 'static) -> Result<Response, ApiError> {
+        let mut memory = self.memory;
+        let text = off_loop(memory.bytes() / COPIES, move || serde_json::to_vec(&value)).await?.map_err(unwritable)?;
+        memory.shrink_to(text.capacity() as u64);
+        Ok(([(header::CONTENT_TYPE, "application/json")], paid(text.into(), memory)).into_response())
     }
 }
 
-/// Reads a body to its end.
+/// Reads a short body, such as settings.
 pub(crate) async fn read(body: Body, budget: &MemoryBudget) -> Result<WholeBody, ApiError> {
-    let limits = BodyLimits { budget: budget.clone(), bytes_max: BODY_BYTES_MAX };
+    read_within(body, BodyLimits { budget: budget.clone(), bytes_max: SETTINGS_BYTES_MAX }).await
+}
+
+/// Reads a body of messages or receipts, and reserves memory for its copies.
+pub(crate) async fn read_long(body: Body, budget: &MemoryBudget, bytes_max: u64) -> Result<WholeBody, ApiError> {
+    let bytes_max = bytes_max.min(budget.limit_bytes() / COPIES);
+    let mut whole = read_within(body, BodyLimits { budget: budget.clone(), bytes_max }).await?;
+    whole.limits.grow(&mut whole.memory, whole.bytes.len() as u64 * COPIES).await?;
+    Ok(whole)
+}
+
+async fn read_within(body: Body, limits: BodyLimits) -> Result<WholeBody, ApiError> {
     let announced = http_body::Body::size_hint(&body).exact();
     let (bytes, memory) = collect(body, announced, &limits).await?;
     Ok(WholeBody { bytes, limits, memory })

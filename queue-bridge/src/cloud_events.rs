@@ -4,6 +4,7 @@
 //! whoever reads messages without knowing of CloudEvents loses nothing, and every message can be shown as an event.
 
 use crate::api_error::ApiError;
+use crate::bounded_json::Object;
 use crate::message_json::{is_json, write_data};
 use crate::rabbitmq::properties::attribute_text;
 use crate::trace_headers::trace_name;
@@ -12,6 +13,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::HeaderMap;
 use queue_engine::Message;
+use queue_engine::limits::HEADERS_MAX;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
@@ -113,19 +115,22 @@ fn check(attributes: &BTreeMap<String, String>) -> Result<(), ApiError> {
 /// Reads an event in structured form.
 pub(crate) fn from_structured(json: &str) -> Result<BinaryEvent, ApiError> {
     let refused = |error: serde_json::Error| ApiError::invalid(format!("the event cannot be understood: {error}"));
-    let mut fields: BTreeMap<String, Box<RawValue>> = serde_json::from_str(json).map_err(refused)?;
+    let Object::<&RawValue, HEADERS_MAX>(mut fields) = serde_json::from_str(json).map_err(refused)?;
+    if fields.len() > HEADERS_MAX {
+        return Err(ApiError::invalid(format!("an event has at most {HEADERS_MAX} attributes")));
+    }
     let (data, data_base64) = (fields.remove("data"), fields.remove("data_base64"));
     let mut attributes = BTreeMap::new();
     for (name, raw) in fields {
-        let text = match serde_json::from_str(raw.get()).map_err(refused)? {
-            serde_json::Value::Null => continue,
-            serde_json::Value::String(text) => text,
-            serde_json::Value::Bool(_) | serde_json::Value::Number(_) => raw.get().to_owned(),
-            serde_json::Value::Array(_) | serde_json::Value::Object(_) => {
+        let text = match raw.get().as_bytes().first() {
+            Some(b'n') => continue,
+            Some(b'"') => serde_json::from_str(raw.get()).map_err(refused)?,
+            Some(b'[' | b'{') => {
                 return Err(ApiError::invalid(format!(
                     "the attribute {name:?} is a list or an object; put it into data"
                 )));
             }
+            _ => raw.get().to_owned(),
         };
         attributes.insert(name, text);
     }

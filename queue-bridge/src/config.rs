@@ -183,6 +183,7 @@ impl QueueBridgeConfig {
         let mut settings = EngineSettings::new(dir);
         settings.storage_bytes_max = self.storage.0;
         settings.recent_bytes_max = self.memory.0.min(budget_bytes / 4);
+        settings.table_bytes_max = settings.table_bytes_max.min(budget_bytes / 8);
         settings.wal.segment_bytes = SEGMENT_BYTES;
         settings.wal.budget_bytes = self.wal.budget.0;
         settings

@@ -49,11 +49,11 @@ pub(crate) async fn list(State(state): State<ApiState>, target: Target, params: 
     let (from, limit) = PageParams::read(params)?;
     let engine = state.engine.clone();
     let most = PageSize { messages: limit, bytes: PAGE_BYTES_MAX };
-    let memory = state.answers.of(&target.tenant);
-    let turn = state.pages.acquire().await;
+    let share = state.shares.of(&target.tenant);
+    let turn = share.page_turn().await;
     let (dead_letters, next) = blocking(move || engine.dead_letters(target.subscription(), from, most)).await?;
     let bytes = dead_letters.iter().map(|letter| letter.message.stored_len() as u64).sum();
-    let answer = answers::json(&memory, bytes, DeadLetters { dead_letters, next }).await;
+    let answer = answers::json(&share.answers, bytes, DeadLetters { dead_letters, next }).await;
     drop(turn);
     answer
 }

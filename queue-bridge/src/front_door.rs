@@ -3,16 +3,15 @@
 //! Start: the port is bound, what is on disk is read back, threads run, the port is served. Stop: pulls that wait are
 //! answered, the listener, the upkeep of files, the log.
 
-use crate::answers::AnswerMemory;
 use crate::app::{self, HttpApp};
 use crate::config::{HTTP_KEY, QueueBridgeConfig};
 use crate::error::QueueBridgeError;
-use crate::limits::PAGES_AT_ONCE;
 use crate::metrics::{self, BrokerCounts, PushCounts};
 use crate::push::Pusher;
 use crate::rabbitmq::RabbitMq;
 use crate::rabbitmq::status::BrokerRoutes;
 use crate::routes::{Api, ApiState};
+use crate::tenant_shares::TenantShares;
 use crate::threads::Threads;
 use crate::traces::Traces;
 use crate::waiters::Waiters;
@@ -21,7 +20,6 @@ use service::{BindRequest, DataLock, Front, Listener, ListenerGroup, Neighbour, 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Semaphore;
 
 /// Its directory in the data directory of the process, with a lock of its own.
 const FOLDER: &str = "queue";
@@ -82,10 +80,9 @@ impl QueueBridge {
         let allows_private_webhooks = config.webhooks.allow_private;
         let traces = Arc::new(Traces::new(clock.clone()));
         let broker_routes = Arc::new(BrokerRoutes::new(&config.rabbitmq));
-        let answers = Arc::new(AnswerMemory::new(&budget));
-        let pages = Arc::new(Semaphore::new(PAGES_AT_ONCE));
-        let state =
-            ApiState { engine, waiters, clock, budget, traces, broker_routes, answers, pages, allows_private_webhooks };
+        // Webhooks get as many connections as a port, of the descriptors that the process keeps for itself.
+        let shares = Arc::new(TenantShares::new(&budget, surroundings.server.settings.connections_max));
+        let state = ApiState { engine, waiters, clock, budget, traces, broker_routes, shares, allows_private_webhooks };
         Ok(Prepared { http, state, threads, surroundings, lock })
     }
 
@@ -133,7 +130,7 @@ impl Prepared {
         let metrics = RequestMetrics::new(&registry, "queue_http");
         let front = Arc::new(Front::new(guard, auth, Arc::new(app::access)));
         let listeners = ListenerGroup::new();
-        let pusher = Pusher::new(state.clone(), PushCounts::new(&registry));
+        let pusher = Pusher::new(state.clone(), PushCounts::new(&registry), server.settings.connections_max / 2);
         listeners.spawn("push of messages", |_| pusher.run());
         let rabbitmq = RabbitMq { state: state.clone(), counts: BrokerCounts::new(&registry) };
         listeners.spawn("routes to RabbitMQ", |_| rabbitmq.run());

@@ -5,6 +5,12 @@ use std::time::Duration;
 
 /// Largest request body: what the engine takes in one publish, and what JSON and base64 add to it. A larger one is refused.
 pub(crate) const BODY_BYTES_MAX: u64 = 96 * MIB;
+/// Largest body of a request that settles messages.
+pub(crate) const SETTLE_BYTES_MAX: u64 = 16 * MIB;
+/// Largest body of any other request: settings, or the sequences of dead letters. It is parsed where sockets are served.
+pub(crate) const SETTINGS_BYTES_MAX: u64 = 160 * KIB;
+/// Longest error message. It may quote the request, so the rest is cut.
+pub(crate) const ERROR_BYTES_MAX: usize = 1024;
 /// Requests and answers up to this length are worked on where sockets are served; it takes well below a millisecond. Longer ones
 /// have a thread of their own.
 pub(crate) const INLINE_BYTES_MAX: u64 = 64 * KIB;
@@ -29,7 +35,9 @@ pub(crate) const PAGE_MESSAGES: usize = 100;
 /// Bytes of the messages of one page.
 pub(crate) const PAGE_BYTES_MAX: u64 = 16 * MIB;
 /// Pages that are read and written as JSON at once. Further readers wait for their turn: each holds some 16 MiB meanwhile.
-pub(crate) const PAGES_AT_ONCE: usize = 8;
+pub(crate) const PAGES_AT_ONCE: usize = 4;
+/// The same for one tenant.
+pub(crate) const PAGES_PER_TENANT: usize = 2;
 /// Names of webhooks that are looked up at once. Further ones wait: a server of names that does not answer holds a thread for each.
 pub(crate) const LOOKUPS_AT_ONCE: usize = 16;
 /// How long the disk may take to make an operation durable, before its outcome is called unknown.

@@ -2,12 +2,14 @@
 
 use crate::answers::off_loop;
 use crate::api_error::{ApiError, Reason};
+use crate::body::{self, WholeBody};
+use crate::bounded_json::{List, Object};
 use crate::cloud_events::{self, BinaryEvent, PREFIX};
 use crate::durable::wait_for;
+use crate::limits::BODY_BYTES_MAX;
 use crate::message_json::is_json;
 use crate::routes::{ApiState, Target};
 use crate::trace_headers::{TRACE_HEADERS, trace_name};
-use crate::{body, limits};
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
@@ -16,12 +18,12 @@ use base64::engine::general_purpose::STANDARD;
 use basics::{TenantName, Timestamp, carry_on};
 use bytes::Bytes;
 use http::{HeaderMap, StatusCode, header};
+use queue_engine::limits::{HEADERS_MAX, PUBLISH_MESSAGES_MAX};
 use queue_engine::{HeaderValue, Name, NewMessage, Published, Verdicts, When};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use service::clock::random_u64;
 use service::config::ConfigDuration;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -29,8 +31,10 @@ use tokio::sync::oneshot;
 /// What stands before the name of any other header that is to travel along.
 const HEADER_PREFIX: &str = "outrigger-header-";
 
-/// The work that a message is beside its payload, in bytes of payload.
-const MESSAGE_WORK_BYTES: u64 = 256;
+/// The memory of a parsed message without its texts.
+const MESSAGE_BYTES: usize = 256;
+/// The same of a header.
+const HEADER_BYTES: usize = 64;
 
 /// What became of a message.
 #[derive(Debug, Serialize)]
@@ -65,13 +69,12 @@ enum Asked {
 /// `POST …/messages`.
 pub(crate) async fn one(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
     let (parts, incoming) = request.into_parts();
-    let mut whole = body::read(incoming, &state.budget).await?;
-    // As it is understood, and as it is stored.
-    whole.reserve_copies(2).await?;
-    let (now, bytes) = (state.clock.now(), whole.bytes.clone());
-    let asked = off_loop(bytes.len() as u64, move || Asked::read(&parts.headers, bytes, now)).await??;
+    let mut whole = body::read_long(incoming, &state.shares.of(&target.tenant).memory, BODY_BYTES_MAX).await?;
+    let (now, work) = (state.clock.now(), parsing_work(&parts.headers, &whole));
+    let read = move || Asked::read(&parts.headers, &mut whole, now).map(|asked| (asked, whole));
+    let (asked, whole) = off_loop(work, read).await??;
     let message = match asked {
-        Asked::Many(messages) => return publish_many(&state, &target, messages).await,
+        Asked::Many(messages) => return publish_many(&state, &target, messages, whole).await,
         Asked::One(message) => message,
     };
     let id = message.id.clone();
@@ -86,18 +89,37 @@ pub(crate) async fn one(State(state): State<ApiState>, target: Target, request: 
     Ok((status, Json(Outcome::Stored { id, sequence, duplicate: is_duplicate, spooled })).into_response())
 }
 
+/// Estimates the bytes that parsing touches. Each message of a batch may get a copy of the request's headers.
+fn parsing_work(headers: &HeaderMap, whole: &WholeBody) -> u64 {
+    let header_bytes: usize = headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
+    (whole.bytes.len() * (1 + header_bytes / MESSAGE_BYTES)) as u64
+}
+
+/// The memory of a parsed message without its payload.
+fn overhead_bytes(message: &NewMessage) -> u64 {
+    let headers = message.headers.iter().map(|(name, value)| HEADER_BYTES + name.len() + value.bytes().len());
+    (MESSAGE_BYTES + message.ordering_key.as_ref().map_or(0, String::len) + headers.sum::<usize>()) as u64
+}
+
+/// Reserves that memory, and as much again for the stored form.
+fn charged(message: NewMessage, whole: &mut WholeBody) -> Result<NewMessage, ApiError> {
+    whole.charge(2 * overhead_bytes(&message)).map(|()| message)
+}
+
 impl Asked {
-    fn read(headers: &HeaderMap, body: Bytes, now: Timestamp) -> Result<Asked, ApiError> {
+    fn read(headers: &HeaderMap, whole: &mut WholeBody, now: Timestamp) -> Result<Asked, ApiError> {
+        let body = whole.bytes.clone();
         let content_type = header_text(headers, header::CONTENT_TYPE.as_str())?.unwrap_or_default();
         let essence = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
-        let finished = |event: BinaryEvent| {
+        let mut finished = |event: BinaryEvent| {
             let mut message = of_event(event, headers)?;
             add_options(&mut message, headers, now)?;
-            Ok(message)
+            charged(message, whole)
         };
         match essence.as_str() {
             "application/cloudevents-batch+json" => {
-                let events: Vec<Box<RawValue>> = body::json(&body)?;
+                let List::<&RawValue, PUBLISH_MESSAGES_MAX>(events) =
+                    serde_json::from_slice(&body).map_err(body::misunderstood)?;
                 let messages = events.iter().map(|raw| finished(cloud_events::from_structured(raw.get())?));
                 Ok(Asked::Many(messages.collect::<Result<Vec<_>, ApiError>>()?))
             }
@@ -226,7 +248,7 @@ pub(crate) fn new_id(now: Timestamp) -> String {
 #[serde(deny_unknown_fields)]
 struct Batch<'b> {
     #[serde(borrow)]
-    messages: Vec<BatchMessage<'b>>,
+    messages: List<BatchMessage<'b>, PUBLISH_MESSAGES_MAX>,
 }
 
 /// One of them.
@@ -236,7 +258,9 @@ struct BatchMessage<'b> {
     idempotency_key: Option<String>,
     ordering_key: Option<String>,
     content_type: Option<String>,
-    headers: BTreeMap<String, String>,
+    /// Parsed when the messages before it have been charged.
+    #[serde(borrow)]
+    headers: Option<&'b RawValue>,
     #[serde(borrow)]
     data: Option<&'b RawValue>,
     data_base64: Option<String>,
@@ -252,9 +276,8 @@ pub(crate) async fn batch(
     request: Request,
 ) -> Result<Response, ApiError> {
     let (parts, incoming) = request.into_parts();
-    let mut whole = body::read(incoming, &state.budget).await?;
-    whole.reserve_copies(2).await?;
-    let (now, bytes) = (state.clock.now(), whole.bytes.clone());
+    let mut whole = body::read_long(incoming, &state.shares.of(&target.tenant).memory, BODY_BYTES_MAX).await?;
+    let (now, bytes, work) = (state.clock.now(), whole.bytes.clone(), parsing_work(&parts.headers, &whole));
     let read = move || {
         let mut trace = Vec::new();
         for name in TRACE_HEADERS {
@@ -262,19 +285,21 @@ pub(crate) async fn batch(
         }
         let text = if bytes.trim_ascii().is_empty() { b"{}" } else { &bytes[..] };
         let Batch { messages } = serde_json::from_slice(text).map_err(body::misunderstood)?;
-        messages.into_iter().map(|message| message.read(&bytes, &trace, now)).collect::<Result<Vec<_>, ApiError>>()
+        let messages = messages.0.into_iter().map(|message| charged(message.read(&bytes, &trace, now)?, &mut whole));
+        messages.collect::<Result<Vec<_>, ApiError>>().map(|messages| (messages, whole))
     };
-    let messages = off_loop(whole.bytes.len() as u64, read).await??;
-    publish_many(&state, &target, messages).await
+    let (messages, whole) = off_loop(work, read).await??;
+    publish_many(&state, &target, messages, whole).await
 }
 
 impl BatchMessage<'_> {
     /// The message, in the trace of its request unless it has one of its own.
     fn read(self, body: &Bytes, trace: &[(String, HeaderValue)], now: Timestamp) -> Result<NewMessage, ApiError> {
         let (content_type, payload) = self.payload(body)?;
-        let has_trace = self.headers.keys().any(|name| trace_name(name).is_some());
-        let mut headers: Vec<_> =
-            self.headers.into_iter().map(|(name, text)| (name, HeaderValue::Text(text))).collect();
+        // The engine refuses a message with too many.
+        let Object::<String, HEADERS_MAX>(own) = body::json(self.headers.map_or("", RawValue::get).as_bytes())?;
+        let has_trace = own.keys().any(|name| trace_name(name).is_some());
+        let mut headers: Vec<_> = own.into_iter().map(|(name, text)| (name, HeaderValue::Text(text))).collect();
         if !has_trace {
             headers.extend_from_slice(trace);
         }
@@ -317,7 +342,12 @@ impl BatchMessage<'_> {
     }
 }
 
-async fn publish_many(state: &ApiState, target: &Target, mut messages: Vec<NewMessage>) -> Result<Response, ApiError> {
+async fn publish_many(
+    state: &ApiState,
+    target: &Target,
+    mut messages: Vec<NewMessage>,
+    whole: WholeBody,
+) -> Result<Response, ApiError> {
     let now = state.clock.now();
     messages.iter_mut().filter(|message| message.id.is_empty()).for_each(|message| message.id = new_id(now));
     let ids: Vec<String> = messages.iter().map(|message| message.id.clone()).collect();
@@ -327,7 +357,7 @@ async fn publish_many(state: &ApiState, target: &Target, mut messages: Vec<NewMe
         Ok(Published { sequence, is_duplicate }) => Outcome::Stored { id, sequence, duplicate: is_duplicate, spooled },
         Err(error) => Outcome::Refused { id, error: ApiError::from(error).into_reason() },
     });
-    Ok(Json(Outcomes { results: results.collect() }).into_response())
+    whole.answer(Outcomes { results: results.collect() }).await
 }
 
 /// Publishes, and waits until the messages are durable.
@@ -343,11 +373,11 @@ pub(crate) async fn publish_durably(
     };
     let began = state.clock.now();
     let (engine, of, published) = (state.engine.clone(), (tenant.clone(), topic.clone()), messages.clone());
-    let bytes = messages.iter().map(|message| message.payload.len() as u64 + MESSAGE_WORK_BYTES).sum();
+    let bytes = messages.iter().map(|message| message.payload.len() as u64 + overhead_bytes(message)).sum();
     off_loop(bytes, move || engine.publish(&of.0, &of.1, &published, Box::new(done))).await??;
     let verdicts = wait_for(receiver).await?;
     state.traces.published((tenant, topic), &messages, &verdicts, began);
     Ok(verdicts)
 }
 
-const _: () = assert!(limits::BODY_BYTES_MAX > queue_engine::limits::PUBLISH_BYTES_MAX);
+const _: () = assert!(BODY_BYTES_MAX > queue_engine::limits::PUBLISH_BYTES_MAX);

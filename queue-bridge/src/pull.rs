@@ -10,10 +10,11 @@ use crate::message_json::MessageBody;
 use crate::routes::{ApiState, Target};
 use axum::extract::{Request, State};
 use axum::response::Response;
-use basics::{ErrorClass, carry_on};
+use basics::{ErrorClass, TenantName, carry_on};
 use queue_engine::{Action, Delivery, PullRequest, Pulled, SubscriptionNumber};
 use serde::ser::SerializeSeq;
 use serde::{Deserialize, Serialize, Serializer};
+use service::BodyLimits;
 use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -87,19 +88,22 @@ pub(crate) async fn pull(
 ) -> Result<Response, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
     let asked: Asked = body::json(&whole.bytes)?;
+    drop(whole);
+    let share = state.shares.of(&target.tenant);
     let request = PullRequest {
         messages_max: asked.max_messages.unwrap_or(PULL_MESSAGES),
-        bytes_max: PULL_BYTES_MAX,
+        // An answer that can never fit would be refused at every pull.
+        bytes_max: PULL_BYTES_MAX.min(share.answers.limit_bytes() / 8),
         lease: asked.lease_ms.map(Duration::from_millis),
     };
     let wait = Duration::from_millis(asked.wait_ms).min(WAIT_MAX);
     let subscription = state.engine.subscribe(target.subscription())?;
-    let deliveries = messages_for_caller(&state, subscription, request, wait).await?;
+    let deliveries = messages_for_caller(&state, &target.tenant, subscription, request, wait).await?;
     let bytes = deliveries.iter().map(|delivery| delivery.message.stored_len() as u64).sum();
     let receipts: Vec<_> = deliveries.iter().map(|delivery| (delivery.receipt, Action::Release)).collect();
     state.traces.pulled(target.subscription(), &deliveries);
     let shown = Shown { deliveries, format: asked.format, topic: target.topic.to_string() };
-    let answer = answers::json(&state.answers.of(&target.tenant), bytes, Deliveries { messages: shown }).await;
+    let answer = answers::json(&share.answers, bytes, Deliveries { messages: shown }).await;
     if answer.is_err() {
         // Nobody was shown them: the next pull gets them, and it counts as no attempt.
         let released = state.engine.settle(target.subscription(), receipts, Box::new(|_| ()));
@@ -111,16 +115,17 @@ pub(crate) async fn pull(
 /// Messages for a caller of the API, who waits for some when there is a place to wait.
 async fn messages_for_caller(
     state: &ApiState,
+    tenant: &TenantName,
     subscription: SubscriptionNumber,
     request: PullRequest,
     wait: Duration,
 ) -> Result<Vec<Delivery>, ApiError> {
-    let found = next_messages(state, subscription, request, Duration::ZERO).await?;
+    let found = next_messages(state, tenant, subscription, request, Duration::ZERO).await?;
     if !found.is_empty() || wait.is_zero() {
         return Ok(found);
     }
     let Ok(place) = state.waiters.places.try_acquire() else { return Ok(found) };
-    let found = next_messages(state, subscription, request, wait).await;
+    let found = next_messages(state, tenant, subscription, request, wait).await;
     drop(place);
     found
 }
@@ -129,6 +134,7 @@ async fn messages_for_caller(
 /// many as there are subscriptions, and need no place.
 pub(crate) async fn next_messages(
     state: &ApiState,
+    tenant: &TenantName,
     subscription: SubscriptionNumber,
     request: PullRequest,
     wait: Duration,
@@ -139,7 +145,7 @@ pub(crate) async fn next_messages(
         // Listened to before the look, so that what comes in between is not missed.
         let mut woken = std::pin::pin!(wakener.notified());
         woken.as_mut().enable();
-        let next_due = match pull_now(state, subscription, request).await? {
+        let next_due = match pull_now(state, tenant, subscription, request).await? {
             Looked::Found(deliveries) => {
                 // There may be more, for the next one that waits.
                 wakener.notify_one();
@@ -160,18 +166,23 @@ pub(crate) async fn next_messages(
     }
 }
 
-enum Looked {
+/// Messages, or the time until the next one is due.
+pub(crate) enum Looked {
     Found(Vec<Delivery>),
     Nothing(Option<Duration>),
 }
 
-async fn pull_now(
+/// Pulls without waiting for messages.
+pub(crate) async fn pull_now(
     state: &ApiState,
+    tenant: &TenantName,
     subscription: SubscriptionNumber,
     request: PullRequest,
 ) -> Result<Looked, ApiError> {
     // Whoever has to pass over many messages does so on a thread where that holds up nobody.
     let mut is_long = false;
+    // Covers what was read from the disk until the lease is durable.
+    let mut read = None;
     loop {
         let (sender, receiver) = oneshot::channel();
         let done = move |outcome| {
@@ -189,6 +200,10 @@ async fn pull_now(
             }
             Pulled::Nothing { next_due } => return Ok(Looked::Nothing(next_due)),
             Pulled::Unread(group) => {
+                drop(read.take());
+                let budget = state.shares.of(tenant).answers.clone();
+                let bytes_max = group.bytes().min(budget.limit_bytes() / 2);
+                read = Some(BodyLimits { budget, bytes_max }.reserve(bytes_max).await?);
                 let engine = state.engine.clone();
                 blocking(move || engine.read(&group)).await?;
             }

@@ -6,28 +6,26 @@
 //!
 //! Start at [`Pusher::run`].
 
+use crate::answers::off_loop;
 use crate::cloud_events::{encoded, event_attributes, to_structured};
 use crate::durable::{blocking, durable};
 use crate::limits::PULL_BYTES_MAX;
 use crate::metrics::PushCounts;
-use crate::pull::next_messages;
+use crate::pull::{Looked, pull_now};
 use crate::routes::ApiState;
+use crate::tenant_shares::TenantShare;
 use crate::trace_headers::{TRACE_PARENT, TRACE_STATE, trace_name};
 use crate::traces::{Step, Work};
 use crate::webhook::{Webhook, WebhookFormat, may_lead_to};
 use crate::webhook_address::GuardedResolver;
-use basics::error_chain;
+use crate::webhook_clients::WebhookClients;
+use basics::{Reservation, error_chain};
 use bytes::Bytes;
 use http::{HeaderName, HeaderValue, Request, Response, StatusCode, Uri, header};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
 use queue_engine::{Action, DeadReason, Delivery, HeaderValue as StoredValue, NotedSubscription, PullRequest};
 use service::telemetry::TraceContext;
-use service::tls::{ClientTlsFiles, client_config};
 use service::{BodyLimits, Shutdown};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -49,19 +47,18 @@ const STOP_GRACE: Duration = Duration::from_secs(1);
 /// Beginning of an answer that is kept as the reason of a failure.
 const ANSWER_BYTES_MAX: usize = 200;
 
-type HttpClient = Client<HttpsConnector<HttpConnector<GuardedResolver>>, Full<Bytes>>;
-
 /// Pushes for all subscriptions that have a webhook.
 pub(crate) struct Pusher {
     state: ApiState,
-    client: HttpClient,
+    client: Arc<WebhookClients>,
     counts: PushCounts,
 }
 
 /// One subscription that is pushed.
 struct Push {
     state: ApiState,
-    client: HttpClient,
+    client: Arc<WebhookClients>,
+    share: Arc<TenantShare>,
     counts: PushCounts,
     target: NotedSubscription,
     webhook: Webhook,
@@ -76,19 +73,9 @@ struct Pause {
 }
 
 impl Pusher {
-    pub(crate) fn new(state: ApiState, counts: PushCounts) -> Pusher {
-        let mut http =
-            HttpConnector::new_with_resolver(GuardedResolver { allow_private: state.allows_private_webhooks });
-        http.enforce_http(false);
-        http.set_connect_timeout(Some(Duration::from_secs(10)));
-        let tls = client_config(&ClientTlsFiles::default()).unwrap_or_else(|error| {
-            // Nobody may have a webhook; whoever has one by https hears of it from each attempt.
-            tracing::debug!(error = error_chain(&error).as_str(), "webhooks by https will fail");
-            rustls::ClientConfig::builder().with_root_certificates(rustls::RootCertStore::empty()).with_no_client_auth()
-        });
-        let connector =
-            HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().wrap_connector(http);
-        let client = Client::builder(TokioExecutor::new()).pool_idle_timeout(Duration::from_secs(30)).build(connector);
+    pub(crate) fn new(state: ApiState, counts: PushCounts, idle_connections_max: usize) -> Pusher {
+        let resolver = GuardedResolver { allow_private: state.allows_private_webhooks };
+        let client = Arc::new(WebhookClients::new(resolver, idle_connections_max));
         Pusher { state, client, counts }
     }
 
@@ -100,8 +87,10 @@ impl Pusher {
         while !stop.is_requested() {
             let engine = self.state.engine.clone();
             let wanted = blocking(move || Ok(engine.noted_subscriptions())).await.unwrap_or_default();
+            let notes: HashMap<u32, &str> =
+                wanted.iter().map(|wanted| (wanted.number.0, wanted.note.as_str())).collect();
             running.retain(|number, (note, own_stop)| {
-                let is_wanted = wanted.iter().any(|wanted| wanted.number.0 == *number && wanted.note == *note);
+                let is_wanted = notes.get(number) == Some(&note.as_str());
                 if !is_wanted {
                     // It waits for the answers to what is on its way.
                     own_stop.request();
@@ -132,7 +121,8 @@ impl Pusher {
     fn push(&self, target: NotedSubscription, webhook: Webhook) -> Arc<Push> {
         let pause = Mutex::new(Pause { until: Instant::now(), next: PAUSE_MIN });
         let (state, client, counts) = (self.state.clone(), self.client.clone(), self.counts.clone());
-        Arc::new(Push { state, client, counts, target, webhook, pause })
+        let share = state.shares.of(&target.tenant);
+        Arc::new(Push { state, client, share, counts, target, webhook, pause })
     }
 }
 
@@ -159,6 +149,7 @@ impl Push {
     async fn run(self: Arc<Self>, own_stop: Shutdown) {
         let stop = self.state.waiters.stop.clone();
         let mut sending = JoinSet::new();
+        let (connections, wakener) = (self.share.pushes.fair_share(), self.state.waiters.of(self.target.number.0));
         while !stop.is_requested() && !own_stop.is_requested() {
             while sending.len() >= self.webhook.concurrency {
                 sending.join_next().await;
@@ -170,30 +161,48 @@ impl Push {
                 () = stop.requested() => continue,
                 () = own_stop.requested() => continue,
             }
+            let wanted = self.webhook.concurrency - sending.len();
+            let places: Vec<Reservation> = (0..wanted).map_while(|_| connections.try_reserve(1)).collect();
+            if places.is_empty() {
+                tokio::select! {
+                    Some(_) = sending.join_next() => {}
+                    () = tokio::time::sleep(PAUSE_MIN) => {}
+                }
+                continue;
+            }
             let request = PullRequest {
-                messages_max: self.webhook.concurrency - sending.len(),
+                messages_max: places.len(),
                 bytes_max: PULL_BYTES_MAX,
                 lease: Some(self.webhook.timeout() + LEASE_MARGIN),
             };
-            // A short wait, and none that is broken off: what is taken is sent.
-            match next_messages(&self.state, self.target.number, request, LOOK_INTERVAL).await {
-                Ok(deliveries) => {
-                    for delivery in deliveries {
-                        sending.spawn(self.clone().deliver(delivery));
+            let wait = match pull_now(&self.state, &self.target.tenant, self.target.number, request).await {
+                Ok(Looked::Found(deliveries)) => {
+                    for (delivery, place) in deliveries.into_iter().zip(places) {
+                        sending.spawn(self.clone().deliver(delivery, place));
                     }
+                    continue;
                 }
-                // The subscription was deleted, or the disk fails; whoever looks after subscriptions ends this task.
-                Err(_) => tokio::time::sleep(LOOK_INTERVAL).await,
+                Ok(Looked::Nothing(Some(due))) => due.clamp(Duration::from_millis(1), LOOK_INTERVAL),
+                // After an error too: if the subscription was deleted, the pusher ends this task.
+                Ok(Looked::Nothing(None)) | Err(_) => LOOK_INTERVAL,
+            };
+            drop(places);
+            // A wake-up that came during the pull has been stored.
+            tokio::select! {
+                () = wakener.notified() => {}
+                () = tokio::time::sleep(wait) => {}
+                () = stop.requested() => {}
             }
         }
         while sending.join_next().await.is_some() {}
     }
 
-    async fn deliver(self: Arc<Self>, delivery: Delivery) {
+    async fn deliver(self: Arc<Self>, delivery: Delivery, place: Reservation) {
         let receipt = delivery.receipt;
         let copies = if self.webhook.format == WebhookFormat::Structured { 3 } else { 1 };
-        let bytes = delivery.message.stored_len() as u64 * copies;
-        let limits = BodyLimits { budget: self.state.answers.of(&self.target.tenant), bytes_max: bytes };
+        // A message that is too large for the share would otherwise never be sent.
+        let bytes = (delivery.message.stored_len() as u64 * copies).min(self.share.answers.limit_bytes() / 4 * 3);
+        let limits = BodyLimits { budget: self.share.answers.clone(), bytes_max: bytes };
         let Ok(memory) = limits.reserve(bytes).await else {
             // Others need the memory for the moment.
             let release = vec![(receipt, Action::Release)];
@@ -202,8 +211,8 @@ impl Push {
             return;
         };
         let work = self.state.traces.handed_out(self.target.as_ref(), &delivery, Step::Push);
-        let outcome = self.send(&delivery, work.as_ref().map(Work::context)).await;
-        drop(memory);
+        let outcome = self.send(delivery, work.as_ref().map(Work::context)).await;
+        drop((memory, place));
         self.counts.note(match &outcome {
             Outcome::Taken => "taken",
             Outcome::Failed { .. } => "failed",
@@ -255,15 +264,17 @@ impl Push {
         tracing::warn!(topic, subscription, why, pause_ms, "a webhook cannot be reached; its messages wait");
     }
 
-    async fn send(&self, delivery: &Delivery, trace: Option<TraceContext>) -> Outcome {
+    async fn send(self: &Arc<Self>, delivery: Delivery, trace: Option<TraceContext>) -> Outcome {
         let uri: Option<Uri> = self.webhook.url.parse().ok();
         let Some(uri) = uri.filter(|uri| may_lead_to(uri, self.state.allows_private_webhooks)) else {
             // The configuration has changed since the address was given, and may change again.
             return Outcome::Unreachable { error: crate::webhook_address::REFUSED.to_owned() };
         };
-        let request = match self.request(uri, delivery, trace) {
-            Ok(request) => request,
-            Err(error) => return Outcome::Refused { error },
+        let (push, bytes) = (self.clone(), delivery.message.stored_len() as u64);
+        let request = match off_loop(bytes, move || push.request(uri, &delivery, trace)).await {
+            Ok(Ok(request)) => request,
+            Ok(Err(error)) => return Outcome::Refused { error },
+            Err(error) => return Outcome::Failed { error: error.message().to_owned(), delay: None },
         };
         let end = Instant::now() + self.webhook.timeout();
         match tokio::time::timeout_at(end, self.client.request(request)).await {
@@ -311,7 +322,8 @@ impl Push {
                 if !message.content_type().is_empty() {
                     request = request.header(header::CONTENT_TYPE, message.content_type());
                 }
-                message.payload()
+                // A copy, or a slow webhook would keep the whole batch of the message in memory.
+                Bytes::copy_from_slice(&message.payload())
             }
             WebhookFormat::Structured => {
                 request = request.header(header::CONTENT_TYPE, "application/cloudevents+json; charset=utf-8");

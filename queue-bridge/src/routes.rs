@@ -3,9 +3,9 @@
 //! Names are those of the field: a topic keeps messages, consumers of one subscription share them, a message is leased until
 //! it is settled.
 
-use crate::answers::AnswerMemory;
 use crate::api_error::ApiError;
 use crate::rabbitmq::status::BrokerRoutes;
+use crate::tenant_shares::TenantShares;
 use crate::traces::Traces;
 use crate::waiters::Waiters;
 use crate::{broker_routes, dead_letters, openapi, publish, pull, settle, subscriptions, topics};
@@ -20,7 +20,6 @@ use queue_engine::{Engine, Name, SubscriptionRef};
 use service::{Body, BoxError, Caller, ResponseBody};
 use std::collections::HashMap;
 use std::sync::Arc;
-use tokio::sync::Semaphore;
 use tower_service::Service;
 
 /// What the routes stand on.
@@ -32,10 +31,7 @@ pub(crate) struct ApiState {
     pub(crate) budget: MemoryBudget,
     pub(crate) traces: Arc<Traces>,
     pub(crate) broker_routes: Arc<BrokerRoutes>,
-    /// For what waits to be read by callers and webhooks.
-    pub(crate) answers: Arc<AnswerMemory>,
-    /// Turns of those who read pages of messages from the disk.
-    pub(crate) pages: Arc<Semaphore>,
+    pub(crate) shares: Arc<TenantShares>,
     /// Whether messages may be pushed to addresses of private networks.
     pub(crate) allows_private_webhooks: bool,
 }

@@ -1,12 +1,14 @@
 //! Settling what was pulled: done, again later, given up, extended.
 
+use crate::answers::off_loop;
 use crate::api_error::ApiError;
 use crate::body;
+use crate::bounded_json::List;
 use crate::durable::{durable, durable_off_loop};
-use crate::limits::{INLINE_RECEIPTS_MAX, RECEIPTS_MAX};
+use crate::limits::{INLINE_BYTES_MAX, INLINE_RECEIPTS_MAX, RECEIPTS_MAX, SETTLE_BYTES_MAX};
 use crate::routes::{ApiState, Target};
-use axum::Json;
 use axum::extract::{Request, State};
+use axum::response::Response;
 use queue_engine::{Action, DeadReason, Receipt, Settled, WhenDurable};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -35,7 +37,7 @@ enum ActionName {
 
 /// What became of each receipt, in order.
 #[derive(Debug, Serialize)]
-pub(crate) struct Results {
+struct Results {
     results: Vec<ResultBody>,
 }
 
@@ -80,13 +82,17 @@ pub(crate) async fn settle(
     State(state): State<ApiState>,
     target: Target,
     request: Request,
-) -> Result<Json<Results>, ApiError> {
-    let whole = body::read(request.into_body(), &state.budget).await?;
-    let asked: Vec<Asked> = body::json(&whole.bytes)?;
-    if asked.len() > RECEIPTS_MAX {
-        return Err(ApiError::invalid(format!("one request settles at most {RECEIPTS_MAX} messages")));
-    }
-    let actions = asked.iter().map(Asked::action).collect::<Result<Vec<_>, _>>()?;
+) -> Result<Response, ApiError> {
+    // Outside the tenant's share when it is short: a queue that is flooded must be able to drain.
+    let is_short = http_body::Body::size_hint(request.body()).exact().is_some_and(|bytes| bytes <= INLINE_BYTES_MAX);
+    let budget = if is_short { state.budget.clone() } else { state.shares.of(&target.tenant).memory.clone() };
+    let whole = body::read_long(request.into_body(), &budget, SETTLE_BYTES_MAX).await?;
+    let bytes = whole.bytes.clone();
+    let parse = move || {
+        let List::<Asked, RECEIPTS_MAX>(asked) = body::json(&bytes)?;
+        asked.iter().map(Asked::action).collect::<Result<Vec<_>, _>>().map(|actions| (asked, actions))
+    };
+    let (asked, actions) = off_loop(whole.bytes.len() as u64, parse).await??;
     let traced = if state.traces.are_idle() { Vec::new() } else { actions.clone() };
     let (engine, is_long) = (state.engine.clone(), actions.len() > INLINE_RECEIPTS_MAX);
     let settle = move |done: WhenDurable| engine.settle(target.subscription(), actions, done);
@@ -99,5 +105,5 @@ pub(crate) async fn settle(
     };
     let results = asked.into_iter().zip(settled);
     let results = results.map(|(asked, settled)| ResultBody { receipt: asked.receipt, result: result(settled) });
-    Ok(Json(Results { results: results.collect() }))
+    whole.answer(Results { results: results.collect() }).await
 }

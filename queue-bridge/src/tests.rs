@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod api;
+mod ceilings;
 mod cloud_events;
 mod house;
 mod openapi;

@@ -86,3 +86,6 @@ fn tell_change(told: &mut Option<&'static str>, refuses_for: Option<&'static str
         (_, _) => {}
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -4,22 +4,19 @@ use crate::answers;
 use crate::api_error::ApiError;
 use crate::body;
 use crate::durable::{blocking, durable};
-use crate::limits::{INLINE_BYTES_MAX, PAGE_BYTES_MAX, PAGE_MESSAGES, PAGE_MESSAGES_MAX};
+use crate::limits::{PAGE_BYTES_MAX, PAGE_MESSAGES, PAGE_MESSAGES_MAX};
 use crate::message_json::MessageBody;
 use crate::routes::{ApiState, Target, Tenant};
 use crate::subscriptions::SubscriptionBody;
-use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, Request, State};
 use axum::response::Response;
 use basics::Timestamp;
 use http::StatusCode;
+use queue_engine::limits::DEFINITION_BYTES;
 use queue_engine::{Message, Overflow, Page, PageSize, TopicSettings, TopicView};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::time::Duration;
-
-/// Topics that are written as JSON where sockets are served.
-const INLINE_TOPICS: usize = 20;
 
 /// Topics.
 #[derive(Debug, Serialize)]
@@ -97,6 +94,11 @@ impl From<&TopicSettings> for SettingsBody {
 }
 
 impl TopicBody {
+    /// About the most that it takes as JSON.
+    fn bytes(&self) -> u64 {
+        (1 + self.subscriptions.len() as u64) * DEFINITION_BYTES
+    }
+
     fn new(view: &TopicView, now: Timestamp) -> TopicBody {
         TopicBody {
             name: view.name.to_string(),
@@ -112,28 +114,26 @@ impl TopicBody {
 
 /// `GET …/topics`.
 pub(crate) async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) -> Result<Response, ApiError> {
-    let (now, engine, memory) = (state.clock.now(), state.engine.clone(), state.answers.of(&tenant));
+    let (now, engine, share) = (state.clock.now(), state.engine.clone(), state.shares.of(&tenant));
+    let _turn = share.page_turn().await;
     let topics = blocking(move || {
         let views = engine.topics(Some(&tenant));
         Ok(views.iter().map(|view| TopicBody::new(view, now)).collect::<Vec<TopicBody>>())
     });
     let topics = topics.await?;
-    let bytes = if topics.len() > INLINE_TOPICS { INLINE_BYTES_MAX + 1 } else { 0 };
-    answers::json(&memory, bytes, Topics { topics }).await
+    answers::json(&share.answers, topics.iter().map(TopicBody::bytes).sum(), Topics { topics }).await
 }
 
 /// `GET …/topics/{topic}`.
-pub(crate) async fn show(State(state): State<ApiState>, target: Target) -> Result<Json<TopicBody>, ApiError> {
-    let view = state.engine.topic(&target.tenant, &target.topic)?;
-    Ok(Json(TopicBody::new(&view, state.clock.now())))
+pub(crate) async fn show(State(state): State<ApiState>, target: Target) -> Result<Response, ApiError> {
+    let share = state.shares.of(&target.tenant);
+    let _turn = share.page_turn().await;
+    let topic = TopicBody::new(&state.engine.topic(&target.tenant, &target.topic)?, state.clock.now());
+    answers::json(&share.answers, topic.bytes(), topic).await
 }
 
 /// `PUT …/topics/{topic}`.
-pub(crate) async fn set(
-    State(state): State<ApiState>,
-    target: Target,
-    request: Request,
-) -> Result<Json<TopicBody>, ApiError> {
+pub(crate) async fn set(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
     let changes: ChangesBody = body::json(&whole.bytes)?;
     durable(|done| state.engine.change_topic(&target.tenant, &target.topic, |of| changes.apply(of), done)).await?;
@@ -193,11 +193,11 @@ pub(crate) async fn browse(
     let (from, limit) = PageParams::read(params)?;
     let engine = state.engine.clone();
     let most = PageSize { messages: limit, bytes: PAGE_BYTES_MAX };
-    let memory = state.answers.of(&target.tenant);
-    let turn = state.pages.acquire().await;
+    let share = state.shares.of(&target.tenant);
+    let turn = share.page_turn().await;
     let Page { messages, next } = blocking(move || engine.browse(&target.tenant, &target.topic, from, most)).await?;
     let bytes = messages.iter().map(|message| message.stored_len() as u64).sum();
-    let answer = answers::json(&memory, bytes, Messages { messages, next }).await;
+    let answer = answers::json(&share.answers, bytes, Messages { messages, next }).await;
     drop(turn);
     answer
 }

@@ -19,8 +19,8 @@ use crate::clocks::Now;
 use crate::edit::Edit;
 use crate::engine::{ENTRY_MARK, Engine, Shared};
 use crate::limits::{
-    CHANGED_AT_ONCE, FREE_BYTES_MIN, PART_BYTES, REPLAY_BYTES, RETRY_PAUSE_MAX, RETRY_PAUSE_MIN, ROOM_PAUSE,
-    SEAL_BYTES, STATE_AGE_MAX, STATE_BYTES_MAX,
+    FREE_BYTES_MIN, PART_BYTES, REPLAY_BYTES, RETRY_PAUSE_MAX, RETRY_PAUSE_MIN, ROOM_PAUSE, SEAL_BYTES, STATE_AGE_MAX,
+    STATE_BYTES_MAX,
 };
 use crate::message::Message;
 use crate::part::{Part, PartWriter, path_of};
@@ -107,7 +107,10 @@ impl Engine {
     /// When the disk fails. Nothing is lost by it; the next call tries again.
     pub fn keep_house(&self) -> Result<bool, QueueError> {
         let mut upkeep = self.shared.upkeep.lock().unwrap_or_else(PoisonError::into_inner);
-        drop(std::mem::take(&mut self.shared.lock().remains));
+        // Two statements, so that the lock is released first.
+        let remains = std::mem::take(&mut self.shared.lock().remains);
+        drop(remains);
+        self.limit_ids();
         // A log that refuses them may need this very checkpoint.
         carry_on(self.store_clocks(), "the next look tries again");
         carry_on(self.end_expired(&mut upkeep), "the next look tries again");
@@ -148,16 +151,6 @@ impl Engine {
         self.prune_ids();
         let ends = self.shared.lock().ends();
         self.plans(&ends).any(|plan| plan.frees)
-    }
-
-    /// Forgets idempotency keys whose time is over, some at a time.
-    fn prune_ids(&self) {
-        let (now, topics) = (self.shared.now().steady, self.shared.lock().ends());
-        for (topic, _) in topics {
-            let prune =
-                || self.shared.lock().topics.get_mut(&topic).is_none_or(|topic| topic.ids.prune(now, CHANGED_AT_ONCE));
-            while !prune() {}
-        }
     }
 
     /// What is to become of each topic, as far as its messages go up to here. One topic at a time.

@@ -75,7 +75,7 @@ impl Engine {
             if let (Some(message), OpenState::Dead(reason)) = (message, open.state) {
                 bytes += message.bytes().len() as u64;
                 let (error, attempts, dead_since) = (open.error.into(), open.attempts, now.shown(open.due));
-                letters.push(DeadLetter { message, reason, error, attempts, dead_since });
+                letters.push(DeadLetter { message: message.detached(), reason, error, attempts, dead_since });
             }
         }
         Ok((letters, None))

@@ -207,6 +207,13 @@ pub struct UnreadGroup {
     pub(crate) index: usize,
 }
 
+impl UnreadGroup {
+    /// The memory that it takes when it is read.
+    pub fn bytes(&self) -> u64 {
+        self.part.groups.get(self.index).map_or(0, |group| group.bytes.into())
+    }
+}
+
 impl Engine {
     /// Takes nothing more. The threads of the log write what waits, and end.
     pub fn close(&self) {

@@ -22,7 +22,7 @@ pub enum QueueError {
     #[error("{0}")]
     Invalid(String),
     /// The message can never be taken.
-    #[error("a message of {} is too large; at most {} are taken", ByteSize(*bytes), ByteSize(*limit_bytes))]
+    #[error("a message or batch of {} is too large; at most {} are taken", ByteSize(*bytes), ByteSize(*limit_bytes))]
     TooLarge {
         /// Its length with headers.
         bytes: u64,

@@ -1,5 +1,5 @@
 //! Ends what time has ended, whether somebody pulls or not: open messages whose time is over, and dead letters beyond what their
-//! subscription keeps.
+//! subscription keeps. Idempotency keys are forgotten here too.
 //!
 //! Messages that no subscription has looked at need nothing: whether they have expired follows from the time
 //! ([`crate::expiries`]), and their parts are freed once all in them have.
@@ -8,9 +8,11 @@ use crate::QueueError;
 use crate::checkpoint::Upkeep;
 use crate::clocks::Now;
 use crate::engine::{Changes, Engine};
-use crate::limits::{CHANGED_AT_ONCE, LOOKED_AT_ONCE};
+use crate::limits::{CHANGED_AT_ONCE, ID_BYTES, IDS_PER_TOPIC_MAX, LOOKED_AT_ONCE};
 use crate::pull::release_key;
-use std::collections::BTreeSet;
+use crate::shares::fair_cut;
+use basics::TenantName;
+use std::collections::{BTreeSet, HashMap};
 
 /// Subscriptions that one call looks at. The next one goes on behind them.
 const LOOKED_AT_MAX: usize = 40 * LOOKED_AT_ONCE;
@@ -39,6 +41,47 @@ impl Engine {
             }
         }
         Ok(())
+    }
+
+    /// Forgets idempotency keys that have expired.
+    pub(crate) fn prune_ids(&self) {
+        let topics: Vec<u32> = self.shared.lock().topics.keys().copied().collect();
+        topics.into_iter().for_each(|topic| self.prune_ids_of(topic, IDS_PER_TOPIC_MAX));
+    }
+
+    /// Forgets idempotency keys early when they exceed their memory: the oldest of the tenants and topics that have the most.
+    pub(crate) fn limit_ids(&self) {
+        let limit = usize::try_from(self.shared.settings.table_bytes_max / ID_BYTES).unwrap_or(usize::MAX);
+        let mut state = self.shared.lock();
+        state.new_id_count = 0;
+        if state.topics.values().map(|topic| topic.ids.count()).sum::<usize>() <= limit {
+            return;
+        }
+        let mut by_tenant: HashMap<TenantName, Vec<(u32, usize)>> = HashMap::new();
+        for (id, topic) in &state.topics {
+            by_tenant.entry(topic.tenant.clone()).or_default().push((*id, topic.ids.count()));
+        }
+        drop(state);
+        let totals = by_tenant.values().map(|topics| topics.iter().map(|(_, count)| count).sum());
+        let tenant_max = fair_cut(totals.collect(), limit);
+        for topics in by_tenant.into_values() {
+            let topic_max = fair_cut(topics.iter().map(|(_, count)| *count).collect(), tenant_max);
+            for (topic, _) in topics.into_iter().filter(|(_, count)| *count > topic_max) {
+                self.prune_ids_of(topic, topic_max);
+            }
+        }
+    }
+
+    fn prune_ids_of(&self, topic: u32, kept_max: usize) {
+        let now = self.shared.now().steady;
+        loop {
+            let mut state = self.shared.lock();
+            let Some(topic) = state.topics.get_mut(&topic) else { return };
+            if topic.ids.prune(now, kept_max, CHANGED_AT_ONCE) {
+                topic.ids.shrink();
+                return;
+            }
+        }
     }
 
     /// Ends some of what has expired; returns how many.

@@ -4,7 +4,7 @@
 
 use crate::QueueError;
 use crate::bytes_at::{Reader, put_text};
-use crate::limits::{FIELD_BYTES_MAX, FILTER_DEPTH_MAX, FILTER_NODES_MAX};
+use crate::limits::{FIELD_BYTES_MAX, FILTER_BYTES_MAX, FILTER_DEPTH_MAX, FILTER_NODES_MAX};
 use crate::message::Message;
 
 /// Bytes of headers that are worth a step.
@@ -56,12 +56,19 @@ impl Filter {
     /// Passes when it is within the ceilings.
     pub(crate) fn check(&self) -> Result<(), QueueError> {
         let mut nodes = 0;
-        if self.is_within(FILTER_DEPTH_MAX, &mut nodes) {
+        if self.is_within(FILTER_DEPTH_MAX, &mut nodes) && self.stored_len() <= FILTER_BYTES_MAX {
             return Ok(());
         }
         Err(QueueError::Invalid(format!(
-            "a filter has at most {FILTER_NODES_MAX} conditions, {FILTER_DEPTH_MAX} levels and texts of {FIELD_BYTES_MAX} bytes"
+            "a filter has at most {FILTER_NODES_MAX} conditions, {FILTER_DEPTH_MAX} levels, texts of {FIELD_BYTES_MAX} bytes \
+             and {FILTER_BYTES_MAX} bytes in all"
         )))
+    }
+
+    pub(crate) fn stored_len(&self) -> usize {
+        let mut bytes = Vec::new();
+        self.write(&mut bytes);
+        bytes.len()
     }
 
     fn is_within(&self, depth: usize, nodes: &mut usize) -> bool {

@@ -36,15 +36,27 @@ impl KnownIds {
         self.by_id.insert(known.fingerprint.id, known);
         self.in_order.push_back((known.at, known.fingerprint.id));
         // Two for each that comes: those whose time is over become fewer.
-        self.prune(known.at, 2);
+        self.prune(known.at, IDS_PER_TOPIC_MAX, 2);
     }
 
-    /// Forgets keys whose time is over, and the oldest beyond the limit, so many at the most. Tells whether none is left of them.
-    pub(crate) fn prune(&mut self, now: Timestamp, count_max: usize) -> bool {
+    pub(crate) fn count(&self) -> usize {
+        self.in_order.len()
+    }
+
+    /// Frees the memory of forgotten keys, when most of it is unused.
+    pub(crate) fn shrink(&mut self) {
+        if self.in_order.capacity() > 3 * self.count() {
+            self.in_order.shrink_to_fit();
+            self.by_id.shrink_to_fit();
+        }
+    }
+
+    /// Forgets up to `count_max` keys that have expired or are the oldest beyond `kept_max`. Tells whether none of those is left.
+    pub(crate) fn prune(&mut self, now: Timestamp, kept_max: usize, count_max: usize) -> bool {
         let oldest_kept = now.saturating_sub(IDS_WINDOW);
         for _ in 0..count_max {
             let is_over = |(at, _): &mut (Timestamp, u128)| *at <= oldest_kept;
-            let is_full = self.in_order.len() > IDS_PER_TOPIC_MAX;
+            let is_full = self.in_order.len() > kept_max;
             let Some((at, id)) = self.in_order.pop_front_if(|oldest| is_full || is_over(oldest)) else { return true };
             self.pruned += 1;
             // A key that was used again since is remembered for its later use.

@@ -36,6 +36,7 @@ mod pull;
 mod receipt;
 mod settings;
 mod settle;
+mod shares;
 mod snapshot;
 mod state;
 mod state_file;

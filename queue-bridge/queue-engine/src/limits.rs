@@ -21,18 +21,24 @@ pub const FIELD_BYTES_MAX: usize = 1024;
 /// Longest name of a topic or subscription.
 pub const NAME_BYTES_MAX: usize = 128;
 
-/// Topics of all tenants. At the ceiling a new one is refused.
-pub const TOPICS_MAX: usize = 10_000;
+/// What a topic or a subscription counts against [`crate::EngineSettings::table_bytes_max`], without its filter and note. Most of it
+/// is for its metrics. At the ceiling a new one is refused.
+pub const DEFINITION_BYTES: u64 = 8 * KIB;
+/// What an open message counts. At the ceiling the subscriptions of a tenant that is beyond its share hand out no new messages.
+pub const OPEN_MESSAGE_BYTES: u64 = 256;
+/// What an idempotency key counts. At the ceiling the tenants and topics with the most keys forget their oldest early.
+pub const ID_BYTES: u64 = 160;
+/// Largest size of each of these three tables, however much memory there is: every checkpoint writes them.
+pub const TABLE_BYTES_MAX: u64 = 512 * MIB;
+/// The last part of the disk space and of the memory for recent messages, which is left to tenants that hold little.
+pub const SPARE_SHARE: u64 = 16;
 /// Subscriptions of one topic. At the ceiling a new one is refused.
 pub const SUBSCRIPTIONS_PER_TOPIC_MAX: usize = 100;
 /// Messages below the cursor of one subscription that are not settled: in flight, waiting, dead. At the ceiling the
 /// subscription hands out no new message until some of them are settled or deleted.
 pub const OPEN_PER_SUBSCRIPTION_MAX: usize = 100_000;
-/// The same over all subscriptions: some 200 bytes each. At the ceiling only those subscriptions are held back that have more
-/// than [`OPEN_SHARE`], so that one tenant's do not stop another's.
-pub const OPEN_MAX: usize = 2_000_000;
 /// Open messages that every subscription may have, whatever the others do.
-pub const OPEN_SHARE: usize = 1_000;
+pub const OPEN_SHARE: usize = 16;
 /// Dead letters of one subscription. Beyond it the oldest expire, so that they never take all the places of open messages.
 pub const DEAD_PER_SUBSCRIPTION_MAX: usize = OPEN_PER_SUBSCRIPTION_MAX / 2;
 /// Dead letters that one request may name. More are refused; there are requests for all of them, and by reason.
@@ -65,6 +71,8 @@ pub const DELAY_MAX: Duration = Duration::from_secs(365 * 86_400);
 pub const FILTER_DEPTH_MAX: usize = 8;
 /// Conditions of a filter.
 pub const FILTER_NODES_MAX: usize = 64;
+/// Length of a filter as it is stored.
+pub const FILTER_BYTES_MAX: usize = 8 * 1024;
 
 /// A part is read in groups of about this length.
 pub const GROUP_BYTES: u64 = 256 * KIB;
@@ -96,7 +104,7 @@ pub const SETTLE_SHARE: u64 = 4;
 /// Free disk space below which publishes are refused. The log goes on for settles until its own reserve.
 pub const FREE_BYTES_MIN: u64 = 256 * MIB;
 
-/// Longest state file that is read: `OPEN_MAX` open messages with their errors, and all keys.
+/// Longest state file that is read: all open messages with their errors, and all keys.
 pub const STATE_BYTES_MAX: u64 = 4 * 1024 * MIB;
 
 const _: () = assert!(MESSAGE_BYTES_MAX <= PUBLISH_BYTES_MAX);

@@ -142,7 +142,8 @@ impl HeaderValue {
         }
     }
 
-    fn bytes(&self) -> &[u8] {
+    /// The value without its type.
+    pub fn bytes(&self) -> &[u8] {
         match self {
             HeaderValue::Text(text) => text.as_bytes(),
             HeaderValue::Amqp { bytes, .. } => bytes,
@@ -211,7 +212,12 @@ impl Encoded {
         let bytes = Bytes::from(self.bytes);
         let ends = self.begins.iter().skip(1).copied().chain([bytes.len()]);
         let placed = self.begins.iter().zip(ends).zip(sequences).filter(|(_, sequence)| sequence.is_some());
-        placed.map(|((begin, end), _)| Message(bytes.slice(*begin..end))).collect()
+        let messages: Vec<Message> = placed.map(|((begin, end), _)| Message(bytes.slice(*begin..end))).collect();
+        // One new message would keep all duplicates of its batch in memory, uncounted.
+        if messages.iter().map(Message::stored_len).sum::<usize>() < bytes.len() / 2 {
+            return messages.iter().map(Message::detached).collect();
+        }
+        messages
     }
 }
 
@@ -233,6 +239,11 @@ impl Message {
             messages.push(Message::split_from(&mut bytes)?);
         }
         Some(messages)
+    }
+
+    /// A copy that does not keep the rest of its batch or group in memory.
+    pub(crate) fn detached(&self) -> Message {
+        Message(Bytes::copy_from_slice(&self.0))
     }
 
     pub(crate) fn bytes(&self) -> &Bytes {

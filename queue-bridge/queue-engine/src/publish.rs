@@ -5,11 +5,14 @@ use crate::clocks::Now;
 use crate::edit::Edit;
 use crate::engine::{ENTRY_MESSAGES, Engine, Shared};
 use crate::ids::KnownId;
-use crate::limits::{DELAY_MAX, PUBLISH_BYTES_MAX, PUBLISH_MESSAGES_MAX, SETTLE_SHARE, TOPICS_MAX};
+use crate::limits::{
+    DEFINITION_BYTES, DELAY_MAX, ID_BYTES, PUBLISH_BYTES_MAX, PUBLISH_MESSAGES_MAX, SETTLE_SHARE, SPARE_SHARE,
+};
 use crate::message::{Encoded, Fingerprint, NewMessage};
 use crate::name::Name;
 use crate::settings::{Overflow, TopicSettings};
 use crate::state::State;
+use crate::topic::Topic;
 use basics::{TenantName, Timestamp};
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -142,13 +145,22 @@ impl Shared {
         done: crate::engine::WhenDurable,
     ) -> Result<u32, QueueError> {
         let known = state.topic_id(tenant, name).ok();
-        if known.is_none() && state.topics.len() >= TOPICS_MAX {
-            return Err(QueueError::TooMany { what: "topics", limit: TOPICS_MAX });
+        if known.is_none() {
+            self.admit_definition(state, tenant, DEFINITION_BYTES)?;
         }
         let id = known.unwrap_or(state.next_topic);
         let (tenant, name) = (tenant.clone(), name.clone());
         self.change(state, Edit::Topic { id, next: 1, tenant, name, created_at: now, settings }, done)?;
         Ok(id)
+    }
+
+    /// Passes when the topics and subscriptions of a tenant may take `bytes` more.
+    pub(crate) fn admit_definition(&self, state: &State, tenant: &TenantName, bytes: u64) -> Result<(), QueueError> {
+        if state.definitions.admits(tenant, bytes, self.settings.table_bytes_max) {
+            return Ok(());
+        }
+        let limit = usize::try_from(self.settings.table_bytes_max / DEFINITION_BYTES).unwrap_or(usize::MAX);
+        Err(QueueError::TooMany { what: "topics and subscriptions within memory.budget", limit })
     }
 
     /// Passes when there is room for a publish. What settles messages has room left beyond it.
@@ -170,25 +182,33 @@ impl Shared {
         if self.is_disk_full.load(Ordering::Relaxed) {
             return Err(QueueError::DiskFull);
         }
+        let Some(topic) = state.topics.get(&id) else { return Ok(()) };
+        // Of the spare part of a ceiling a tenant may hold only as much as it leaves. Topics are summed only there.
+        let fits = |used: u64, limit: u64, size: fn(&Topic) -> u64| {
+            let held = || state.topics.values().filter(|other| other.tenant == topic.tenant).map(size).sum::<u64>();
+            limit.checked_sub(used).is_some_and(|left| left >= limit / SPARE_SHARE || left >= held() + bytes)
+        };
         let recent_bytes = state.recent_bytes + bytes;
         let log = self.wal.stats();
         let has_log = log.used_bytes + bytes <= log.limit_bytes - log.limit_bytes / SETTLE_SHARE;
         // An empty memory takes the largest publish, whatever its ceiling.
-        let has_memory = state.recent_bytes == 0 || recent_bytes <= self.settings.recent_bytes_max;
+        let has_memory = state.recent_bytes == 0
+            || fits(recent_bytes + state.new_id_count * ID_BYTES, self.settings.recent_bytes_max, |topic| {
+                topic.recent_bytes
+            });
         if !has_log || !has_memory || !self.reserve(recent_bytes) {
             return Err(QueueError::Busy);
         }
         let full = |used_bytes, limit_bytes, key| Err(QueueError::Full { used_bytes, limit_bytes, key });
         let used_bytes = self.stored_bytes.load(Ordering::Relaxed) + recent_bytes;
-        if used_bytes > self.settings.storage_bytes_max {
+        if !fits(used_bytes, self.settings.storage_bytes_max, |topic| topic.stored_bytes + topic.recent_bytes) {
             return full(used_bytes, self.settings.storage_bytes_max, "queue.storage");
         }
-        let Some(topic) = state.topics.get(&id) else { return Ok(()) };
         let used_bytes = topic.stored_bytes + topic.recent_bytes + bytes;
-        match topic.settings.bytes_max {
-            Some(most) if used_bytes > most && topic.settings.overflow == Overflow::Refuse => {
-                full(used_bytes, most, "bytes_max of the topic")
-            }
+        match topic.settings.bytes_max.filter(|_| topic.settings.overflow == Overflow::Refuse) {
+            // Waiting would never help.
+            Some(limit_bytes) if bytes > limit_bytes => Err(QueueError::TooLarge { bytes, limit_bytes }),
+            Some(most) if used_bytes > most => full(used_bytes, most, "bytes_max of the topic"),
             Some(_) | None => Ok(()),
         }
     }
@@ -251,6 +271,7 @@ impl Shared {
         topic.next += count as u64;
         topic.counts.published += count as u64;
         topic.counts.duplicates += duplicates;
+        state.new_id_count += new_ids.len() as u64;
         new_ids.into_iter().for_each(|known| topic.ids.add(known));
         for message in messages {
             state.recent_bytes += message.bytes().len() as u64;

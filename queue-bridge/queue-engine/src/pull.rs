@@ -9,7 +9,7 @@ use crate::clocks::{Moment, Now};
 use crate::edit::Edit;
 use crate::engine::{Changes, Engine, SubscriptionRef, UnreadGroup, WhenDurable};
 use crate::limits::{
-    LEASE_MAX, OPEN_MAX, OPEN_PER_SUBSCRIPTION_MAX, OPEN_SHARE, PULL_MESSAGES_MAX, SCAN_STEPS_MAX,
+    LEASE_MAX, OPEN_MESSAGE_BYTES, OPEN_PER_SUBSCRIPTION_MAX, OPEN_SHARE, PULL_MESSAGES_MAX, SCAN_STEPS_MAX,
     SUBSCRIPTIONS_PER_TOPIC_MAX,
 };
 use crate::message::Message;
@@ -103,6 +103,8 @@ impl Engine {
         if known.is_none() && count >= SUBSCRIPTIONS_PER_TOPIC_MAX {
             return Err(QueueError::TooMany { what: "subscriptions of a topic", limit: SUBSCRIPTIONS_PER_TOPIC_MAX });
         }
+        let before = known.and_then(|id| state.subscriptions.get(&id)).map_or(0, |known| known.settings.memory_bytes());
+        self.shared.admit_definition(state, of.tenant, settings.memory_bytes().saturating_sub(before))?;
         let id = known.unwrap_or(state.next_subscription);
         let (name, created_at) = (of.subscription.clone(), self.shared.now().wall);
         let edit = Edit::Subscription { id, topic, next, name, created_at, settings };
@@ -134,6 +136,7 @@ impl Engine {
             request,
             now,
             lease_until,
+            open_max: self.shared.settings.table_bytes_max / OPEN_MESSAGE_BYTES,
             changes: Changes::new(&mut state, subscription.0),
             deliveries: Vec::new(),
             bytes: 0,
@@ -177,6 +180,8 @@ struct Selection<'s> {
     request: PullRequest,
     now: Now,
     lease_until: Timestamp,
+    /// Open messages of all tenants.
+    open_max: u64,
     changes: Changes<'s>,
     deliveries: Vec<Delivery>,
     bytes: u64,
@@ -195,7 +200,8 @@ impl Selection<'_> {
             let (due, cursor) = (subscription.first_due(self.now), subscription.next);
             let open_count = subscription.open_count();
             let is_full = open_count >= OPEN_PER_SUBSCRIPTION_MAX
-                || (open_count >= OPEN_SHARE && self.changes.state.open_count >= OPEN_MAX);
+                || (open_count >= OPEN_SHARE
+                    && !self.changes.state.open.admits(&subscription.tenant, 1, self.open_max));
             let found = match self.changes.state.next_message(self.topic, due.unwrap_or(cursor)) {
                 Next::Unread(part, index) => return Stop::Unread(UnreadGroup { part, index }),
                 Next::Message(message) => Some(message),

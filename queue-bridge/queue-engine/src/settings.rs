@@ -2,7 +2,7 @@
 
 use crate::QueueError;
 use crate::filter::Filter;
-use crate::limits::{LEASE_MAX, NOTE_BYTES_MAX};
+use crate::limits::{DEFINITION_BYTES, LEASE_MAX, NOTE_BYTES_MAX, SEAL_BYTES, TABLE_BYTES_MAX};
 use basics::GIB;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -19,6 +19,8 @@ pub struct EngineSettings {
     pub storage_bytes_max: u64,
     /// Memory that recent messages may take before publishes are refused.
     pub recent_bytes_max: u64,
+    /// Memory for each of three tables, which tenants share: topics and subscriptions, open messages, idempotency keys.
+    pub table_bytes_max: u64,
 }
 
 impl EngineSettings {
@@ -26,7 +28,13 @@ impl EngineSettings {
     pub fn new(dir: impl Into<PathBuf>) -> EngineSettings {
         let dir = dir.into();
         let wal = WalSettings::new(dir.join("wal"));
-        EngineSettings { dir, wal, storage_bytes_max: 16 * GIB, recent_bytes_max: 4 * crate::limits::SEAL_BYTES }
+        EngineSettings {
+            dir,
+            wal,
+            storage_bytes_max: 16 * GIB,
+            recent_bytes_max: 4 * SEAL_BYTES,
+            table_bytes_max: TABLE_BYTES_MAX,
+        }
     }
 }
 
@@ -108,6 +116,11 @@ impl SubscriptionSettings {
             return refused("the settings of this subscription are too long");
         }
         self.filter.as_ref().map_or(Ok(()), Filter::check)
+    }
+
+    /// The memory that a subscription with these checked settings counts for.
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        DEFINITION_BYTES + (self.note.len() + self.filter.as_ref().map_or(0, Filter::stored_len)) as u64
     }
 
     /// The pause after so many attempts: doubled each time, within the bounds, and up to a fifth shorter, so that

@@ -8,9 +8,11 @@ use crate::clocks::StoredClocks;
 use crate::edit::Edit;
 use crate::group_cache::GroupCache;
 use crate::ids::KnownId;
+use crate::limits::DEFINITION_BYTES;
 use crate::message::Message;
 use crate::name::Name;
 use crate::part::Part;
+use crate::shares::Shares;
 use crate::subscription::{Alive, Subscription};
 use crate::topic::{Place, Topic};
 use basics::{TenantName, Timestamp};
@@ -29,8 +31,12 @@ pub(crate) struct State {
     pub(crate) next_part: u64,
     /// Of messages in memory.
     pub(crate) recent_bytes: u64,
+    /// Idempotency keys added since upkeep last held them to their ceiling. Until then they count as recent messages do.
+    pub(crate) new_id_count: u64,
     /// Open messages of all subscriptions.
-    pub(crate) open_count: usize,
+    pub(crate) open: Shares,
+    /// Bytes that topics and subscriptions count for.
+    pub(crate) definitions: Shares,
     pub(crate) cache: GroupCache,
     /// What was deleted, until it is freed where nobody waits for it: that may be millions of messages.
     pub(crate) remains: Vec<Remains>,
@@ -72,7 +78,9 @@ impl State {
             next_subscription: 1,
             next_part: 1,
             recent_bytes: 0,
-            open_count: 0,
+            new_id_count: 0,
+            open: Shares::default(),
+            definitions: Shares::default(),
             cache: GroupCache::default(),
             remains: Vec::new(),
             clocks: StoredClocks::default(),
@@ -127,6 +135,9 @@ impl State {
                 if let Some(other) = self.names.get(&key).copied().filter(|other| *other != id) {
                     self.remove_topic(other);
                 }
+                if !self.topics.contains_key(&id) {
+                    self.definitions.resize(&key.0, 0, DEFINITION_BYTES);
+                }
                 let make = || Topic::new(key.0.clone(), key.1.clone(), created_at);
                 let topic = self.topics.entry(id).or_insert_with(make);
                 topic.next = topic.next.max(next);
@@ -139,13 +150,16 @@ impl State {
                 self.next_subscription = self.next_subscription.max(id + 1);
                 let Some(owner) = self.topics.get_mut(&topic) else { return };
                 let replaced = owner.subscriptions.insert(name.clone(), id).filter(|other| *other != id);
+                let tenant = owner.tenant.clone();
+                let before = self.subscriptions.get(&id).map_or(0, |known| known.settings.memory_bytes());
+                self.definitions.resize(&tenant, before, settings.memory_bytes());
                 if let Some(other) = replaced {
                     self.forget_subscription(other);
                 }
                 match self.subscriptions.get_mut(&id) {
                     Some(known) => known.settings = settings,
                     None => {
-                        let new = Subscription::new(topic, name, settings, created_at, next);
+                        let new = Subscription::new(tenant, topic, name, settings, created_at, next);
                         self.subscriptions.insert(id, new);
                     }
                 }
@@ -191,13 +205,14 @@ impl State {
         if let Some(subscription) = self.subscriptions.get_mut(&subscription) {
             let before = subscription.open_count();
             change(subscription);
-            self.open_count = self.open_count + subscription.open_count() - before;
+            self.open.resize(&subscription.tenant, before as u64, subscription.open_count() as u64);
         }
     }
 
     fn forget_subscription(&mut self, id: u32) {
         if let Some(gone) = self.subscriptions.remove(&id) {
-            self.open_count -= gone.open_count();
+            self.open.resize(&gone.tenant, gone.open_count() as u64, 0);
+            self.definitions.resize(&gone.tenant, gone.settings.memory_bytes(), 0);
             self.remains.push(Remains::Subscription(Box::new(gone)));
         }
     }
@@ -205,6 +220,7 @@ impl State {
     fn remove_topic(&mut self, id: u32) {
         let Some(topic) = self.topics.remove(&id) else { return };
         self.recent_bytes -= topic.recent_bytes;
+        self.definitions.resize(&topic.tenant, DEFINITION_BYTES, 0);
         self.orphans.extend(topic.parts.values().cloned());
         for subscription in topic.subscriptions.values() {
             self.forget_subscription(*subscription);

@@ -11,7 +11,7 @@ use crate::limits::DEAD_PER_SUBSCRIPTION_MAX;
 use crate::name::Name;
 use crate::open_message::{AT_ONCE, OpenMessage, OpenState};
 use crate::settings::SubscriptionSettings;
-use basics::Timestamp;
+use basics::{TenantName, Timestamp};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 
@@ -46,6 +46,7 @@ pub struct DeadExpired {
 /// A subscription of a topic.
 #[derive(Debug)]
 pub(crate) struct Subscription {
+    pub(crate) tenant: TenantName,
     pub(crate) topic: u32,
     pub(crate) name: Name,
     pub(crate) settings: SubscriptionSettings,
@@ -94,6 +95,7 @@ fn past(now: Now) -> [RangeInclusive<(Moment, u64)>; 2] {
 
 impl Subscription {
     pub(crate) fn new(
+        tenant: TenantName,
         topic: u32,
         name: Name,
         settings: SubscriptionSettings,
@@ -101,6 +103,7 @@ impl Subscription {
         next: u64,
     ) -> Subscription {
         Subscription {
+            tenant,
             topic,
             name,
             settings,

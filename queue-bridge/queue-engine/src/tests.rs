@@ -5,4 +5,5 @@
 mod behaviour;
 mod crashes;
 mod harness;
+mod tenants;
 mod upkeep;

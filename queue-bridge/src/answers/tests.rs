@@ -31,15 +31,16 @@ fn an_answer_that_the_budget_has_no_room_for_is_refused_and_may_be_asked_for_aga
 #[test]
 fn unread_answers_of_one_tenant_leave_room_for_publishers_and_for_other_tenants() {
     let budget = MemoryBudget::new(1_000_000);
-    let memory = AnswerMemory::new(&budget);
+    let memory = crate::tenant_shares::TenantShares::new(&budget, 1);
     let (greedy, modest) = ("greedy".parse().unwrap(), "modest".parse().unwrap());
     wait(async {
         let mut unread = Vec::new();
-        while let Ok(answer) = json(&memory.of(&greedy), 1, "x".repeat(50_000)).await {
+        while let Ok(answer) = json(&memory.of(&greedy).answers, 1, "x".repeat(50_000)).await {
             unread.push(answer);
         }
         assert!(unread.len() > 5, "{} answers", unread.len());
-        assert!(budget.try_reserve(500_000).is_some(), "publishers have the other half");
-        assert!(json(&memory.of(&modest), 1, "x".repeat(20_000)).await.is_ok());
+        assert!(budget.try_reserve(500_000).is_some(), "the rest of the process has the other half");
+        assert!(memory.of(&greedy).memory.try_reserve(40_000).is_some(), "its own publishes go on");
+        assert!(json(&memory.of(&modest).answers, 1, "x".repeat(20_000)).await.is_ok());
     });
 }

@@ -62,7 +62,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         let request = PullRequest { messages_max: window, bytes_max: PULL_BYTES_MAX, lease: Some(LEASE) };
         let deliveries = match std::mem::take(&mut ahead) {
             none if none.is_empty() => {
-                next_messages(&route.state, subscription, request, WAIT_MAX).await.map_err(refused)?
+                next_messages(&route.state, &route.tenant, subscription, request, WAIT_MAX).await.map_err(refused)?
             }
             deliveries => deliveries,
         };
@@ -75,7 +75,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         let both = async {
             tokio::join!(
                 forward(connection, &channel, config, &deliveries),
-                next_messages(&route.state, subscription, request, Duration::ZERO)
+                next_messages(&route.state, &route.tenant, subscription, request, Duration::ZERO)
             )
         };
         let mut both = std::pin::pin!(both);

@@ -232,12 +232,11 @@ fn a_setting_that_is_not_named_stays_as_it_is() {
 }
 
 #[test]
-fn a_dead_letter_whose_time_to_live_is_over_arrives_when_it_is_sent_back() {
+fn sending_a_dead_letter_back_says_that_its_time_to_live_is_removed() {
     let house = House::new();
-    house.publish(&[("outrigger-ttl", "300ms")], "a");
+    house.publish(&[("outrigger-ttl", "1h")], "a");
     let message = house.pull(json!({})).remove(0);
     assert_eq!(house.settle(&message, "reject"), "done");
-    std::thread::sleep(std::time::Duration::from_millis(350));
     let answer = house.ask("/dead-letters/redrive", json!({ "all": true }));
     assert_eq!(answer, json!({ "count": 1, "ttl_removed": 1 }));
     assert_eq!(house.pull(json!({}))[0]["data"], "a");

@@ -22,6 +22,7 @@ pub(super) struct House {
     running: Option<QueueBridge>,
     pub(super) address: SocketAddr,
     pub(super) dir: Arc<TempDir>,
+    pub(super) budget: MemoryBudget,
 }
 
 /// More than any test needs.
@@ -55,9 +56,10 @@ impl House {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
         config.http.listen = ListenAddress::new("127.0.0.1", 0);
         let surroundings = surroundings(dir.path(), token_file);
+        let budget = surroundings.budget.clone();
         let running = runtime.block_on(async { QueueBridge::prepare(&config, surroundings).await.unwrap().serve() });
         let address = running.addresses().http;
-        House { runtime, running: Some(running), address, dir }
+        House { runtime, running: Some(running), address, dir, budget }
     }
 
     /// Stops as a process does that is told to, and starts again on the same files.

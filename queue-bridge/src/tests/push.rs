@@ -204,3 +204,19 @@ fn the_credential_of_a_webhook_stays_while_its_address_does_and_goes_to_no_other
     };
     assert_eq!(got.header("authorization"), None);
 }
+
+#[test]
+fn a_webhook_that_hangs_takes_a_bounded_number_of_connections_and_holds_up_no_other() {
+    let house = house(true);
+    let batch = json!({ "messages": vec![json!({}); 100] }).to_string();
+    assert_eq!(house.request("POST", "/api/v1/queue/topics/orders/messages/batch", &[], batch.as_bytes()).status, 200);
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", silent.local_addr().unwrap());
+    subscribe(&house, &json!({ "push": { "url": url, "concurrency": 100, "timeout_ms": 600_000 } }));
+    let view = wait_for(&house, |view| view["in_flight"] != 0);
+    assert!(view["in_flight"].as_u64().unwrap() < 75, "the process has 100: {view}");
+    let (address, received) = service(&["204 No Content"]);
+    let other = json!({ "push": { "url": format!("http://{address}") } }).to_string();
+    house.request("PUT", "/api/v1/queue/topics/orders/subscriptions/other", &[], other.as_bytes());
+    received.recv_timeout(PATIENCE).unwrap();
+}

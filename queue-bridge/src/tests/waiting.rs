@@ -1,12 +1,12 @@
 //! Pulls that wait: woken by a publish, by a lease that ends, and by a stop.
 
 use super::house::{House, PATIENCE};
-use crate::answers::AnswerMemory;
 use crate::config::RabbitMqConfig;
 use crate::limits::WAITING_PULLS_MAX;
 use crate::pull::next_messages;
 use crate::rabbitmq::status::BrokerRoutes;
 use crate::routes::ApiState;
+use crate::tenant_shares::TenantShares;
 use crate::traces::Traces;
 use crate::waiters::Waiters;
 use basics::{GIB, MemoryBudget, OsDisk, TenantName};
@@ -16,7 +16,6 @@ use service::SystemClock;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
-use tokio::sync::Semaphore;
 
 fn pull(address: std::net::SocketAddr, body: &Value) -> Vec<Value> {
     let path = "/api/v1/queue/topics/orders/subscriptions/billing/pull";
@@ -105,11 +104,10 @@ fn a_consumer_of_the_house_waits_also_when_callers_take_all_places() {
         engine: opened.engine,
         waiters,
         clock: clock.clone(),
-        answers: Arc::new(AnswerMemory::new(&budget)),
+        shares: Arc::new(TenantShares::new(&budget, 1)),
         budget,
         traces: Arc::new(Traces::new(clock)),
         broker_routes: Arc::new(BrokerRoutes::new(&RabbitMqConfig::default())),
-        pages: Arc::new(Semaphore::new(1)),
         allows_private_webhooks: false,
     };
     let taken = state.waiters.places.try_acquire_many(WAITING_PULLS_MAX.try_into().unwrap()).unwrap();
@@ -120,7 +118,7 @@ fn a_consumer_of_the_house_waits_also_when_callers_take_all_places() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let begun = Instant::now();
     let wait = Duration::from_millis(200);
-    let found = runtime.block_on(next_messages(&state, subscription, request, wait)).unwrap();
+    let found = runtime.block_on(next_messages(&state, &tenant, subscription, request, wait)).unwrap();
     assert!(found.is_empty() && begun.elapsed() >= wait, "{:?}", begun.elapsed());
     drop(taken);
 }

@@ -1,0 +1,73 @@
+//! What the requests and pushes of one tenant may hold at once: memory, turns at reading pages, and connections to webhooks.
+//!
+//! Always true:
+//! - messages on their way in and out leave half of the memory budget to the rest of the process;
+//! - no tenant has all of anything, and its unread answers leave room for its own publishes.
+
+use crate::limits::{PAGES_AT_ONCE, PAGES_PER_TENANT};
+use basics::{MemoryBudget, TenantName};
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+/// Shares of tenants beyond which those that hold nothing are forgotten.
+const IDLE_SHARES_MAX: usize = 1_000;
+
+/// The shares of all tenants.
+pub(crate) struct TenantShares {
+    memory: MemoryBudget,
+    pushes: MemoryBudget,
+    pages: Arc<Semaphore>,
+    by_tenant: Mutex<HashMap<TenantName, Arc<TenantShare>>>,
+}
+
+/// The share of one.
+pub(crate) struct TenantShare {
+    /// For request bodies and answers together.
+    pub(crate) memory: MemoryBudget,
+    /// The part of it for what waits to be read by callers and webhooks.
+    pub(crate) answers: MemoryBudget,
+    /// Counts requests to webhooks in place of bytes. Each takes a file descriptor.
+    pub(crate) pushes: MemoryBudget,
+    own_pages: Semaphore,
+    all_pages: Arc<Semaphore>,
+}
+
+impl TenantShares {
+    pub(crate) fn new(budget: &MemoryBudget, pushes_max: usize) -> TenantShares {
+        TenantShares {
+            memory: budget.share(budget.limit_bytes() / 2),
+            pushes: MemoryBudget::new(pushes_max.max(2) as u64),
+            pages: Arc::new(Semaphore::new(PAGES_AT_ONCE)),
+            by_tenant: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn of(&self, tenant: &TenantName) -> Arc<TenantShare> {
+        let mut shares = self.by_tenant.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(share) = shares.get(tenant) {
+            return share.clone();
+        }
+        if shares.len() >= IDLE_SHARES_MAX {
+            shares.retain(|_, share| Arc::strong_count(share) > 1 || share.memory.used_bytes() > 0);
+        }
+        let three_quarters = |all: &MemoryBudget| all.fair_share().share(all.limit_bytes() * 3 / 4);
+        let memory = three_quarters(&self.memory);
+        let share = Arc::new(TenantShare {
+            answers: memory.fair_share(),
+            memory,
+            pushes: three_quarters(&self.pushes),
+            own_pages: Semaphore::new(PAGES_PER_TENANT),
+            all_pages: self.pages.clone(),
+        });
+        shares.insert(tenant.clone(), share.clone());
+        share
+    }
+}
+
+impl TenantShare {
+    /// Waits for a turn at reading a page or a list, whose size is not known before.
+    pub(crate) async fn page_turn(&self) -> Option<[SemaphorePermit<'_>; 2]> {
+        Some([self.own_pages.acquire().await.ok()?, self.all_pages.acquire().await.ok()?])
+    }
+}
