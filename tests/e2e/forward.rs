@@ -81,12 +81,20 @@ struct Picky {
     address: SocketAddr,
     taken: Arc<Mutex<Vec<String>>>,
     is_mended: Arc<AtomicBool>,
+    /// Statuses for the next numbered requests; the last one first.
+    outage: Arc<Mutex<Vec<u16>>>,
 }
 
 impl Picky {
     fn start() -> Picky {
         let socket = TcpListener::bind("127.0.0.1:0").unwrap();
-        let picky = Picky { address: socket.local_addr().unwrap(), taken: Arc::default(), is_mended: Arc::default() };
+        let picky = Picky {
+            address: socket.local_addr().unwrap(),
+            taken: Arc::default(),
+            is_mended: Arc::default(),
+            outage: Arc::default(),
+        };
+        let outage = picky.outage.clone();
         let (taken, is_mended) = (picky.taken.clone(), picky.is_mended.clone());
         std::thread::spawn(move || {
             for stream in socket.incoming() {
@@ -104,6 +112,12 @@ impl Picky {
                 let mut body = vec![0; length];
                 reader.read_exact(&mut body).unwrap();
                 let body = String::from_utf8_lossy(&body).into_owned();
+                let status = if body.contains("forwarded number") { outage.lock().unwrap().pop() } else { None };
+                if let Some(status) = status {
+                    let answer = format!("HTTP/1.1 {status} No\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
+                    reader.get_mut().write_all(answer.as_bytes()).unwrap();
+                    continue;
+                }
                 let is_refused = body.contains("forwarded number 1\"") && !is_mended.load(Ordering::Acquire);
                 let answer = match is_refused {
                     true => "HTTP/1.1 400 Bad Request\r\ncontent-length: 8\r\nconnection: close\r\n\r\ntoo odd!",
@@ -189,5 +203,19 @@ fn a_damaged_position_has_requests_sent_twice_and_none_skipped() {
     assert!(near.printed().contains("the position of a destination is lost"), "{}", near.printed());
     send(&near, 1);
     picky.wait_for(&[0, 0, 1]);
+    assert!(near.terminate(PATIENCE).unwrap().success());
+}
+
+#[test]
+fn the_end_of_an_outage_is_not_taken_for_a_refusal_and_the_reason_for_waiting_is_logged() {
+    let dir = tempfile::tempdir().unwrap();
+    let picky = Picky::start();
+    // It ends just before the empty request that tells an outage from a bad request.
+    *picky.outage.lock().unwrap() = vec![502; 6];
+    let near = edge(dir.path(), picky.address);
+    send(&near, 0);
+    picky.wait_for(&[0]);
+    assert_eq!(forwarded(&near)["refused"], 0);
+    assert!(near.printed().contains("502 Bad Gateway"), "{}", near.printed());
     assert!(near.terminate(PATIENCE).unwrap().success());
 }

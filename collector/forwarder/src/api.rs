@@ -72,7 +72,7 @@ fn shown(route: &ForwardRoute) -> Value {
     json!({
         "destination": route.destination(), "signal": route.signal().name(), "waiting": count(&stats.lag), "sent": count(&stats.sent),
         "refused": count(&stats.refused), "skipped": count(&stats.skipped), "expired": count(&stats.expired), "kept": kept.len(),
-        "kept_requests": refused.collect::<Vec<_>>(),
+        "kept_requests": refused.collect::<Vec<_>>(), "waiting_for": route.waiting_for().clone(),
     })
 }
 

@@ -44,7 +44,7 @@ pub(crate) enum Outcome {
     /// Sent again it would be refused again.
     Refused(String),
     /// To be sent again, after so long if the other side said so.
-    Later(Option<Duration>),
+    Later(String, Option<Duration>),
     /// As [`Outcome::Later`], but it may be this request that the other side cannot take: the connection broke, nothing was answered in
     /// time, or something failed over there.
     Failed(String),
@@ -89,12 +89,11 @@ impl Destination {
                 }
             }
             Err(error) => {
-                tracing::warn!(destination = &*self.name, error = %error, "the token of a destination cannot be read");
-                return Outcome::Later(None);
+                return Outcome::Later(format!("its token cannot be read: {error}"), None);
             }
         }
         let Ok(asked) = asked.body(Full::new(request.body.clone())) else {
-            return Outcome::Refused("its address is none".to_owned());
+            return Outcome::Later("its address is invalid".to_owned(), None);
         };
         match tokio::time::timeout(DEADLINE, self.client.request(asked)).await {
             Ok(Ok(answer)) => {
@@ -166,10 +165,12 @@ fn outcome(format: Format, status: StatusCode, headers: &HeaderMap, body: &[u8])
                 }
             }
         }
-        // A token that is wrong or not there yet is mended by an operator, and nothing is to be lost until then.
-        401 | 403 | 408 | 429 | 503 => {
+        // Many endpoints of OTLP take no remote write, which must not hold up the other metrics.
+        404 | 405 if format == Format::RemoteWrite => Outcome::Refused(reason()),
+        // A wrong token or address is no fault of a request. All wait until an operator mends it; redirects are not followed.
+        300..=399 | 401..=405 | 407 | 408 | 429 | 503 => {
             let seconds = headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
-            Outcome::Later(seconds.map(Duration::from_secs))
+            Outcome::Later(reason(), seconds.map(Duration::from_secs))
         }
         502 | 504 => Outcome::Failed(reason()),
         // OTLP takes these for a refusal, and remote write for a failure that passes.

@@ -31,7 +31,7 @@ use service::Shutdown;
 use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// Figures of one signal on its way to one destination.
@@ -57,6 +57,8 @@ pub struct ForwardRoute {
     signal: Telemetry,
     stats: ForwardStats,
     kept: Mutex<Arc<[Kept]>>,
+    /// Why the last attempt has to be repeated.
+    waiting_for: Mutex<Option<String>>,
     is_retry_wanted: AtomicBool,
 }
 
@@ -74,6 +76,10 @@ impl ForwardRoute {
     /// Its figures.
     pub fn stats(&self) -> &ForwardStats {
         &self.stats
+    }
+
+    fn waiting_for(&self) -> MutexGuard<'_, Option<String>> {
+        self.waiting_for.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn kept(&self) -> Arc<[Kept]> {
@@ -134,6 +140,7 @@ impl Forwarder {
             signal,
             stats: ForwardStats::default(),
             kept: Mutex::new(Arc::default()),
+            waiting_for: Mutex::default(),
             is_retry_wanted: AtomicBool::new(false),
         });
         let retried = VecDeque::new();
@@ -175,7 +182,7 @@ impl Forwarder {
                 }
             }
             let has_retried = self.retry_one(&shutdown).await;
-            self.note();
+            tokio::task::block_in_place(|| self.note());
             if saved.elapsed() >= SAVE_INTERVAL {
                 saved = tokio::time::Instant::now();
                 tokio::task::block_in_place(|| self.save());
@@ -192,6 +199,7 @@ impl Forwarder {
         let missed = request.position.saturating_sub(self.cursor.position());
         if missed > 0 {
             self.note_skipped(missed, "the log could not be kept for it any longer, or is damaged");
+            self.cursor.advance(request.position);
         }
         let tenant = self.ingest.tenants().name_of(request.tenant);
         let is_meant = self.tenants.is_empty() || tenant.as_ref().is_some_and(|tenant| self.tenants.contains(tenant));
@@ -218,28 +226,39 @@ impl Forwarder {
     /// Sends a request until it is taken or refused for good.
     async fn send(&self, request: &SentRequest, shutdown: &Shutdown) -> Settled {
         let (signal, stats) = (self.ingest.signal(), &self.route.stats);
-        let (mut pause, mut failures) = (PAUSE.0, 0);
+        let (mut pause, mut failures, mut is_probed) = (PAUSE.0, 0, false);
         loop {
             let outcome = tokio::select! {
                 // Whether it arrived is not known then, so it is sent again.
                 () = shutdown.requested() => return Settled::Left,
                 outcome = self.destination.send(signal, request) => outcome,
             };
+            self.note_outcome(&outcome);
+            let is_well = std::mem::take(&mut is_probed);
             let hint = match outcome {
                 Outcome::Taken => {
                     stats.sent.fetch_add(1, Ordering::Relaxed);
                     return Settled::Taken;
                 }
                 Outcome::TakenInPart(reason) | Outcome::Refused(reason) => return Settled::Refused(reason),
-                Outcome::Later(hint) => hint,
-                Outcome::Failed(reason) => {
+                Outcome::Later(_, hint) => hint,
+                // What kills the other side each time must not hold up all that comes behind it.
+                Outcome::Failed(reason) if is_well => {
+                    return Settled::Refused(format!(
+                        "{failures} attempts failed where an empty request is taken: {reason}"
+                    ));
+                }
+                Outcome::Failed(_) => {
                     failures += 1;
-                    // What kills the other side each time must not hold up all that comes behind it.
-                    if failures >= ATTEMPTS_BEFORE_PROBE && self.destination.takes_nothing(signal, request.format).await
-                    {
-                        return Settled::Refused(format!(
-                            "{failures} attempts failed where an empty request is taken: {reason}"
-                        ));
+                    if failures >= ATTEMPTS_BEFORE_PROBE {
+                        is_probed = tokio::select! {
+                            () = shutdown.requested() => return Settled::Left,
+                            is_taken = self.destination.takes_nothing(signal, request.format) => is_taken,
+                        };
+                    }
+                    // An outage may just have ended, so the request gets one more attempt.
+                    if is_probed {
+                        continue;
                     }
                     None
                 }
@@ -251,6 +270,19 @@ impl Forwarder {
             if shutdown.is_requested() || !(self.is_refused_before(request) || self.ingest.is_kept(request.position)) {
                 return Settled::Left;
             }
+        }
+    }
+
+    /// Shows why requests wait, and logs when that begins.
+    fn note_outcome(&self, outcome: &Outcome) {
+        let reason = match outcome {
+            Outcome::Later(reason, _) | Outcome::Failed(reason) => Some(reason),
+            Outcome::Taken | Outcome::TakenInPart(_) | Outcome::Refused(_) => None,
+        };
+        let before = std::mem::replace(&mut *self.route.waiting_for(), reason.cloned());
+        if let (None, Some(reason)) = (before, reason) {
+            let (destination, signal) = (self.destination.name(), self.ingest.signal().name());
+            tracing::warn!(destination, signal, reason, "requests wait for a destination");
         }
     }
 
@@ -287,8 +319,10 @@ impl Forwarder {
                 return false;
             }
         }
-        self.refused.expire(self.clock.now());
-        self.note_kept();
+        tokio::task::block_in_place(|| {
+            self.refused.expire(self.clock.now());
+            self.note_kept();
+        });
         true
     }
 

@@ -19,7 +19,7 @@ pub(crate) const ANSWER_BYTES_MAX: usize = 64 * 1024;
 /// Longer reasons are cut.
 pub(crate) const REASON_CHARACTERS_MAX: usize = 300;
 /// After so many attempts that broke off or failed over there, an empty request is sent in between. When that one is taken, the destination
-/// is well, and it is the request that it cannot take.
+/// is well, and a request that still fails is refused.
 pub(crate) const ATTEMPTS_BEFORE_PROBE: u32 = 6;
 /// Bodies of refused requests that are kept for one signal of one destination. Beyond it the oldest expire.
 pub(crate) const KEPT_BYTES_MAX: u64 = 256 * MIB;

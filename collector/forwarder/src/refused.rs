@@ -111,6 +111,10 @@ impl RefusedStore {
         file.write_all_at(&mut [headers, END_OF_HEADERS, body].map(IoSlice::new), 0)?;
         file.sync_data()?;
         self.disk.rename(&new_path, &path)?;
+        // The directory itself may be new.
+        if let Some(parent) = self.dir.parent().filter(|_| self.kept.is_empty()) {
+            self.disk.sync_dir(parent)?;
+        }
         self.disk.sync_dir(&self.dir)
     }
 

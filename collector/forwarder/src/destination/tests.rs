@@ -8,9 +8,12 @@ fn told(format: Format, status: u16, headers: &HeaderMap) -> Outcome {
 fn what_may_be_repeated_is_repeated_when_the_other_side_says() {
     let headers = HeaderMap::from_iter([(RETRY_AFTER, HeaderValue::from_static("7"))]);
     assert_eq!(told(Format::Protobuf, 200, &headers), Outcome::Taken);
-    assert_eq!(told(Format::Protobuf, 503, &headers), Outcome::Later(Some(Duration::from_secs(7))));
-    for status in [401, 403, 408, 429] {
-        assert_eq!(told(Format::Protobuf, status, &HeaderMap::new()), Outcome::Later(None), "{status}");
+    assert_eq!(
+        told(Format::Protobuf, 503, &headers),
+        Outcome::Later("503 Service Unavailable why".to_owned(), Some(Duration::from_secs(7)))
+    );
+    for status in [301, 308, 401, 403, 404, 408, 429] {
+        assert!(matches!(told(Format::Protobuf, status, &HeaderMap::new()), Outcome::Later(_, None)), "{status}");
     }
     for status in [502, 504] {
         assert!(matches!(told(Format::Protobuf, status, &headers), Outcome::Failed(_)), "{status}");
