@@ -42,12 +42,18 @@ impl Default for RulesConfig {
 }
 
 impl RulesConfig {
+    /// Rules may be about the metrics of the process itself, whose tenant no caller can be.
+    fn tenant(&self) -> Option<TenantName> {
+        let own = TenantName::self_tenant();
+        if self.tenant == own.as_str() { Some(own) } else { self.tenant.parse().ok() }
+    }
+
     /// The same after checking.
     pub(crate) fn settings(&self) -> RulesSettings {
         RulesSettings {
             files: self.files.clone(),
             interval: self.interval.0,
-            tenant: self.tenant.parse().unwrap_or_else(|_| TenantName::default_tenant()),
+            tenant: self.tenant().unwrap_or_else(TenantName::default_tenant),
             alertmanagers: self.alertmanagers.clone(),
             webhooks: self.webhooks.clone(),
         }
@@ -70,7 +76,7 @@ impl RulesConfig {
                 }
             }
         }
-        if self.tenant.parse::<TenantName>().is_err() {
+        if self.tenant().is_none() {
             let message = format!("{:?} is no tenant", self.tenant);
             check.refuse(&[&format!("{KEY}.tenant")], message, "1 to 64 of a-z, 0-9, _ and -");
         }
