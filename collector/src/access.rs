@@ -45,6 +45,8 @@ pub(crate) fn web(_method: &Method, path: &str) -> Access {
         "/api/v1/backup" => Access::Needs(Scope::Admin),
         // Refused requests of all tenants.
         "/api/v1/forward" | "/api/v1/forward/retry" => Access::Needs(Scope::Admin),
+        // Addresses of receivers, and alerts of the tenant that has the rules.
+        "/api/v1/alerts/receivers" | "/api/v1/alerts/retry" => Access::Needs(Scope::Admin),
         // The metrics name all tenants.
         "/metrics" => Access::Needs(Scope::Admin),
         _ if ["/api/v1/traces/", "/api/v1/services/", "/api/traces/", "/api/services/"]

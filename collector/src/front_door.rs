@@ -80,6 +80,7 @@ impl Prepared {
                 signals,
                 metrics: rooms.metrics.clone(),
                 forwarded: rooms.forwarded.clone(),
+                alert_receivers: rooms.alert_receivers.clone(),
                 clock: surroundings.clock.clone(),
             },
         );

@@ -5,6 +5,7 @@
 
 use crate::metrics_rooms::OpenMetrics;
 use crate::rooms::OpenSignal;
+use api::AlertReceivers;
 use basics::Clock;
 use forwarder::ForwardRoute;
 use ingest::{AccountView, Ingest, Telemetry};
@@ -87,11 +88,17 @@ pub enum Metric {
     ForwardWaitingRequests,
     /// Refused requests that are kept for a destination.
     ForwardKeptRequests,
+    /// Alerts for a receiver, by what became of them.
+    NotifiedAlerts,
+    /// Those that wait.
+    WaitingAlerts,
+    /// Refused alerts that are kept.
+    KeptAlerts,
 }
 
 impl Metric {
     /// All of them, in the order of the page.
-    pub const ALL: [Metric; 35] = [
+    pub const ALL: [Metric; 38] = [
         Metric::ReceivedRecords,
         Metric::StoredRecords,
         Metric::RejectedRecords,
@@ -127,6 +134,9 @@ impl Metric {
         Metric::ForwardedRequests,
         Metric::ForwardWaitingRequests,
         Metric::ForwardKeptRequests,
+        Metric::NotifiedAlerts,
+        Metric::WaitingAlerts,
+        Metric::KeptAlerts,
     ];
 
     /// Name, meaning, kind and labels.
@@ -286,6 +296,20 @@ impl Metric {
                 "Requests that a destination refused for good and that are kept to be sent again; /api/v1/forward names them.",
                 &["destination", "signal"],
             ),
+            Metric::NotifiedAlerts => MetricDef::counter(
+                "outrigger_notified_alerts_total",
+                "Alerts for an Alertmanager or webhook: `sent`; `refused` for good, and kept; `dropped` because too many waited; \
+                 refused and `expired`.",
+                &["receiver", "outcome"],
+            ),
+            Metric::WaitingAlerts => {
+                MetricDef::gauge("outrigger_waiting_alerts", "Alerts that a receiver has not got yet.", &["receiver"])
+            }
+            Metric::KeptAlerts => MetricDef::gauge(
+                "outrigger_kept_alerts",
+                "Alerts that a receiver refused for good; /api/v1/alerts/receivers names them.",
+                &["receiver"],
+            ),
         }
     }
 }
@@ -295,6 +319,7 @@ pub(crate) struct Sources {
     pub(crate) signals: Vec<OpenSignal>,
     pub(crate) metrics: OpenMetrics,
     pub(crate) forwarded: Vec<Arc<ForwardRoute>>,
+    pub(crate) alert_receivers: AlertReceivers,
     pub(crate) clock: Arc<dyn Clock>,
 }
 
@@ -313,6 +338,7 @@ pub(crate) fn show(registry: &Registry, sources: Sources) {
         read_log(samples, &sources.metrics.ingest);
         read_fleet(samples, &sources.metrics);
         read_forwarded(samples, &sources.forwarded);
+        read_alerts(samples, &sources.alert_receivers);
         read_room(samples, &sources);
     });
 }
@@ -424,6 +450,22 @@ fn read_forwarded(samples: &mut Samples, forwarded: &[Arc<ForwardRoute>]) {
         }
         set(samples, Metric::ForwardWaitingRequests, &labels, stats.lag.load(Ordering::Relaxed));
         set(samples, Metric::ForwardKeptRequests, &labels, stats.kept.load(Ordering::Relaxed));
+    }
+}
+
+fn read_alerts(samples: &mut Samples, receivers: &AlertReceivers) {
+    for (receiver, counts) in receivers.counts() {
+        let outcomes = [
+            ("sent", counts.sent),
+            ("refused", counts.refused),
+            ("dropped", counts.dropped),
+            ("expired", counts.expired),
+        ];
+        for (outcome, count) in outcomes {
+            set(samples, Metric::NotifiedAlerts, &[receiver, outcome], count);
+        }
+        set(samples, Metric::WaitingAlerts, &[receiver], counts.waiting);
+        set(samples, Metric::KeptAlerts, &[receiver], counts.kept);
     }
 }
 

@@ -5,7 +5,7 @@ use crate::config::ForwardSettings;
 use crate::error::CollectorError;
 use crate::metrics_rooms::{self, MetricsSettings, MetricsWorkers, OpenMetrics};
 use crate::rules_rooms::{RulesKeeper, RulesPlaces, RulesSettings};
-use api::{AlertSender, Api, ApiSettings, ApiState, RuleBook, SignalRooms, ViewStore};
+use api::{AlertReceivers, AlertSender, Api, ApiSettings, ApiState, RuleBook, SignalRooms, ViewStore};
 use basics::{Clock, Disk, MemoryBudget};
 use fleet_metrics::FleetSettings;
 use forwarder::{ForwardRoute, ForwardSurroundings, Forwarder};
@@ -95,6 +95,7 @@ pub(crate) struct Rooms {
     pub(crate) api: Api,
     /// What is sent on, by destination and signal.
     pub(crate) forwarded: Vec<Arc<ForwardRoute>>,
+    pub(crate) alert_receivers: AlertReceivers,
 }
 
 impl Rooms {
@@ -265,7 +266,8 @@ pub(crate) fn open(settings: RoomSettings, world: World) -> Result<(Rooms, AllWo
                 Telemetry::Metrics => &metrics.ingest,
             };
             let dir = settings.data_dir.join(FORWARD_DIR);
-            let surroundings = ForwardSurroundings { disk: shared.disk.clone(), dir: &dir, clock: shared.clock.clone() };
+            let surroundings =
+                ForwardSurroundings { disk: shared.disk.clone(), dir: &dir, clock: shared.clock.clone() };
             let forwarder = Forwarder::new(surroundings, ingest.clone(), destination.clone(), tenants.clone());
             forwarded.push(forwarder.route());
             forwarders.push(forwarder);
@@ -289,6 +291,7 @@ pub(crate) fn open(settings: RoomSettings, world: World) -> Result<(Rooms, AllWo
         budget: budget.clone(),
     };
     let rules = RulesKeeper::new(settings.rules, places, book.clone());
+    let alert_receivers = rules.1.receivers();
     let state = ApiState::new(logs.for_api(), spans.for_api(), shared.clock, &budget, query_settings);
     let api = Api::new(
         state
@@ -296,10 +299,10 @@ pub(crate) fn open(settings: RoomSettings, world: World) -> Result<(Rooms, AllWo
             .with_views(views)
             .with_metrics(metrics.fleet.clone())
             .with_series(metrics.history.clone(), metrics.ingest.clone())
-            .with_rules(book),
+            .with_rules(book, alert_receivers.clone()),
     );
     let workers = AllWorkers { records: [logs_workers, spans_workers], metrics: metrics_workers, rules, forwarders };
-    Ok((Rooms { logs, spans, metrics, otlp, api, forwarded }, workers))
+    Ok((Rooms { logs, spans, metrics, otlp, api, forwarded, alert_receivers }, workers))
 }
 
 /// Opens one signal. What a tenant may send is counted over it and `other` together.

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use testkit::http_client::{HttpConnection, get, percent_encoded};
 use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
 use tests::real_input::Guest;
-use tests::surroundings::require_program;
+use tests::surroundings::{repository, require_program};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Notifications that may wait to be read.
@@ -45,13 +45,13 @@ fn send(process: &OutriggerProcess, length: u32) {
     assert_eq!(answer.status, 200, "{}", answer.text());
 }
 
-/// Takes what is posted to it, for as long as the test lasts.
-fn webhook() -> (SocketAddr, mpsc::Receiver<Value>) {
+/// Takes what is posted to it, for as long as the test lasts, after it has refused the first `refusals`.
+fn webhook(refusals: usize) -> (SocketAddr, mpsc::Receiver<Value>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let (posted, received) = mpsc::sync_channel(HEARD_MAX);
     std::thread::spawn(move || {
-        for stream in listener.incoming() {
+        for (number, stream) in listener.incoming().enumerate() {
             let mut stream = stream.unwrap();
             let mut request = Vec::new();
             let mut piece = [0; 4_096];
@@ -65,6 +65,10 @@ fn webhook() -> (SocketAddr, mpsc::Receiver<Value>) {
                     break body;
                 }
             };
+            if number < refusals {
+                stream.write_all(b"HTTP/1.1 400 No\r\ncontent-length: 3\r\nconnection: close\r\n\r\nodd").unwrap();
+                continue;
+            }
             stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n").unwrap();
             if posted.send(body).is_err() {
                 return;
@@ -91,7 +95,7 @@ fn alertmanager(dir: &Path) -> (Guest, SocketAddr) {
 fn an_alert_reaches_alertmanager_and_a_webhook_and_so_does_its_end() {
     let dir = tempfile::tempdir().unwrap();
     let (_guest, manager) = alertmanager(dir.path());
-    let (hook, received) = webhook();
+    let (hook, received) = webhook(0);
     let rules = dir.path().join("rules.yml");
     fs::write(&rules, RULES).unwrap();
     let more_yaml = format!(
@@ -132,6 +136,53 @@ fn an_alert_reaches_alertmanager_and_a_webhook_and_so_does_its_end() {
     assert!(process.terminate(PATIENCE).unwrap().success());
 }
 
+#[test]
+fn an_alert_that_is_refused_for_good_is_kept_with_the_reason_and_sent_again() {
+    let dir = tempfile::tempdir().unwrap();
+    let (hook, received) = webhook(1);
+    let rules = dir.path().join("rules.yml");
+    // Evaluated once, so that only a retry can send it again.
+    fs::write(&rules, "groups: [{ name: once, interval: 1h, rules: [{ alert: Always, expr: vector(1) }] }]").unwrap();
+    let collector_yaml = format!("  rules: {{ files: [{}], webhooks: [\"http://{hook}/secret\"] }}\n", json!(rules));
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    send(&process, 1);
+    let web = process.web;
+    let shown =
+        || get(web, "/api/v1/alerts/receivers", NETWORK_DEADLINE).unwrap().json().unwrap()["receivers"][0].take();
+    process.wait_until("kept the alert", PATIENCE, || Ok(shown()["kept"] == 1)).unwrap();
+    assert_eq!(shown()["kept_alerts"][0]["reason"], "400 Bad Request odd");
+    let metrics = get(web, "/metrics", NETWORK_DEADLINE).unwrap().text();
+    assert!(metrics.contains(&format!("outrigger_kept_alerts{{receiver=\"1 http://{hook}\"}} 1")), "{metrics}");
+    let mut connection = HttpConnection::connect(web, NETWORK_DEADLINE).unwrap();
+    assert_eq!(connection.request("POST", "/api/v1/alerts/retry", &[], &[]).unwrap().json().unwrap()["retried"], 1);
+    assert_eq!(received.recv_timeout(PATIENCE).unwrap()["alerts"][0]["labels"]["alertname"], "Always");
+    process.wait_until("forgot the alert", PATIENCE, || Ok(shown()["kept"] == 0)).unwrap();
+    assert!(process.terminate(PATIENCE).unwrap().success());
+}
+
+#[test]
+fn the_alert_rules_for_outrigger_itself_are_evaluated_and_name_metrics_that_exist() {
+    let rules = repository().join("dashboards/alerts.yml");
+    let text = fs::read_to_string(&rules).unwrap();
+    let listed = fs::read_to_string(repository().join("docs/operations/metrics.md")).unwrap();
+    let words = text.split(|sign: char| !sign.is_ascii_lowercase() && sign != '_');
+    for name in words.filter(|word| word.starts_with("outrigger_")) {
+        assert!(listed.contains(&format!("`{}`", name.trim_end_matches("_sum"))), "{name}");
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let collector_yaml = format!("  rules: {{ files: [{}], tenant: _self }}\n", json!(rules));
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut connection = HttpConnection::connect(process.web, NETWORK_DEADLINE).unwrap();
+    let are_well = || {
+        let shown = connection.request("GET", "/api/v1/rules", &[("x-scope-orgid", "_self")], &[])?.text();
+        Ok(shown.matches(r#""health":"ok""#).count() == text.matches("- alert:").count())
+    };
+    process.wait_until("evaluated all rules", PATIENCE, are_well).unwrap();
+    assert!(process.terminate(PATIENCE).unwrap().success());
+}
+
 /// An alert that fires at once, and a question that takes many seconds.
 const SLOW_RULES: &str = r#"
 groups:
@@ -164,4 +215,25 @@ fn a_silent_alertmanager_and_a_slow_rule_do_not_hold_up_a_stop() {
     let begun = Instant::now();
     assert!(process.terminate(PATIENCE).unwrap().success());
     assert!(begun.elapsed() < Duration::from_secs(5), "the stop took {:?}", begun.elapsed());
+}
+
+#[test]
+fn a_rule_has_the_ceilings_of_a_query_and_needs_no_memory_of_queries() {
+    let dir = tempfile::tempdir().unwrap();
+    let (hook, received) = webhook(0);
+    let grow = |inner, _| format!("label_replace({inner}, `job`, `{}`, `job`, `(.*)`)", "$1".repeat(10));
+    let growing = (0..4).fold("queue_length".to_owned(), grow);
+    let rules = dir.path().join("rules.yml");
+    fs::write(&rules, format!("{RULES}      - record: growing\n        expr: {growing}\n")).unwrap();
+    let collector_yaml = format!(
+        "  query: {{ memory: 512KiB }}\n  rules: {{ files: [\"{}\"], webhooks: [\"http://{hook}/alerts\"] }}\n",
+        rules.display()
+    );
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    send(&process, 17);
+    assert_eq!(received.recv_timeout(PATIENCE).unwrap()["status"], "firing");
+    assert_eq!(get(process.web, "/api/v1/query?query=queue_length", NETWORK_DEADLINE).unwrap().status, 503);
+    let shown = get(process.web, "/api/v1/rules", NETWORK_DEADLINE).unwrap().text();
+    assert!(shown.contains("at most 2048 are allowed"), "{shown}");
 }

@@ -3,20 +3,23 @@
 //! Always true:
 //! - each receiver has a list of its own of what it has not heard: a receiver that is slow or away holds up no other;
 //! - of an alert the newest state is told, and its end too, however long the receiver was away;
-//! - a receiver that refuses one alert for good hears the others. The refusal stands in the log, and the alert at `/api/v1/alerts`.
+//! - a receiver that refuses one alert for good hears the others. That alert is kept ([`refused`]).
 //!
 //! The lists are in memory. After a restart alerts that last are told anew.
+
+pub(crate) mod refused;
 
 use basics::{Timestamp, error_chain};
 use bytes::Bytes;
 use http::header::CONTENT_TYPE;
 use http::{Request, StatusCode};
-use http_body_util::Full;
+use http_body_util::{BodyExt, Full};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use model::LabelSet;
+use refused::Refused;
 use rules::{Alert, AlertState};
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
@@ -24,7 +27,7 @@ use service::Shutdown;
 use service::tls::{ClientTlsFiles, client_config};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 
@@ -32,9 +35,11 @@ use tokio::task::JoinSet;
 const DEADLINE: Duration = Duration::from_secs(10);
 /// The first and the longest pause before a receiver that could not be told is told again.
 const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
+/// The beginning of an answer that is kept as the reason of a refusal.
+const REASON_BYTES_MAX: usize = 300;
 /// Alerts in one message.
 const MESSAGE_ALERTS_MAX: usize = 500;
-/// Alerts that one receiver has not heard of. Beyond it new ones are dropped and named in the log; those that last come again a minute later.
+/// Alerts that one receiver has not heard of. Beyond it new ones are dropped and counted; those that last come again a minute later.
 const UNTOLD_MAX: usize = 10_000;
 /// How long news may still take when the house stops. Whoever does not answer by then hears of alerts that last after the next start.
 const LAST_NEWS: Duration = Duration::from_millis(500);
@@ -54,7 +59,36 @@ pub struct AlertSender {
     news: mpsc::Receiver<AlertNews>,
 }
 
+/// The receivers, for the API and for metrics. Clones share them.
+#[derive(Clone, Default)]
+pub struct AlertReceivers(Vec<Arc<Receiver>>);
+
+/// Figures of one receiver, in alerts.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct AlertCounts {
+    /// Taken since the start.
+    pub sent: u64,
+    /// Refused for good.
+    pub refused: u64,
+    /// Not queued, because too many were waiting.
+    pub dropped: u64,
+    /// Refused, and removed at the ceilings of what is kept.
+    pub expired: u64,
+    /// To be sent, at the moment.
+    pub waiting: u64,
+    /// Refused and kept, at the moment.
+    pub kept: u64,
+}
+
+impl AlertReceivers {
+    /// The name and the figures of each.
+    pub fn counts(&self) -> impl Iterator<Item = (&str, AlertCounts)> {
+        self.0.iter().map(|receiver| (receiver.name.as_str(), receiver.untold().counts()))
+    }
+}
+
 struct Receiver {
+    name: String,
     url: String,
     is_webhook: bool,
     client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
@@ -71,11 +105,22 @@ struct Untold {
     patience: Duration,
     /// No more rules are evaluated.
     is_last: bool,
+    refused: Refused,
+    counts: AlertCounts,
 }
 
 impl Untold {
+    fn expire(&mut self) {
+        self.counts.expired += self.refused.expire(Instant::now());
+    }
+
+    fn counts(&mut self) -> AlertCounts {
+        self.expire();
+        AlertCounts { waiting: self.alerts.len() as u64, kept: self.refused.count() as u64, ..self.counts }
+    }
+
     /// Adds news, which take the place of older ones of the same alert. Returns how many found no room.
-    fn add(&mut self, news: &AlertNews) -> usize {
+    fn add(&mut self, news: &AlertNews) -> u64 {
         self.patience = news.patience;
         let mut dropped = 0;
         for alert in &news.alerts {
@@ -85,6 +130,7 @@ impl Untold {
                 self.alerts.insert(alert.labels.clone(), alert.clone());
             }
         }
+        self.counts.dropped += dropped;
         dropped
     }
 
@@ -106,6 +152,8 @@ enum Heard {
     Later(String),
     /// Told again it would refuse again.
     Refused(String),
+    /// It failed, perhaps because of one of these alerts.
+    Failed(String),
 }
 
 impl AlertSender {
@@ -114,11 +162,23 @@ impl AlertSender {
         let trimmed = |url: &str| url.trim_end_matches('/').to_owned();
         let managers = alertmanagers.iter().map(|url| (format!("{}/api/v2/alerts", trimmed(url)), false));
         let hooks = webhooks.iter().map(|url| (url.clone(), true));
-        let receivers = managers.chain(hooks).map(|(url, is_webhook)| {
+        let receivers = managers.chain(hooks).zip(1..).map(|((url, is_webhook), number): (_, u32)| {
             let (client, untold, changed) = (client(&url), Mutex::default(), Notify::new());
-            Arc::new(Receiver { url, is_webhook, client, untold, changed })
+            Arc::new(Receiver {
+                name: format!("{number} {}", origin_of(&url)),
+                url,
+                is_webhook,
+                client,
+                untold,
+                changed,
+            })
         });
         AlertSender { receivers: receivers.collect(), news }
+    }
+
+    /// What others see of its receivers.
+    pub fn receivers(&self) -> AlertReceivers {
+        AlertReceivers(self.receivers.clone())
     }
 
     /// Tells until nobody evaluates rules any more. What is under way then is given up soon after `shutdown`.
@@ -153,9 +213,9 @@ impl Receiver {
     fn add(&self, news: &AlertNews) {
         let dropped = self.untold().add(news);
         if dropped > 0 {
-            let receiver = self.name();
+            let receiver = self.name.as_str();
             tracing::error!(
-                receiver = &*receiver,
+                receiver,
                 dropped,
                 "alerts are dropped: their receiver has not heard of {UNTOLD_MAX} others"
             );
@@ -178,11 +238,11 @@ impl Receiver {
                 self.changed.notified().await;
                 continue;
             }
-            let receiver = self.name();
+            let receiver = self.name.as_str();
             match self.tell(&alerts, patience).await {
                 Ok(()) => {
                     if is_away {
-                        tracing::info!(receiver = &*receiver, "alerts are told again");
+                        tracing::info!(receiver, "alerts are told again");
                     }
                     (pause, is_away) = (PAUSE.0, false);
                 }
@@ -190,7 +250,7 @@ impl Receiver {
                     // Said once.
                     if !is_away {
                         tracing::warn!(
-                            receiver = &*receiver,
+                            receiver,
                             problem = &*problem,
                             "alerts could not be told; they are told as soon as it answers"
                         );
@@ -205,28 +265,54 @@ impl Receiver {
 
     /// Tells of alerts, one by one when they are refused together.
     async fn tell(&self, alerts: &[Alert], patience: Duration) -> Result<(), String> {
-        match self.send(alerts, patience).await {
-            Heard::Yes => self.untold().forget(alerts),
-            Heard::Later(problem) => return Err(problem),
-            Heard::Refused(problem) => match alerts {
-                [alert] => {
-                    let receiver = self.name();
-                    tracing::error!(
-                        receiver = &*receiver,
-                        problem = &*problem,
-                        alert = ?alert.labels,
-                        "a receiver refuses an alert; /api/v1/alerts shows it for as long as it lasts"
-                    );
-                    self.untold().forget(alerts);
-                }
-                alerts => {
-                    for alert in alerts {
-                        Box::pin(self.tell(std::slice::from_ref(alert), patience)).await?;
-                    }
-                }
-            },
+        match (self.send(alerts, patience).await, alerts) {
+            (Heard::Yes, _) => self.note_sent(alerts),
+            (Heard::Later(problem), _) | (Heard::Failed(problem), [_]) => return Err(problem),
+            (Heard::Refused(reason), [alert]) => self.keep(alert, reason),
+            (Heard::Refused(_) | Heard::Failed(_), _) => return self.tell_each(alerts, patience).await,
         }
         Ok(())
+    }
+
+    /// An alert that fails while the receiver takes others counts as refused.
+    async fn tell_each(&self, alerts: &[Alert], patience: Duration) -> Result<(), String> {
+        let (mut failed, mut is_well) = (Vec::new(), false);
+        for alert in alerts {
+            let one = std::slice::from_ref(alert);
+            match self.send(one, patience).await {
+                Heard::Yes => {
+                    self.note_sent(one);
+                    is_well = true;
+                }
+                Heard::Later(problem) => return Err(problem),
+                Heard::Refused(reason) => self.keep(alert, reason),
+                Heard::Failed(reason) => failed.push((alert, reason)),
+            }
+        }
+        for (alert, reason) in failed {
+            if !is_well {
+                return Err(reason);
+            }
+            self.keep(alert, reason);
+        }
+        Ok(())
+    }
+
+    fn note_sent(&self, alerts: &[Alert]) {
+        let mut untold = self.untold();
+        untold.counts.sent += alerts.len() as u64;
+        untold.forget(alerts);
+        alerts.iter().for_each(|alert| untold.refused.forget(alert));
+    }
+
+    fn keep(&self, alert: &Alert, reason: String) {
+        let (receiver, name) = (self.name.as_str(), alert.labels.get("alertname"));
+        tracing::error!(receiver, reason, alert = name, "a refused alert is kept, see /api/v1/alerts/receivers");
+        let mut untold = self.untold();
+        untold.counts.refused += 1;
+        untold.forget(std::slice::from_ref(alert));
+        untold.refused.keep(alert, reason);
+        untold.expire();
     }
 
     async fn send(&self, alerts: &[Alert], patience: Duration) -> Heard {
@@ -239,28 +325,35 @@ impl Receiver {
             Err(error) => return Heard::Later(error_chain(&error)),
         };
         match tokio::time::timeout(DEADLINE, self.client.request(request)).await {
-            Ok(Ok(answer)) => heard(answer.status()),
+            Ok(Ok(answer)) => {
+                let (status, mut body) = (answer.status(), answer.into_body());
+                let first = tokio::time::timeout(DEADLINE, body.frame()).await.ok().flatten();
+                let mut said = first.and_then(|frame| frame.ok()?.into_data().ok()).unwrap_or_default();
+                said.truncate(REASON_BYTES_MAX);
+                heard(status, format!("{status} {}", String::from_utf8_lossy(&said)).trim_end().to_owned())
+            }
             Ok(Err(error)) => Heard::Later(error_chain(&error)),
             Err(_) => Heard::Later(format!("no answer within {} s", DEADLINE.as_secs())),
         }
     }
+}
 
-    /// Its address without the path: webhooks have their secret in it.
-    fn name(&self) -> String {
-        let start = self.url.split('/').take(3).collect::<Vec<_>>().join("/");
-        match start.split_once("://") {
-            Some((scheme, rest)) => format!("{scheme}://{}", rest.rsplit('@').next().unwrap_or_default()),
-            None => start,
-        }
+/// An address without the path: webhooks have their secret in it.
+fn origin_of(url: &str) -> String {
+    let start = url.split('/').take(3).collect::<Vec<_>>().join("/");
+    match start.split_once("://") {
+        Some((scheme, rest)) => format!("{scheme}://{}", rest.rsplit('@').next().unwrap_or_default()),
+        None => start,
     }
 }
 
 /// What an answer means. A wrong token or path is mended by an operator, and the alert is told then.
-fn heard(status: StatusCode) -> Heard {
+fn heard(status: StatusCode, reason: String) -> Heard {
     match status.as_u16() {
         200..=299 => Heard::Yes,
-        400 | 413 | 415 | 422 => Heard::Refused(format!("it answers {status}")),
-        _ => Heard::Later(format!("it answers {status}")),
+        400 | 413 | 415 | 422 => Heard::Refused(reason),
+        500 => Heard::Failed(reason),
+        _ => Heard::Later(reason),
     }
 }
 

@@ -50,13 +50,14 @@ mod routes;
 mod rule_book;
 mod saved_views;
 mod services;
+mod shares;
 mod time_param;
 mod traces;
 mod turns;
 mod view_store;
 mod work;
 
-pub use alert_sender::{AlertNews, AlertSender};
+pub use alert_sender::{AlertCounts, AlertNews, AlertReceivers, AlertSender};
 pub use bridges::{Bridges, BridgesOfKind, RemoteBridge};
 pub use limits::ApiSettings;
 pub use routes::{Api, ApiState, SignalRooms};

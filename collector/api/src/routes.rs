@@ -1,10 +1,12 @@
 //! Which path is answered by what, and who may ask.
 
+use crate::alert_sender::{self, AlertReceivers};
 use crate::error::ApiError;
-use crate::limits::ApiSettings;
+use crate::limits::{ApiSettings, VIEW_CHANGES_MAX};
 use crate::logs_export::Exports;
 use crate::logs_tail::Tails;
 use crate::params::present;
+use crate::places::Places;
 use crate::query_pool::QueryPool;
 use crate::rule_book::RuleBook;
 use crate::view_store::ViewStore;
@@ -60,7 +62,9 @@ pub struct ApiState {
     /// The way in of metrics.
     pub(crate) metrics_ingest: Option<Arc<Ingest>>,
     pub(crate) rules: Option<Arc<RuleBook>>,
+    pub(crate) alert_receivers: AlertReceivers,
     pub(crate) views: Option<Arc<ViewStore>>,
+    pub(crate) view_changes: Arc<Places>,
     pub(crate) tails: Arc<Tails>,
     pub(crate) exports: Arc<Exports>,
     stop: Shutdown,
@@ -92,7 +96,9 @@ impl ApiState {
             series: None,
             metrics_ingest: None,
             rules: None,
+            alert_receivers: AlertReceivers::default(),
             views: None,
+            view_changes: Arc::new(Places::new(VIEW_CHANGES_MAX, VIEW_CHANGES_MAX / 2)),
             tails,
             exports,
             stop,
@@ -131,10 +137,10 @@ impl ApiState {
         ApiState { series: Some(series), metrics_ingest: Some(ingest), ..self }
     }
 
-    /// The same, with rules to show.
+    /// The same, with rules and the receivers of their alerts to show.
     #[must_use]
-    pub fn with_rules(self, rules: Arc<RuleBook>) -> ApiState {
-        ApiState { rules: Some(rules), ..self }
+    pub fn with_rules(self, rules: Arc<RuleBook>, alert_receivers: AlertReceivers) -> ApiState {
+        ApiState { rules: Some(rules), alert_receivers, ..self }
     }
 
     /// The same, able to save views.
@@ -197,6 +203,8 @@ fn routes(state: ApiState) -> Router {
         .route("/api/dependencies", get(jaeger::dependencies))
         .route("/metrics/fleet", get(fleet::scrape))
         .merge(Router::new().nest("/api/v1", prometheus::routes()).nest("/prometheus/api/v1", prometheus::routes()))
+        .route("/api/v1/alerts/receivers", get(alert_sender::refused::show))
+        .route("/api/v1/alerts/retry", post(alert_sender::refused::retry))
         .route("/api/v1/findings", get(findings::show))
         .route("/api/v1/ingest", get(ingest_page::show))
         .route("/api/v1/ingest/refused", get(refused_requests::show))

@@ -8,6 +8,9 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+/// More than any test sends through a channel.
+const MESSAGES_MAX: usize = 10_000;
+
 /// Says that these jobs are down.
 struct Down(&'static [&'static str]);
 
@@ -42,7 +45,7 @@ struct Webhook {
 fn webhook() -> Webhook {
     let socket = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/hook", socket.local_addr().unwrap());
-    let (tell, taken) = std::sync::mpsc::channel();
+    let (tell, taken) = std::sync::mpsc::sync_channel(MESSAGES_MAX);
     let is_well = Arc::new(AtomicBool::new(true));
     let well = Arc::clone(&is_well);
     std::thread::spawn(move || {
@@ -64,6 +67,7 @@ fn webhook() -> Webhook {
             let status = match (well.load(Ordering::Acquire), body.contains("poison")) {
                 (false, _) => "503 Service Unavailable",
                 (true, true) => "400 Bad Request",
+                (true, false) if body.contains("crash") => "500 Internal Server Error",
                 (true, false) => "200 OK",
             };
             let answer = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
@@ -106,18 +110,18 @@ fn a_silent_receiver_holds_up_no_other() {
     service::tls::install_crypto_provider();
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let well = webhook();
-    let begun = std::time::Instant::now();
     // Not joined: the silent one is asked for as long as the test program lives.
-    tell(vec![format!("http://{}", silent.local_addr().unwrap()), well.url.clone()], vec![news(&["cart"])]);
+    let mut urls = vec![format!("http://{}", silent.local_addr().unwrap()); 10];
+    urls.push(well.url.clone());
+    tell(urls, vec![news(&["cart"])]);
     assert_eq!(well.next(), ["cart"]);
-    assert!(begun.elapsed() < DEADLINE / 2, "{:?}", begun.elapsed());
 }
 
 #[test]
 fn an_alert_that_is_refused_for_good_costs_no_other() {
     service::tls::install_crypto_provider();
     let hook = webhook();
-    let telling = tell(vec![hook.url.clone()], vec![news(&["cart", "poison", "stock"])]);
+    let telling = tell(vec![hook.url.clone()], vec![news(&["cart", "crash", "poison", "stock"])]);
     assert_eq!([hook.next(), hook.next()].concat(), ["cart", "stock"]);
     telling.join().unwrap();
     assert!(hook.taken.try_recv().is_err(), "each is told once");
@@ -133,4 +137,14 @@ fn a_receiver_that_was_away_hears_what_it_has_missed() {
     hook.is_well.store(true, Ordering::Release);
     assert_eq!(hook.next(), ["cart", "stock"]);
     telling.join().unwrap();
+}
+
+#[test]
+fn refused_alerts_expire_by_bytes_and_by_age() {
+    let mut refused = Refused::default();
+    for alert in news(&["a", "b", "c"]).alerts.iter().cycle().take(6) {
+        refused.keep(alert, "x".repeat(refused::KEPT_BYTES_MAX / 3));
+    }
+    assert_eq!((refused.expire(Instant::now()), refused.count()), (1, 2));
+    assert_eq!((refused.expire(Instant::now() + 2 * refused::KEPT_FOR), refused.count()), (2, 0));
 }

@@ -2296,6 +2296,8 @@ export interface paths {
                                 signal: "logs" | "spans" | "metrics";
                                 /** @description Requests that have not been sent yet. */
                                 waiting: number;
+                                /** @description Why the last attempt has to be repeated. */
+                                waiting_for?: string | null;
                                 /** @description Since the start, as all counts that follow. */
                                 sent: number;
                                 refused: number;
@@ -2366,6 +2368,115 @@ export interface paths {
                     };
                 };
                 400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/alerts/receivers": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Alertmanagers and webhooks, and the alerts that they refused
+         * @description Needs scope admin. Refused alerts are kept in memory for 30 days, at most 1 MiB of each receiver; the newest 100 are shown.
+         */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description All receivers. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            receivers: {
+                                /** @description Its number, Alertmanagers first, and its address without the path. */
+                                receiver: string;
+                                waiting: number;
+                                sent: number;
+                                refused: number;
+                                /** @description Too many others were waiting. */
+                                dropped: number;
+                                expired: number;
+                                kept: number;
+                                kept_alerts: {
+                                    labels: {
+                                        [key: string]: string;
+                                    };
+                                    annotations: {
+                                        [key: string]: string;
+                                    };
+                                    /** @enum {string} */
+                                    state: "firing" | "inactive";
+                                    /** Format: date-time */
+                                    time: string;
+                                    reason: string;
+                                }[];
+                            }[];
+                        };
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/alerts/retry": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Sends refused alerts again
+         * @description Needs scope admin. Each goes to the receiver that refused it. One that is refused again stays, with the new reason.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description They will be sent. */
+                202: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            retried: number;
+                        };
+                    };
+                };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
             };
@@ -2506,8 +2617,6 @@ export interface components {
                 all: number;
                 /** @description Those of other times, or of records that arrived too early. */
                 skipped_by_time: number;
-                /** @description Those that lack a word that each match has. */
-                skipped_by_words: number;
             };
             row_groups: {
                 /** @description Row groups of the parts that were not skipped. */
