@@ -232,15 +232,16 @@ impl Backend {
     /// Returns the reply of the first that did it, or else of the last.
     pub(crate) async fn ask_urgently(&self, words: &[&[u8]]) -> Vec<u8> {
         let layout = self.layout.borrow().clone();
-        let mut told = b"-ERR the backend of the cache cannot be used: nobody knows where it is\r\n".to_vec();
+        let mut told = b"-UNAVAILABLE the backend of the cache cannot be used: nobody knows where it is\r\n".to_vec();
         for node in layout.nodes() {
             let asked = timeout(self.timeout, async {
                 let mut stream = self.reach(node.address.as_deref()).await?;
                 let requests: Vec<Vec<&[u8]>> = self.login().into_iter().chain([words.to_vec()]).collect();
                 say(&mut stream, &requests).await
             });
-            let failed =
-                |error: BackendError| format!("-ERR the backend of the cache cannot be used: {error}\r\n").into_bytes();
+            let failed = |error: BackendError| {
+                format!("-UNAVAILABLE the backend of the cache cannot be used: {error}\r\n").into_bytes()
+            };
             let reply = asked.await.unwrap_or_else(|_| Err(BackendError::Away(io::ErrorKind::TimedOut.into())));
             let reply = reply.unwrap_or_else(failed);
             if told.starts_with(b"-") {

@@ -14,7 +14,7 @@ use basics::{Clock, MemoryBudget, Timestamp};
 use cache_engine::{EngineSettings, NamespaceSettings, SharedMemory};
 use service::auth::Auth;
 use service::clock::random_u64;
-use service::{BackgroundThreads, Connections, Surroundings, Tasks, machine};
+use service::{BackgroundThreads, Connections, Surroundings, Tasks};
 use std::sync::{Arc, OnceLock};
 
 fn settings_of(config: &NamespaceConfig) -> NamespaceSettings {
@@ -24,8 +24,8 @@ fn settings_of(config: &NamespaceConfig) -> NamespaceSettings {
 /// The engines and what all connections share around them.
 pub(crate) struct Cache {
     pub(crate) tenants: Tenants,
-    /// The memory of the process.
-    budget: MemoryBudget,
+    /// The memory for requests of clients that have not logged in.
+    pub(crate) strangers_budget: MemoryBudget,
     /// The log of durable namespaces, when there are some.
     pub(crate) durable: Option<Durable>,
     /// The server behind this address, when one is configured.
@@ -58,12 +58,14 @@ impl Cache {
         port: u16,
     ) -> Result<Arc<Cache>, CacheProxyError> {
         let budget = surroundings.budget.clone();
-        let bytes_max = config.memory.bytes(machine::memory_bytes()).min(budget.limit_bytes());
+        let bytes_max = config.keys_bytes_max(budget.limit_bytes());
         let has_durable = config.namespaces.iter().any(|namespace| namespace.durable);
-        let clients = Arc::new(Clients::new(budget.clone()));
+        let memory = SharedMemory::new(budget.clone(), bytes_max, config.when_full == WhenFull::Evict);
+        let strangers_budget = memory.in_flight().share(memory.in_flight().limit_bytes() / 16);
+        let clients = Arc::<Clients>::default();
         let tenants = Tenants::new(Common {
             settings: EngineSettings {
-                memory: SharedMemory::new(budget.clone(), bytes_max, config.when_full == WhenFull::Evict),
+                memory,
                 namespaces: config.namespaces.iter().map(settings_of).collect(),
                 seed: random_u64(),
             },
@@ -76,7 +78,7 @@ impl Cache {
         let url = config.backend.url.as_deref().and_then(|url| BackendUrl::parse(url).ok());
         let backend = url.map(|url| Backend::new(url, config).map(Arc::new)).transpose()?;
         let durable = has_durable.then(|| Durable::open(surroundings, threads, &tenants)).transpose()?;
-        let near = Near::new(&config.namespaces, bytes_max, budget.clone()).map(Arc::new);
+        let near = Near::new(&config.namespaces, bytes_max, budget).map(Arc::new);
         let server =
             backend.as_ref().map_or_else(|| config.resp.listen.to_string(), |backend| backend.url.address.clone());
         Ok(Arc::new(Cache {
@@ -84,7 +86,7 @@ impl Cache {
             http_lanes: OnceLock::new(),
             services: services(&config.services, &surroundings.registry),
             tenants,
-            budget,
+            strangers_budget,
             durable,
             backend,
             clients,
@@ -98,9 +100,9 @@ impl Cache {
         }))
     }
 
-    /// The memory of the process.
+    /// The memory for requests and replies of all clients. Each tenant has a share of it, and so has each client of a backend.
     pub(crate) fn budget(&self) -> &MemoryBudget {
-        &self.budget
+        self.tenants.common().settings.memory.in_flight()
     }
 
     /// Writes what has changed of durable keys. To be called before a turn ends, and to be waited for before anything is

@@ -5,7 +5,7 @@ use crate::limits::STANDING_INTERVAL;
 use cache_engine::limits::SWEEP_INTERVAL;
 use service::Shutdown;
 use std::sync::Arc;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 /// Runs until the process stops.
 pub(crate) async fn look_after(cache: Arc<Cache>, shutdown: Shutdown) {
@@ -22,9 +22,17 @@ pub(crate) async fn look_after(cache: Arc<Cache>, shutdown: Shutdown) {
             standing_seen = Instant::now();
             cache.clients.close_revoked();
             cache.observed.tail.close_revoked();
-            if let Some(durable) = &cache.durable {
-                durable.look_after(&cache).await;
-            }
+        }
+    }
+}
+
+/// Keeps the log of durable namespaces short. This waits for long turns of every tenant, so it is a task of its own.
+pub(crate) async fn look_after_log(cache: Arc<Cache>, shutdown: Shutdown) {
+    let Some(durable) = &cache.durable else { return };
+    loop {
+        tokio::select! {
+            () = sleep(STANDING_INTERVAL) => durable.look_after(&cache).await,
+            () = shutdown.requested() => return,
         }
     }
 }
@@ -35,11 +43,7 @@ async fn sweep(cache: &Cache) {
     const STEPS_MAX: usize = 50;
     for tenant in cache.tenants.all() {
         for _ in 0..STEPS_MAX {
-            let is_more = tenant.try_turn().is_some_and(|mut turn| {
-                let is_more = turn.engine.sweep();
-                turn.deliver();
-                is_more || turn.engine.is_in_debt()
-            });
+            let is_more = tenant.sweep();
             tokio::task::yield_now().await;
             if !is_more {
                 break;

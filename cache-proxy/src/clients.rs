@@ -7,7 +7,7 @@ use crate::services::{Connected, Rules};
 use crate::tenants::Tenant;
 use basics::{MemoryBudget, Timestamp};
 use cache_engine::{ClientId, Letter};
-pub(crate) use mailbox::Mailbox;
+pub(crate) use mailbox::{Mail, Mailbox};
 use resp::{Command, Protocol};
 use service::metrics::Histogram;
 use service::{Activity, Caller, ConnectionInfo, Place, Scope};
@@ -121,7 +121,7 @@ impl Client {
     /// A letter as this client is to read it: without the prefix of its service.
     pub(crate) fn letter(&self, letter: Letter) -> Letter {
         let facts = self.facts();
-        let Some(prefix) = &facts.prefix else { return letter };
+        let Some(prefix) = facts.prefix.as_ref().filter(|_| !letter.is_overflow()) else { return letter };
         let keys = if letter.is_reply { &facts.keys_in_late_reply } else { &KeysIn::Message };
         Letter { bytes: prefix.take_off(keys, &letter.bytes).into(), ..letter }
     }
@@ -171,20 +171,14 @@ impl Client {
 }
 
 /// All connections, by their ids.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Clients {
-    /// The memory of the process.
-    budget: MemoryBudget,
     open: Mutex<BTreeMap<ClientId, Arc<Client>>>,
     last_id: AtomicU64,
     refused: AtomicU64,
 }
 
 impl Clients {
-    pub(crate) fn new(budget: MemoryBudget) -> Clients {
-        Clients { budget, open: Mutex::default(), last_id: AtomicU64::new(0), refused: AtomicU64::new(0) }
-    }
-
     /// Notes that there was no place for a connection.
     pub(crate) fn note_refused(&self) {
         self.refused.fetch_add(1, Ordering::Relaxed);
@@ -231,11 +225,11 @@ impl Clients {
         (self.last_id.load(Ordering::Relaxed), self.refused.load(Ordering::Relaxed))
     }
 
-    /// Brings letters to those they are for.
-    pub(crate) fn deliver(&self, letters: impl Iterator<Item = Letter>) {
+    /// Brings letters to those they are for, and charges them to the budget of their tenant.
+    pub(crate) fn deliver(&self, letters: impl Iterator<Item = Letter>, budget: &MemoryBudget) {
         for letter in letters {
             if let Some(client) = self.get(letter.to) {
-                client.mailbox.put(&client.letter(letter), &self.budget);
+                client.mailbox.put(&client.letter(letter), budget);
             }
         }
     }

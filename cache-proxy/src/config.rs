@@ -18,7 +18,7 @@ pub struct CacheProxyConfig {
     pub backend: BackendConfig,
     /// HTTP: the API, health and metrics.
     pub http: HttpConfig,
-    /// What keys may take of the machine's memory. It is part of memory.budget, and taken as keys come.
+    /// What keys may take of the machine's memory. It is part of memory.budget, at most half of it, and taken as keys come.
     pub memory: MemorySize,
     /// Groups of keys: those that begin with a name and a colon. Metrics tell them apart.
     #[schemars(length(max = 16))]
@@ -126,6 +126,13 @@ pub enum WhenFull {
     Evict,
     /// New data is refused.
     Refuse,
+}
+
+impl CacheProxyConfig {
+    /// What keys may take in a process with this memory budget. A cache fills all it is given, so it gets at most half.
+    pub fn keys_bytes_max(&self, budget_bytes: u64) -> u64 {
+        self.memory.bytes(service::machine::memory_bytes()).min(budget_bytes / 2)
+    }
 }
 
 impl Default for CacheProxyConfig {

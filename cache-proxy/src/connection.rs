@@ -119,6 +119,10 @@ impl Connection {
             basics::carry_on(self.send(responder).await, "the connection is closed either way");
             return false;
         }
+        if responder.input.len() > UNCHARGED_BYTES {
+            // The socket of a fast sender is always ready, so a long request would be parsed without a pause.
+            tokio::task::yield_now().await;
+        }
         // Whoever listens to channels has asked for what is to come.
         let is_listening = responder.session.is_listening();
         self.client.note(if is_listening { Activity::Working } else { Activity::Resting });
@@ -156,8 +160,7 @@ impl Connection {
                 Event::Read(Ok(1..)) => continue,
                 Event::Read(Ok(0) | Err(_)) => return false,
                 Event::Mail => {
-                    let mail = self.client.mailbox.empty_into(&mut responder.out.bytes);
-                    responder.out.absorb(mail.held);
+                    let mail = responder.out.take_mail(&self.client.mailbox);
                     if self.send(responder).await.is_err() || mail.is_closed {
                         return false;
                     }
@@ -234,7 +237,7 @@ impl Drop for End {
         self.cache.clients.end(self.client.id);
         let tenant = self.client.facts().tenant.take();
         if let Some(tenant) = tenant {
-            tenant.forget(&self.client);
+            tenant.forget(self.client.id);
         }
     }
 }

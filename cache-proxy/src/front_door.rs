@@ -126,6 +126,8 @@ impl Prepared {
         listeners.spawn("clients of the cache", move |shutdown| resp.serve(served, workers, shutdown));
         let looked_after = Arc::clone(&cache);
         listeners.spawn("caretaker of the cache", move |shutdown| caretaker::look_after(looked_after, shutdown));
+        let logged = Arc::clone(&cache);
+        listeners.spawn("log of the cache", move |shutdown| caretaker::look_after_log(logged, shutdown));
         if let Some(backend) = cache.backend.clone() {
             let (lanes, births) = Lanes::new(&cache, Arc::clone(&backend));
             if cache.http_lanes.set(Arc::clone(&lanes)).is_ok() {
@@ -136,7 +138,8 @@ impl Prepared {
                     }
                 });
             }
-            listeners.spawn("layout of the backend", move |shutdown| backend.look_after_layout(shutdown));
+            let near = cache.near.clone();
+            listeners.spawn("layout of the backend", move |shutdown| backend.look_after_layout(near, shutdown));
         }
         listeners.serve("listener of cache-proxy", http, server, front, app);
         CacheProxy { listeners, cache, threads, addresses, _lock: lock }

@@ -86,7 +86,7 @@ async fn route(visit: &Visit, turns: &Histogram, parts: &Parts, body: Body) -> A
         (&Method::GET, "/v1/key") => json(visit, &look::key(visit, &query).await?),
         (&Method::POST, "/v1/batch") => {
             let asked = asked(Command::Mget, b"");
-            let answer = batch::run(visit, read(&visit.cache, parts, body).await?).await;
+            let answer = batch::run(visit, read(visit, parts, body).await?).await;
             visit.show(&asked, &answer);
             answer
         }
@@ -114,7 +114,7 @@ async fn one(visit: &Visit, parts: &Parts, body: Body, query: &Query, key: &[u8]
         Method::GET | Method::HEAD if is_remote => remote::get(visit, parts, &key, query).await,
         Method::GET | Method::HEAD => values::get(visit, parts, &key, query).await,
         Method::PUT => {
-            let value = read(&visit.cache, parts, body).await?;
+            let value = read(visit, parts, body).await?;
             if is_remote {
                 return remote::put(visit, parts, &key, query, &value).await;
             }
@@ -123,7 +123,7 @@ async fn one(visit: &Visit, parts: &Parts, body: Body, query: &Query, key: &[u8]
         Method::DELETE if is_remote => remote::delete(visit, parts, &key).await,
         Method::DELETE => values::delete(visit, parts, &key).await,
         Method::POST => {
-            if !read(&visit.cache, parts, body).await?.is_empty() {
+            if !read(visit, parts, body).await?.is_empty() {
                 return Err(ApiError::Invalid(
                     "POST counts and takes no body; PUT stores a value. To add 5 to a counter: POST with ?by=5"
                         .to_owned(),
@@ -224,10 +224,10 @@ fn millis(time: Duration) -> String {
 }
 
 /// The body of a request, charged to the memory budget as it comes and for as long as it is kept.
-async fn read(cache: &Cache, parts: &Parts, body: Body) -> Result<Bytes, ApiError> {
+async fn read(visit: &Visit, parts: &Parts, body: Body) -> Result<Bytes, ApiError> {
     let announced =
         parts.headers.get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
-    let limits = BodyLimits { budget: cache.budget().clone(), bytes_max: BODY_BYTES_MAX };
+    let limits = BodyLimits { budget: visit.tenant().budget.clone(), bytes_max: BODY_BYTES_MAX };
     match collect(body, announced, &limits).await {
         Ok((body, memory)) => Ok(paid(body, memory)),
         Err(CollectError::TooLarge { .. }) => Err(ApiError::TooLarge),
@@ -236,15 +236,15 @@ async fn read(cache: &Cache, parts: &Parts, body: Body) -> Result<Bytes, ApiErro
     }
 }
 
-/// Reserves memory of the process.
-fn reserve(cache: &Cache, bytes: usize) -> Result<Reservation, ApiError> {
-    cache.budget().try_reserve(u64::try_from(bytes).unwrap_or(u64::MAX)).ok_or(ApiError::NoMemory)
+/// Reserves memory of the caller's tenant.
+fn reserve(visit: &Visit, bytes: usize) -> Result<Reservation, ApiError> {
+    visit.tenant().budget.try_reserve(u64::try_from(bytes).unwrap_or(u64::MAX)).ok_or(ApiError::NoMemory)
 }
 
 /// An answer whose memory is charged until its caller has taken it.
 fn json(visit: &Visit, value: &Value) -> Answer {
     let text = value.to_string();
-    let memory = reserve(&visit.cache, text.len())?;
+    let memory = reserve(visit, text.len())?;
     Ok(json_text(paid(text.into(), memory)))
 }
 

@@ -33,7 +33,7 @@ mod tenants;
 mod wire;
 mod workers;
 
-pub use config::CacheProxyConfig;
+pub use config::{CacheProxyConfig, WhenFull};
 pub use error::CacheProxyError;
 pub use front_door::{Addresses, CacheProxy, Prepared};
 pub use metrics::Metric;

@@ -16,6 +16,15 @@ pub(crate) const UNCHARGED_BYTES: usize = 64 * 1024;
 pub(crate) const REPLIES_BYTES: usize = 64 * 1024;
 /// Commands that one client runs before others get their turn.
 pub(crate) const COMMANDS_PER_TURN: usize = 1_000;
+/// A turn on an event loop ends after this time, whatever its commands were estimated to take.
+pub(crate) const TURN_TIME: Duration = Duration::from_millis(2);
+/// How often that time is checked.
+pub(crate) const COMMANDS_PER_CLOCK_CHECK: usize = 32;
+/// Arguments of a command about the connection or the server, such as `CLIENT` or `COMMAND`, and their bytes. More are refused:
+/// these commands copy and repeat their arguments without reserving memory.
+pub(crate) const CONTROL_ARGUMENTS_MAX: usize = 1_024;
+/// See [`CONTROL_ARGUMENTS_MAX`].
+pub(crate) const CONTROL_BYTES_MAX: usize = 64 * 1024;
 /// A longer request is carried out by another thread: to copy it, and to make room for it, takes a millisecond or more.
 pub(crate) const LONG_REQUEST_BYTES: usize = 256 * 1024;
 /// Messages that wait for a client which does not read them. At the ceiling it is disconnected, as by Redis.
@@ -67,6 +76,8 @@ pub(crate) const BACKEND_PAUSE_MAX: Duration = Duration::from_secs(2);
 pub(crate) const CONTROL_REPLY_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// How often a cluster is asked for its slots although nobody has seen that they moved.
 pub(crate) const LAYOUT_INTERVAL: Duration = Duration::from_secs(10);
+/// The same where values are kept near. Reads of them reach no server, so only this question reveals that their slot has moved.
+pub(crate) const NEAR_LAYOUT_INTERVAL: Duration = Duration::from_millis(100);
 /// Retries that are allowed in each window although little was answered.
 pub(crate) const RETRIES_ALWAYS: u64 = 100;
 /// For how long retries are counted.

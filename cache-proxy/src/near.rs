@@ -8,6 +8,7 @@
 //!   answer leaves, and what is still being fetched is not kept;
 //! - a value never outlives the time that its key has, nor the connection that would tell of its change, unless its namespace
 //!   allows old values while the backend is down;
+//! - a value is not given out once its slot is known to have moved: the new server does not know that it is kept;
 //! - memory is bounded by `cache.memory`.
 //!
 //! Start at [`Near::get`].
@@ -16,7 +17,7 @@ use crate::config::NamespaceConfig;
 use crate::limits::{NEAR_REPLIES_MAX, NEAR_SHARDS, NEAR_VALUE_BYTES_MAX};
 use crate::relay::Book;
 use basics::{MemoryBudget, Reservation};
-use resp::{Answer, Command, Protocol, Request, lowered};
+use resp::{Answer, Command, Protocol, Request, SLOTS, lowered, slot_of};
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -56,6 +57,14 @@ struct Kept {
     lowered: Option<Arc<[u8]>>,
     until: Option<Instant>,
     generation: u64,
+    slot: SlotEpoch,
+}
+
+/// The slot of a key, and how often it had moved when the key was asked for.
+#[derive(Debug, Clone, Copy)]
+struct SlotEpoch {
+    slot: u16,
+    moves: u64,
 }
 
 impl Kept {
@@ -79,6 +88,7 @@ struct Flight {
     request: Box<[u8]>,
     waiters: Vec<Waiter>,
     since: Instant,
+    slot: SlotEpoch,
     /// The key was changed after this was asked for: whoever asks from then on asks anew, and nothing is kept.
     is_outdated: bool,
     /// The reply, with the generation in which it came, until the time of the key is known.
@@ -136,6 +146,8 @@ pub(crate) struct Near {
     budget: MemoryBudget,
     /// Counts connections that were lost, and with them the news of changes.
     generation: AtomicU64,
+    /// How often each slot of a cluster has changed its server.
+    moves: Vec<AtomicU64>,
     lost: Mutex<Option<Instant>>,
     last_id: AtomicU64,
     /// Messages of the backend that something has changed.
@@ -162,6 +174,7 @@ impl Near {
             shard_bytes_max,
             budget,
             generation: AtomicU64::new(0),
+            moves: (0..SLOTS).map(|_| AtomicU64::new(0)).collect(),
             lost: Mutex::default(),
             last_id: AtomicU64::new(0),
             invalidations: AtomicU64::new(0),
@@ -202,7 +215,8 @@ impl Near {
         let generation = self.generation.load(Ordering::Acquire);
         let mut shard = self.shard(key);
         let entry = shard.entries.get_mut(key)?;
-        let kept = entry.kept.iter().find(|kept| kept.is_fresh(request, generation, now))?;
+        let kept =
+            entry.kept.iter().find(|kept| kept.is_fresh(request, generation, now) && !self.has_moved(kept.slot))?;
         let reply = kept.reply(protocol);
         entry.was_used = true;
         drop(shard);
@@ -215,7 +229,10 @@ impl Near {
         let mut shard = self.shard(key);
         let (key, id): (Arc<[u8]>, u64) = (key.into(), self.last_id.fetch_add(1, Ordering::Relaxed));
         let entry = shard.entries.entry(Arc::clone(&key)).or_default();
-        let open = entry.flights.iter_mut().find(|flight| !flight.is_outdated && &*flight.request == request);
+        let open = entry
+            .flights
+            .iter_mut()
+            .find(|flight| !flight.is_outdated && !self.has_moved(flight.slot) && &*flight.request == request);
         if let Some(flight) = open {
             flight.waiters.push(waiter);
             self.count(&key, Found::Joined);
@@ -227,6 +244,7 @@ impl Near {
             request: request.into(),
             waiters: vec![waiter],
             since: now,
+            slot: self.epoch(slot_of(&key)),
             is_outdated: false,
             reply: None,
         });
@@ -270,7 +288,14 @@ impl Near {
         {
             let low = lowered(&value);
             let lowered = (low != value).then(|| low.into());
-            let kept = Kept { request: flight.request, reply: value.as_slice().into(), lowered, until, generation };
+            let kept = Kept {
+                request: flight.request,
+                reply: value.as_slice().into(),
+                lowered,
+                until,
+                generation,
+                slot: flight.slot,
+            };
             self.keep(&mut shard, &fetch.key, kept);
         } else {
             forget_if_empty(&mut shard, &fetch.key);
@@ -332,6 +357,21 @@ impl Near {
         entry.flights.iter_mut().for_each(|flight| flight.is_outdated = true);
         // Its place in the order stays, and is passed over when its turn comes.
         forget_if_empty(&mut shard, key);
+    }
+
+    /// Outdates the values of a slot that has moved to another server, those being fetched included.
+    pub(crate) fn note_moved(&self, slot: u16) {
+        if let Some(moves) = self.moves.get(usize::from(slot)) {
+            moves.fetch_add(1, Ordering::AcqRel);
+        }
+    }
+
+    fn epoch(&self, slot: u16) -> SlotEpoch {
+        SlotEpoch { slot, moves: self.moves.get(usize::from(slot)).map_or(0, |moves| moves.load(Ordering::Acquire)) }
+    }
+
+    fn has_moved(&self, since: SlotEpoch) -> bool {
+        self.epoch(since.slot).moves != since.moves
     }
 
     /// Forgets everything.

@@ -118,7 +118,7 @@ impl Relay {
         Relay {
             stream,
             guest: Guest::new(&cache, &client),
-            book: Arc::new(Book::new(cache.budget().clone(), Some(Witness::new(&cache.observed, &client)))),
+            book: Arc::new(Book::new(cache.budget().fair_share(), Some(Witness::new(&cache.observed, &client)))),
             at_hand: None,
             until_counted: client.id % HOT_KEYS_SAMPLED,
             counted: client.id,
@@ -242,7 +242,10 @@ impl Relay {
 
     /// Charges what a long request takes. Without room the client hears it, and is disconnected. `false` then.
     fn charge(&mut self) -> bool {
-        let bytes = self.input.len() + self.own.requests.len() + self.own.partial.len();
+        if self.input.is_empty() {
+            self.parser.shrink();
+        }
+        let bytes = self.input.len() + self.parser.held_bytes() + self.own.requests.len() + self.own.partial.len();
         if bytes <= RELAYED_BYTES * 2 {
             if self.held.take().is_some() {
                 self.input.shrink_to(READ_BYTES);
@@ -251,7 +254,7 @@ impl Relay {
             return true;
         }
         if self.held.is_none() {
-            self.held = self.cache.budget().try_reserve(0);
+            self.held = self.cache.budget().fair_share().try_reserve(0);
         }
         let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
         self.is_ending || self.held.as_mut().is_some_and(|held| held.try_grow_to(bytes))

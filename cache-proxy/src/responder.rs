@@ -5,20 +5,23 @@
 //!
 //! Always true:
 //! - what has come from others goes out before the replies of a turn when it happened before them, and behind them when after;
-//! - a turn is bounded in commands, effort and bytes, so that others are served beside a long pipeline.
+//! - a turn is bounded in commands, effort, time and bytes, so that others are served beside a long pipeline.
 //!
 //! Start at [`Responder::turn`].
 
 use crate::cache::Cache;
 use crate::clients::Client;
 use crate::durable::Syncing;
-use crate::limits::{COMMANDS_PER_TURN, LONG_REQUEST_BYTES, READ_BYTES, REPLIES_BYTES, UNCHARGED_BYTES};
+use crate::limits::{
+    COMMANDS_PER_CLOCK_CHECK, COMMANDS_PER_TURN, LONG_REQUEST_BYTES, READ_BYTES, REPLIES_BYTES, TURN_TIME,
+    UNCHARGED_BYTES,
+};
 use crate::observed::{Asked, Outcome, Witness};
 use crate::output::Output;
 use crate::session::{Next, Session, is_login};
 use crate::tenants::Turn;
 use basics::Reservation;
-use cache_engine::LONG_EFFORT;
+use cache_engine::{LONG_EFFORT, Letter};
 use resp::{Command, Group, Parsed, Parser};
 use std::sync::Arc;
 use std::time::Duration;
@@ -69,14 +72,15 @@ pub(crate) enum After {
 
 impl Responder {
     pub(crate) fn new(client: Arc<Client>, cache: Arc<Cache>) -> Responder {
+        let session = Session::new(&cache, Arc::clone(&client));
         Responder {
-            session: Session::new(&cache, Arc::clone(&client)),
             witness: Witness::new(&cache.observed, &client),
             parser: Parser::default(),
             found: None,
             input: Vec::with_capacity(READ_BYTES),
             held: None,
-            out: Output::new(cache.budget()),
+            out: Output::new(session.budget(&cache)),
+            session,
             syncing: None,
             client,
             cache,
@@ -86,14 +90,15 @@ impl Responder {
     /// Answers the requests that are there.
     pub(crate) fn turn(&mut self, turn: &mut Turn<'_>, pace: Pace) -> After {
         self.client.note_seen(turn.now);
-        let mail = self.client.mailbox.empty_into(&mut self.out.bytes);
-        self.out.absorb(mail.held);
-        if mail.is_closed {
+        if self.out.take_mail(&self.client.mailbox).is_closed {
             return After::Close;
         }
-        let (mut begin, mut count, mut effort) = (0, 0, 0);
+        let (mut begin, mut count, mut effort) = (0, 0_usize, 0);
         let after = loop {
-            if self.out.len() >= REPLIES_BYTES || count >= COMMANDS_PER_TURN || effort >= LONG_EFFORT {
+            // Effort is an estimate, and the clock catches what it misses.
+            let is_late = (count + 1).is_multiple_of(COMMANDS_PER_CLOCK_CHECK)
+                && self.cache.clock.now().since(turn.now) > TURN_TIME;
+            if is_late || self.out.len() >= REPLIES_BYTES || count >= COMMANDS_PER_TURN || effort >= LONG_EFFORT {
                 break After::GoOn;
             }
             let bytes = self.input.get(begin..).unwrap_or_default();
@@ -140,9 +145,12 @@ impl Responder {
                         // What this command tells its own client stands right behind its reply.
                         let (own, others): (Vec<_>, Vec<_>) =
                             turn.engine.take_letters().into_iter().partition(|letter| letter.to == self.client.id);
+                        self.cache.clients.deliver(others.into_iter(), &turn.tenant().budget);
+                        if own.iter().any(Letter::is_overflow) {
+                            break After::Close;
+                        }
                         own.into_iter()
                             .for_each(|letter| self.out.bytes.extend_from_slice(&self.client.letter(letter).bytes));
-                        self.cache.clients.deliver(others.into_iter());
                     }
                     match next {
                         // Whether the next one is long too is to be seen.
@@ -166,6 +174,10 @@ impl Responder {
 
     /// Answers requests of a client that has yet to log in. No engine is needed for that.
     pub(crate) fn answer_stranger(&mut self) -> After {
+        // A mailbox that is left unread would wake this connection without end.
+        if self.client.mailbox.empty_into(&mut Vec::new()).is_closed {
+            return After::Close;
+        }
         let mut begin = 0;
         let after = loop {
             if self.out.len() >= REPLIES_BYTES {
@@ -205,6 +217,9 @@ impl Responder {
         self.session.log_in(&self.cache, command, &request.borrow(), &mut self.out).await;
         self.witness.count(Outcome::of(command, self.out.bytes.get(begins..).unwrap_or_default()));
         self.forget_input(length);
+        // It may belong to another tenant by now. Its input is charged again before the next read.
+        self.out.move_to(self.session.budget(&self.cache));
+        self.held = None;
         After::GoOn
     }
 
@@ -214,8 +229,8 @@ impl Responder {
             self.input.clear();
             if self.input.capacity() > UNCHARGED_BYTES {
                 self.input = Vec::with_capacity(READ_BYTES);
-                self.held = None;
             }
+            self.held = None;
             self.parser.shrink();
         } else if answered > 0 {
             self.input.drain(..answered);
@@ -224,14 +239,15 @@ impl Responder {
 
     /// Makes room for what comes: at most twice of what is there, since a length may lie.
     pub(crate) fn make_room(&mut self, at_least: usize) -> bool {
-        let wanted = at_least.min(self.input.len() * 2 + READ_BYTES).max(self.input.len() + READ_BYTES / 4);
-        if wanted <= self.input.capacity() {
-            return true;
-        }
-        if wanted > UNCHARGED_BYTES {
-            let bytes = u64::try_from(wanted).unwrap_or(u64::MAX);
+        let (length, capacity) = (self.input.len(), self.input.capacity());
+        let wanted = at_least.min(length * 2 + READ_BYTES).max(length + READ_BYTES / 4);
+        // Short arguments announce little, and a long request of them is not to be moved at each read.
+        let wanted = if wanted <= capacity { capacity } else { wanted.max(length + length / 8) };
+        let bytes = wanted + self.parser.held_bytes();
+        if bytes > UNCHARGED_BYTES {
+            let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
             if self.held.is_none() {
-                self.held = self.cache.budget().try_reserve(0);
+                self.held = self.session.budget(&self.cache).try_reserve(0);
             }
             if !self.held.as_mut().is_some_and(|held| held.try_grow_to(bytes)) {
                 return false;

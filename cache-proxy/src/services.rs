@@ -151,7 +151,7 @@ impl Rules {
         }
         if let Some(quota) = self.quota.as_ref().filter(|quota| !quota.take(now)) {
             return Err(format!(
-                "ERR service `{}` may send {} commands a second (cache.services); try again in a moment",
+                "LIMIT service `{}` may send {} commands a second (cache.services); try again in a moment",
                 self.name, quota.per_second
             ));
         }

@@ -14,11 +14,12 @@ mod transaction;
 use crate::cache::Cache;
 use crate::clients::Client;
 use crate::credentials::NO_AUTH;
+use crate::limits::{CONTROL_ARGUMENTS_MAX, CONTROL_BYTES_MAX};
 use crate::output::Output;
 use crate::prefix::KeysIn;
 use crate::services::Rules;
 use crate::tenants::{Tenant, Turn};
-use basics::TenantName;
+use basics::{MemoryBudget, TenantName};
 use cache_engine::{Caller, CommandError, Ran};
 use client_command::{Caching, Mute};
 pub(crate) use login::{client_name, is_login};
@@ -68,7 +69,8 @@ impl Session {
         let trust = if cache.auth.is_configured() { Trust::Stranger } else { Trust::Known };
         {
             let mut facts = client.facts();
-            facts.tenant = Some(Arc::clone(&tenant));
+            // Until it has logged in, no tenant can list or kill it.
+            facts.tenant = (trust == Trust::Known).then(|| Arc::clone(&tenant));
             facts.user = "default".to_owned();
         }
         let mut session = Session {
@@ -94,6 +96,14 @@ impl Session {
         &self.tenant
     }
 
+    /// The memory that its requests and replies are charged to.
+    pub(crate) fn budget<'s>(&'s self, cache: &'s Cache) -> &'s MemoryBudget {
+        match self.trust {
+            Trust::Known => &self.tenant.budget,
+            Trust::Stranger => &cache.strangers_budget,
+        }
+    }
+
     /// Whether it waits for what others publish.
     pub(crate) fn is_listening(&self) -> bool {
         self.subscriptions > 0
@@ -108,10 +118,12 @@ impl Session {
     pub(crate) fn effort(&self, turn: &Turn<'_>, command: Option<Command>, request: &Request<'_>) -> usize {
         let Some(command) = command else { return 1 };
         match (command, &self.transaction) {
-            (Command::Exec, Some(transaction)) => self.watched + self.effort_of_transaction(turn, transaction),
+            (Command::Exec, Some(transaction)) => {
+                self.watched.saturating_add(self.effort_of_transaction(turn, transaction))
+            }
             (Command::Exec | Command::Unwatch | Command::Discard, _) => self.watched + 1,
             // A line is written for each connection.
-            (Command::Client, _) => turn.tenant().clients() * 10,
+            (Command::Client, _) => turn.tenant().clients() * (8 + request.len()),
             (_, Some(_)) => 1,
             (_, None) => self.effort_of_one(turn, command, request),
         }
@@ -192,6 +204,13 @@ impl Session {
         if self.trust == Trust::Stranger && !command.flags().is_for_strangers() {
             return Err(Refusal::new(self.no_entry));
         }
+        if is_control(command) && (request.len() > CONTROL_ARGUMENTS_MAX || request.payload_bytes() > CONTROL_BYTES_MAX)
+        {
+            let name = command.name();
+            return Err(Refusal::new(format!(
+                "LIMIT '{name}' takes at most {CONTROL_ARGUMENTS_MAX} arguments of {CONTROL_BYTES_MAX} bytes together"
+            )));
+        }
         if self.subscriptions > 0 && self.caller.protocol == Protocol::Two && !is_for_listeners(command) {
             let name = command.name();
             return Err(Refusal::new(format!(
@@ -213,7 +232,7 @@ impl Session {
         out: &mut Output,
     ) -> Next {
         if self.transaction.is_some() && !transaction::runs_at_once(command) {
-            return self.put_off(cache, command, request, out);
+            return self.put_off(command, request, out);
         }
         let prefix = self.rules.as_ref().and_then(|rules| rules.prefix.clone());
         let Some((prefix, prefixed)) =
@@ -326,6 +345,12 @@ fn unknown(request: &Request<'_>) -> Refusal {
     }
     let name = shown(name, REPEATED);
     Refusal::new(format!("ERR unknown command '{name}', with args beginning with: {arguments}"))
+}
+
+/// Commands that are about the connection or the server, and carry no data.
+fn is_control(command: Command) -> bool {
+    command.group() == Group::Server
+        || matches!(command, Command::Client | Command::Hello | Command::Auth | Command::Object)
 }
 
 /// What a client of RESP2 may say while it listens to channels.

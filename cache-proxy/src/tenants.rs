@@ -6,25 +6,27 @@
 //! Always true:
 //! - no thread that serves an event loop waits for a lock: its task does, and others go on;
 //! - no tenant waits for a turn of another one;
-//! - a tenant has at most one long turn at a time, so it cannot take all threads.
+//! - a tenant has at most one long turn at a time and one that tidies up, so it cannot take all threads.
 
-use crate::clients::{Client, Clients};
+use crate::clients::Clients;
 use crate::metrics::{Figures, Tally};
-use basics::{Clock, TenantName, Timestamp};
-use cache_engine::{ClientId, Engine, EngineSettings};
+use basics::{Clock, MemoryBudget, TenantName, Timestamp};
+use cache_engine::{ClientId, Engine, EngineSettings, LONG_EFFORT};
 use service::metrics::Histogram;
 use service::{BackgroundThreads, ExitCode, Registry};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering, fence};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError, Weak};
 use tokio::sync::{Notify, Semaphore};
 
 /// How often a taken lock is looked at before its task waits: about ten microseconds, in which most turns end.
 const LOOKS: usize = 200;
-/// To forget a client with more of them takes long.
-const MANY_SUBSCRIPTIONS: usize = 1_000;
+/// Where the change of one key may take more steps, keys expire and are evicted for other tenants in long turns only.
+const UPKEEP_CHANGE_EFFORT_MAX: usize = 16;
+/// Sweeps in one such turn.
+const SWEEPS_ASIDE_MAX: usize = 8;
 /// From so many tenants on, those without keys and connections are forgotten when a new one comes.
 const IDLE_TENANTS_MAX: usize = 1_000;
 
@@ -77,6 +79,9 @@ pub(crate) struct Tenant {
     pub(crate) name: TenantName,
     /// Clients are told apart by it.
     pub(crate) number: u32,
+    /// Its share of the memory for requests and replies.
+    pub(crate) budget: MemoryBudget,
+    itself: Weak<Tenant>,
     common: Arc<Common>,
     state: Mutex<State>,
     /// Tasks that wait for the lock.
@@ -86,6 +91,8 @@ pub(crate) struct Tenant {
     /// Connections that ended while the engine was busy.
     left: Mutex<Vec<ClientId>>,
     has_left: AtomicBool,
+    /// A thread is about to take a turn for [`Tenant::tidy_aside`].
+    is_tidying: AtomicBool,
     /// As they were when somebody last could look.
     figures: Mutex<Figures>,
     /// How long its requests take.
@@ -113,7 +120,7 @@ impl Tenants {
             known.forget_idle();
         }
         known.last_number = known.last_number.wrapping_add(1);
-        let tenant = Arc::new(Tenant::new(name.clone(), known.last_number, Arc::clone(&self.common)));
+        let tenant = Tenant::new(name.clone(), known.last_number, Arc::clone(&self.common));
         known.tenants.insert(name.clone(), Arc::clone(&tenant));
         tenant
     }
@@ -144,11 +151,14 @@ impl Tenants {
 }
 
 impl Tenant {
-    fn new(name: TenantName, number: u32, common: Arc<Common>) -> Tenant {
+    fn new(name: TenantName, number: u32, common: Arc<Common>) -> Arc<Tenant> {
         let engine = Engine::new(&common.settings);
+        let budget = engine.in_flight().clone();
         let state = State { engine, tally: Tally::default() };
-        Tenant {
+        Arc::new_cyclic(|itself| Tenant {
             name,
+            budget,
+            itself: Weak::clone(itself),
             number,
             figures: Mutex::new(Figures::new(&common.settings.namespaces)),
             state: Mutex::new(state),
@@ -158,14 +168,19 @@ impl Tenant {
             long_turn: Arc::new(Semaphore::new(1)),
             left: Mutex::default(),
             has_left: AtomicBool::new(false),
+            is_tidying: AtomicBool::new(false),
             seconds: crate::metrics::turn_seconds(&Registry::new()),
-        }
+        })
     }
 
     /// The engine for a short turn, when nobody else has it.
     pub(crate) fn try_turn(&self) -> Option<Turn<'_>> {
         for _ in 0..LOOKS {
             match self.state.try_lock() {
+                Ok(state) if self.has_much_to_forget(&state.engine) => {
+                    self.tidy_aside();
+                    return None;
+                }
                 Ok(state) => return Some(Turn::begin(self, state)),
                 Err(TryLockError::Poisoned(poisoned)) => {
                     return Some(Turn::begin(self, self.renew(poisoned.into_inner())));
@@ -232,14 +247,46 @@ impl Tenant {
         state
     }
 
-    /// Forgets a connection that has ended or begins anew: before the next turn, or aside when it leaves much behind.
-    pub(crate) fn forget(self: &Arc<Self>, client: &Client) {
-        if client.facts().subscriptions > MANY_SUBSCRIPTIONS {
-            let (tenant, client) = (Arc::clone(self), client.id);
-            return drop(self.common.threads.spawn(move || tenant.blocking_turn().engine.forget(client)));
-        }
-        self.note_left(client.id);
+    /// Forgets a connection that has ended or begins anew, before the next turn.
+    pub(crate) fn forget(&self, client: ClientId) {
+        self.note_left(client);
         drop(self.try_turn());
+    }
+
+    fn has_much_to_forget(&self, engine: &Engine) -> bool {
+        if !self.has_left.load(Ordering::Acquire) {
+            return false;
+        }
+        let left = self.left.lock().unwrap_or_else(PoisonError::into_inner);
+        left.iter().map(|client| engine.forget_effort(*client)).sum::<usize>() > LONG_EFFORT
+    }
+
+    /// Expires some keys and gives memory back to other tenants. Tells whether it is worth going on at once.
+    pub(crate) fn sweep(&self) -> bool {
+        let Some(mut turn) = self.try_turn() else { return false };
+        if turn.engine.change_effort(0) <= UPKEEP_CHANGE_EFFORT_MAX {
+            return turn.sweep();
+        }
+        self.tidy_aside();
+        false
+    }
+
+    /// Forgets ended connections and sweeps on another thread. The caller holds the lock, so that turn is still to come, and its
+    /// end wakes the tasks that wait.
+    fn tidy_aside(&self) {
+        let Some(tenant) = self.itself.upgrade() else { return };
+        if self.is_tidying.swap(true, Ordering::Relaxed) {
+            return;
+        }
+        drop(self.common.threads.spawn(move || {
+            let mut turn = tenant.blocking_turn();
+            tenant.is_tidying.store(false, Ordering::Relaxed);
+            for _ in 0..SWEEPS_ASIDE_MAX {
+                if !turn.sweep() {
+                    break;
+                }
+            }
+        }));
     }
 
     fn note_left(&self, client: ClientId) {
@@ -300,7 +347,7 @@ impl<'t> Turn<'t> {
             };
             left.into_iter().for_each(|client| state.engine.forget(client));
         }
-        if state.engine.is_in_debt() {
+        if state.engine.is_in_debt() && state.engine.change_effort(0) <= UPKEEP_CHANGE_EFFORT_MAX {
             state.engine.pay_debt();
         }
         Turn { tenant, state: Some(state), now }
@@ -310,10 +357,18 @@ impl<'t> Turn<'t> {
         self.tenant
     }
 
+    fn sweep(&mut self) -> bool {
+        let is_more = self.engine.sweep();
+        self.engine.pay_debt();
+        self.deliver();
+        is_more || self.engine.is_in_debt()
+    }
+
     /// Brings to others what this turn has for them.
     pub(crate) fn deliver(&mut self) {
         if self.engine.has_letters() {
-            self.tenant.common.clients.deliver(self.engine.take_letters().into_iter());
+            let letters = self.engine.take_letters();
+            self.tenant.common.clients.deliver(letters.into_iter(), &self.tenant.budget);
         }
     }
 }

@@ -5,7 +5,8 @@ security:
   token_file: /run/secrets/tokens.yaml
 telemetry:
   otlp: { endpoint: "http://collector:4317", token_file: /run/secrets/token }
+memory: { budget: 80% }
 cache:
-  memory: 50%
+  memory: 40%
   resp: { listen: "0.0.0.0:6380" }
   http: { listen: "0.0.0.0:7071" }

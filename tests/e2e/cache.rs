@@ -1,6 +1,7 @@
 //! The cache-proxy as services meet it: clients of Redis in their languages with default settings, and plain HTTP.
 
 mod backend;
+mod ceilings;
 mod cluster;
 mod encrypted;
 mod histories;
@@ -20,6 +21,9 @@ use tests::surroundings::{real_input_dir, repository};
 /// Starts Valkey with arguments of somebody else.
 #[track_caller]
 pub(crate) fn check_valkey_takes(arguments: &[&str]) {
+    if tests::surroundings::is_not_run(tests::surroundings::missing_valkey()) {
+        return;
+    }
     let address = testkit::outrigger_process::free_address().unwrap();
     let _server = backend::RedisServer::valkey(address, arguments);
     let told = process::Typist::to(address).say("config get maxmemory-policy");

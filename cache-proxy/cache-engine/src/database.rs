@@ -74,11 +74,14 @@ pub(crate) struct Database {
     pub(crate) expiring: usize,
     seed: u64,
     sweep_at: usize,
+    /// How many texts may be evicted, and where the search for the next one begins.
+    texts: usize,
+    text_at: usize,
 }
 
 impl Database {
     pub(crate) fn new(id: DatabaseId, seed: u64) -> Database {
-        Database { id, keys: Table::new(seed), expiring: 0, seed, sweep_at: 0 }
+        Database { id, keys: Table::new(seed), expiring: 0, seed, sweep_at: 0, texts: 0, text_at: 0 }
     }
 
     pub(crate) fn keys(&self) -> &Table<Entry> {
@@ -177,6 +180,8 @@ impl Database {
         let after = value.weight();
         let Some(entry) = self.keys.at_mut(place) else { return };
         let before = entry.value.weight();
+        self.texts += usize::from(is_evictable_text(world, key, &value));
+        self.texts -= usize::from(is_evictable_text(world, key, &entry.value));
         world.discard(std::mem::replace(&mut entry.value, value));
         let had_time = std::mem::replace(&mut entry.expires_at, expires_at) != NEVER;
         entry.note_use(world);
@@ -209,6 +214,8 @@ impl Database {
     fn add(&mut self, world: &mut World, key: &[u8], value: Value, expires_at: u64) {
         world.charge(key, 0, frame_bytes(key) + value.weight());
         self.expiring += usize::from(expires_at != NEVER);
+        self.texts += usize::from(is_evictable_text(world, key, &value));
+        world.longest_key = world.longest_key.max(key.len());
         let entry = Entry { value, expires_at, seen_s: world.now_s, hits: HITS_AT_FIRST };
         self.keys.insert_new(key, entry);
     }
@@ -243,6 +250,7 @@ impl Database {
         let (key, entry) = self.keys.remove_at(place)?;
         world.charge(&key, frame_bytes(&key) + entry.weight(), 0);
         self.expiring -= usize::from(entry.expires_at != NEVER);
+        self.texts -= usize::from(is_evictable_text(world, &key, &entry.value));
         self.keys.pack();
         Some((key, entry))
     }
@@ -254,7 +262,20 @@ impl Database {
             world.touch(self.id, key);
         }
         world.discard_all(std::mem::replace(&mut self.keys, Table::new(self.seed)));
-        self.expiring = 0;
+        (self.expiring, self.texts) = (0, 0);
+    }
+
+    /// Finds a text that may be evicted, however few there are. The search goes on where the last one ended.
+    pub(crate) fn next_text(&mut self, world: &World) -> Option<u32> {
+        if self.texts == 0 {
+            return None;
+        }
+        let mut places =
+            (self.text_at..self.keys.places()).chain(0..self.text_at).filter_map(|at| u32::try_from(at).ok());
+        let is_text = |(key, entry): (&[u8], &Entry)| is_evictable_text(world, key, &entry.value);
+        let place = places.find(|place| self.keys.at(*place).is_some_and(is_text))?;
+        self.text_at = usize::try_from(place).unwrap_or(0);
+        Some(place)
     }
 
     /// Removes expired keys among the next ones, and tells whether there were so many that it is worth going on at once.
@@ -278,6 +299,10 @@ impl Database {
         }
         over.len() * 10 > count
     }
+}
+
+fn is_evictable_text(world: &World, key: &[u8], value: &Value) -> bool {
+    matches!(value, Value::Text(_)) && !world.is_durable(key)
 }
 
 /// What a key takes beside its value.

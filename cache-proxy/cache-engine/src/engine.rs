@@ -14,11 +14,11 @@ pub use room::Discarded;
 use crate::commands::{self, Call, Stop};
 use crate::database::{Database, DatabaseId};
 use crate::error::CommandError;
-use crate::limits::{ARGUMENT_FRAME_BYTES, DATABASES, SWEPT_KEYS};
+use crate::limits::{DATABASES, SWEPT_KEYS};
 use crate::memory::{Share, SharedMemory};
 use crate::world::{Counts, Letter, Namespace, Waiter, World};
-use basics::Timestamp;
-use resp::{Command, Cut, Group, Protocol, Reply, Request};
+use basics::{ErrorClass, MemoryBudget, Timestamp};
+use resp::{Command, Cut, Protocol, Reply, Request};
 use std::time::Duration;
 
 /// A connection, for as long as it lives. 0 is nobody.
@@ -90,6 +90,11 @@ impl Engine {
         }
     }
 
+    /// This tenant's share of the memory for requests and replies.
+    pub fn in_flight(&self) -> &MemoryBudget {
+        &self.world.in_flight
+    }
+
     /// Says what time it is. All commands until the next call see this time.
     pub fn set_time(&mut self, now: Timestamp) {
         self.world.set_time(now);
@@ -99,7 +104,7 @@ impl Engine {
     pub fn run(&mut self, caller: &Caller, command: Command, request: &Request<'_>, reply: &mut Reply<'_>) -> Ran {
         let ran = self.answer(caller, command, request, reply);
         self.world.return_memory();
-        if command.flags().grows() {
+        if command.flags().grows() || caller.is_tracking {
             self.settle();
         }
         ran
@@ -108,17 +113,16 @@ impl Engine {
     fn answer(&mut self, caller: &Caller, command: Command, request: &Request<'_>, reply: &mut Reply<'_>) -> Ran {
         let begun = reply.position();
         let most = self.world.reply_bytes_max();
-        if begun > most {
-            // Between `MULTI` and `EXEC` replies add up.
-            reply.error(&CommandError::ReplyTooLong.to_string());
-            return Ran::Refused;
-        }
         // What a write takes out of the cache is always told, and can be no more than was there.
-        reply.limit(if command.flags().reads() { most } else { usize::MAX });
+        let only_copies = command.flags().reads() || matches!(command, Command::Getex | Command::Sort);
+        reply.limit(if only_copies { most } else { usize::MAX });
         let attempted = self.attempt(caller, command, request, reply);
         let attempted = match reply.cut() {
             Some(Cut::TooLong) => Err(CommandError::ReplyTooLong.into()),
             Some(Cut::NoMemory) => Err(CommandError::NoMemory.into()),
+            None if caller.may_wait && matches!(attempted, Err(Stop::Wait(_))) => {
+                self.make_room_for_notes(request).map_err(Stop::from).and(attempted)
+            }
             None => attempted,
         };
         match attempted {
@@ -153,15 +157,10 @@ impl Engine {
         request: &Request<'_>,
         reply: &mut Reply<'_>,
     ) -> Result<(), Stop> {
-        if command.flags().grows() {
-            let sent = request.payload_bytes() + request.len() * ARGUMENT_FRAME_BYTES;
-            self.make_room(sent.saturating_add(self.unsent_growth(caller, command, request)))?;
-        }
-        if command.flags().blocks() {
+        if pops(command) {
             self.note_queues(caller, command, request);
-        } else if command.group() == Group::PubSub {
-            self.make_room_for_notes(request)?;
         }
+        self.make_room_for(caller, command, request)?;
         self.world.tracking.author = caller.client;
         if let Some(handler) = commands::handler(command) {
             let Some(db) = self.databases.get_mut(caller.database) else {
@@ -201,10 +200,13 @@ impl Engine {
     pub fn take_letters(&mut self) -> Vec<Letter> {
         while let Some((database, key)) = self.world.waiting.next_ready() {
             for client in self.world.waiting.queue(database, &key) {
+                if !self.database(database.0).is_some_and(|database| database.keys().contains(&key)) {
+                    break;
+                }
                 self.serve_waiter(client);
             }
         }
-        std::mem::take(&mut self.world.letters)
+        self.world.letters.take()
     }
 
     /// Tells whether [`Engine::take_letters`] has anything to do.
@@ -221,11 +223,13 @@ impl Engine {
         match attempted {
             Err(Stop::Wait(_)) => return,
             Ok(()) => {}
+            // The element stays, and no further write may come to wake this client.
+            Err(Stop::Refused(error)) if error.class() == ErrorClass::Overloaded => reply.error(&error.to_string()),
             // Another kind of value under the key: Redis lets the client wait on.
             Err(Stop::Refused(_)) => return,
         }
         self.world.waiting.end(client);
-        self.world.letters.push(Letter { to: client, bytes: bytes.into(), is_reply: true });
+        self.world.letters.reply(client, bytes);
     }
 
     /// Ends the wait of a client and writes what it hears when nothing came. `false` when it is not waiting: its reply is
@@ -268,6 +272,12 @@ impl Engine {
         counts.sort_unstable();
         counts
     }
+}
+
+/// Whether a command uses its keys as queues, by waiting or by polling.
+fn pops(command: Command) -> bool {
+    use Command::{Lmove, Lmpop, Lpop, Rpop, Rpoplpush, Zmpop, Zpopmax, Zpopmin};
+    command.flags().blocks() || matches!(command, Lpop | Rpop | Lmpop | Lmove | Rpoplpush | Zpopmin | Zpopmax | Zmpop)
 }
 
 #[cfg(test)]

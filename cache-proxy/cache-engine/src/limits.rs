@@ -10,7 +10,7 @@ pub const UNPACKED_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub const DATABASES: usize = 16;
 /// Keys that are remembered for clients that track them. Beyond, the client of some other key hears that it changed.
 pub const TRACKED_KEYS_MAX: usize = 1_000_000;
-/// What these keys may take in memory. The same happens there.
+/// What these keys may take in memory, and at most an eighth of `cache.memory`. The same happens there.
 pub const TRACKED_BYTES_MAX: usize = 128 * 1024 * 1024;
 /// Keys that one look for expired ones passes: about 20 microseconds.
 pub const SWEPT_KEYS: usize = 4_096;
@@ -28,7 +28,7 @@ pub const REPLY_FRAME_BYTES: u64 = 1024 * 1024;
 pub const ARGUMENT_FRAME_BYTES: usize = 128;
 /// Keys that are compared to tell which are used most: about a millisecond, in which others wait.
 pub const HOT_KEYS_LOOKED_AT: usize = 20_000;
-/// What leases of missing values may take. At the ceiling nobody gets a new one until others have ended.
+/// What leases of missing values may take, and at most a sixteenth of `cache.memory`. At the ceiling new ones are refused.
 pub const LEASES_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Longest pattern of keys or channels. Longer ones are refused: each key is compared with it.
 pub const PATTERN_BYTES_MAX: usize = 1024;
@@ -37,12 +37,16 @@ pub const PATTERN_BYTES_MAX: usize = 1024;
 pub const DISCARDED_ELEMENTS_MIN: usize = 1_000;
 /// See [`DISCARDED_ELEMENTS_MIN`].
 pub const DISCARDED_BYTES_MIN: usize = 1024 * 1024;
-/// Names of lists and sorted sets that clients have waited for, which are never evicted. When there are more, no list and no
+/// Names of lists and sorted sets that clients pop from, which are never evicted. When there are more, no list and no
 /// sorted set is.
 pub const QUEUE_NAMES_BYTES_MAX: usize = 1024 * 1024;
 /// Keys that one turn evicts to give memory back for other tenants: about half a millisecond.
 pub const PAID_KEYS: usize = 1_000;
-/// What subscriptions, watches and keys that clients track may take before room is made for them among the keys.
+/// What subscriptions, watches and blocked commands may take before room is made for them among the keys.
 pub const NOTED_BYTES_FREE: usize = 1024 * 1024;
 /// What a command may take beside its reply before it is reserved.
-pub const BORROWED_BYTES_FREE: usize = 256 * 1024;
+pub const BORROWED_BYTES_FREE: usize = 64 * 1024;
+/// A blocked command that takes more memory (about 40 keys) counts towards the effort of the writes that may wake it.
+pub const LARGE_WAIT_BYTES: usize = 8 * 1024;
+/// How far commands that only move data may exceed a full cache, so that workers can drain it. Beyond, they are refused.
+pub const MOVED_BYTES_FREE: u64 = 1024 * 1024;

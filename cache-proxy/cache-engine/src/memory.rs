@@ -17,8 +17,7 @@ const OVERDRAFT: u64 = 8;
 /// What the keys of all engines may take together.
 #[derive(Debug, Clone)]
 pub struct SharedMemory {
-    /// The memory of the process.
-    process: MemoryBudget,
+    in_flight: MemoryBudget,
     keys: MemoryBudget,
     bytes_max: u64,
     evicts: bool,
@@ -51,7 +50,8 @@ impl SharedMemory {
     /// none; otherwise new ones are refused.
     pub fn new(process: MemoryBudget, bytes_max: u64, evicts: bool) -> SharedMemory {
         let keys = process.share(bytes_max.saturating_add(bytes_max / OVERDRAFT));
-        SharedMemory { process, keys, bytes_max, evicts, members: Arc::default() }
+        let in_flight = process.share(process.limit_bytes().saturating_sub(bytes_max) / 2);
+        SharedMemory { in_flight, keys, bytes_max, evicts, members: Arc::default() }
     }
 
     /// What keys may take.
@@ -64,9 +64,10 @@ impl SharedMemory {
         self.evicts
     }
 
-    /// The memory of the process.
-    pub(crate) fn process(&self) -> &MemoryBudget {
-        &self.process
+    /// The memory for requests, replies and running commands of all tenants: half of what keys leave of the process's budget.
+    /// The other half stays free for other services.
+    pub fn in_flight(&self) -> &MemoryBudget {
+        &self.in_flight
     }
 
     pub(crate) fn join(&self) -> Share {

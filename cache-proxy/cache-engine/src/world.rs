@@ -2,6 +2,7 @@
 
 mod hub;
 mod leases;
+mod outbox;
 mod queues;
 mod tracking;
 mod waiting;
@@ -19,8 +20,8 @@ use basics::{MemoryBudget, Reservation, Timestamp};
 pub(crate) use hub::Hub;
 pub use hub::{Channel, Subscriptions};
 pub(crate) use leases::Leases;
+pub(crate) use outbox::Outbox;
 pub(crate) use queues::Queues;
-use resp::{Protocol, Reply};
 use std::fmt;
 use std::sync::Arc;
 pub(crate) use tracking::Tracking;
@@ -37,6 +38,13 @@ pub struct Letter {
     pub bytes: Arc<[u8]>,
     /// Whether it is the reply that the client is waiting for.
     pub is_reply: bool,
+}
+
+impl Letter {
+    /// Whether it stands for a message that did not fit into memory. Its client must be disconnected.
+    pub fn is_overflow(&self) -> bool {
+        self.bytes.is_empty()
+    }
 }
 
 /// Kinds of events, as `notify-keyspace-events` tells them apart.
@@ -121,8 +129,8 @@ pub(crate) struct World {
     pub(crate) now_s: u32,
     begun_ms: u64,
     memory_bytes_max: u64,
-    /// The memory of the process.
-    process: MemoryBudget,
+    /// This tenant's share of the memory for requests and replies.
+    pub(crate) in_flight: MemoryBudget,
     /// What the command at hand takes beside its reply, and what is reserved for that.
     borrowed: usize,
     loan: Option<Reservation>,
@@ -130,6 +138,8 @@ pub(crate) struct World {
     pub(crate) counts: Counts,
     /// What the heaviest value has weighed since there were none.
     pub(crate) heaviest: usize,
+    /// The length of the longest key in that time.
+    pub(crate) longest_key: usize,
     pub(crate) discarded: Vec<Gone>,
     pub(crate) discarded_bytes: usize,
     pub(crate) namespaces: Vec<Namespace>,
@@ -138,7 +148,7 @@ pub(crate) struct World {
     pub(crate) touched: Vec<(DatabaseId, Box<[u8]>)>,
     /// How many changes there were.
     pub(crate) changes: u64,
-    pub(crate) letters: Vec<Letter>,
+    pub(crate) letters: Outbox,
     pub(crate) hub: Hub,
     pub(crate) watches: Watches,
     pub(crate) tracking: Tracking,
@@ -157,30 +167,33 @@ impl World {
             is_durable: namespace.is_durable,
             counts: Counts::default(),
         };
+        let in_flight = memory.in_flight().fair_share();
+        let keys_bytes_max = usize::try_from(memory.bytes_max()).unwrap_or(usize::MAX);
         World {
             now_ms: 0,
             now_s: 0,
             begun_ms: 0,
             memory_bytes_max: memory.bytes_max(),
-            process: memory.process().clone(),
             borrowed: 0,
             loan: None,
             dice: Dice::new(*seed),
             counts: Counts::default(),
             heaviest: 0,
+            longest_key: 0,
             discarded: Vec::new(),
             discarded_bytes: 0,
             namespaces: namespaces.iter().map(named).collect(),
             has_durable: namespaces.iter().any(|namespace| namespace.is_durable),
             touched: Vec::new(),
             changes: 0,
-            letters: Vec::new(),
+            letters: Outbox::new(&in_flight),
+            in_flight,
             hub: Hub::default(),
             watches: Watches::default(),
-            tracking: Tracking::default(),
+            tracking: Tracking::new(keys_bytes_max),
             waiting: Waiting::default(),
             queues: Queues::default(),
-            leases: Leases::default(),
+            leases: Leases::new(keys_bytes_max),
             notices: String::new(),
         }
     }
@@ -202,7 +215,7 @@ impl World {
             return Ok(());
         }
         if self.loan.is_none() {
-            self.loan = self.process.try_reserve(0);
+            self.loan = self.in_flight.try_reserve(0);
         }
         let wanted = u64::try_from(self.borrowed).unwrap_or(u64::MAX);
         let is_lent = self.loan.as_mut().is_some_and(|loan| loan.try_grow_to(wanted));
@@ -235,7 +248,7 @@ impl World {
 
     /// What clients have asked to be remembered for them.
     pub(crate) fn noted_bytes(&self) -> usize {
-        self.hub.bytes() + self.watches.bytes() + self.tracking.bytes()
+        self.hub.bytes() + self.watches.bytes() + self.tracking.bytes() + self.waiting.bytes() + self.leases.bytes()
     }
 
     /// How large a reply may be: as all keys together.
@@ -323,11 +336,4 @@ impl World {
             self.hub.publish(channel.as_bytes(), key, &mut self.letters);
         }
     }
-}
-
-/// A message in the protocol of its receiver.
-pub(crate) fn message(protocol: Protocol, write: impl FnOnce(&mut Reply<'_>)) -> Arc<[u8]> {
-    let mut bytes = Vec::new();
-    write(&mut Reply::new(&mut bytes, protocol));
-    bytes.into()
 }

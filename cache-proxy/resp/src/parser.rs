@@ -160,6 +160,11 @@ impl Parser {
         Request::new(if self.is_typed { &self.typed } else { bytes }, &self.spans)
     }
 
+    /// What the places of the arguments take in memory: more than the request itself when they are short.
+    pub fn held_bytes(&self) -> usize {
+        self.spans.capacity() * size_of::<Span>()
+    }
+
     /// Gives back memory that an unusual request took.
     pub fn shrink(&mut self) {
         const USUAL_ARGUMENTS: usize = 1024;

@@ -1,11 +1,13 @@
 //! Which servers there are: one, or the primaries of a cluster with the slots of each.
 //!
 //! Nobody has to say which: the server of the URL is asked. A cluster is asked again when a request was sent to the wrong server,
-//! when one of them cannot be reached, and now and then.
+//! when one of them cannot be reached, and now and then. Values that are kept near are outdated when their slot has moved.
 
 use super::sentinels::joined;
 use super::{Backend, BackendError, Node, Settled, ask};
-use crate::limits::{BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, LAYOUT_INTERVAL};
+use crate::limits::{BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, LAYOUT_INTERVAL, NEAR_LAYOUT_INTERVAL};
+use crate::near::Near;
+use crate::wire::Wire;
 use resp::{Answer, SLOTS};
 use service::Shutdown;
 use std::io;
@@ -83,11 +85,23 @@ impl Cluster {
         (!nodes.is_empty()).then_some(Cluster { nodes, places })
     }
 
+    /// The slots that had another server before.
+    fn moved_since(&self, old: &Cluster) -> impl Iterator<Item = u16> {
+        (0..SLOTS).filter(move |slot| self.address(*slot) != old.address(*slot))
+    }
+
+    fn address(&self, slot: u16) -> Option<&str> {
+        self.nodes.get(self.place(slot)?)?.address.as_deref()
+    }
+
     fn is_like(&self, other: &Cluster) -> bool {
         self.places == other.places
             && self.nodes.iter().map(|node| &node.address).eq(other.nodes.iter().map(|node| &node.address))
     }
 }
+
+/// The connection over which a server was last asked for the slots, with its address.
+type LastAsked = Option<(String, Wire)>;
 
 impl Backend {
     /// Somebody has seen that a server is not where it was.
@@ -96,9 +110,13 @@ impl Backend {
     }
 
     /// Finds out which servers there are, and keeps that true, until the process stops.
-    pub(crate) async fn look_after_layout(self: Arc<Self>, shutdown: Shutdown) {
+    pub(crate) async fn look_after_layout(self: Arc<Self>, near: Option<Arc<Near>>, shutdown: Shutdown) {
+        let interval = if near.is_some() { NEAR_LAYOUT_INTERVAL } else { LAYOUT_INTERVAL };
+        let mut last = None;
         while self.sentinels.is_empty() {
-            let found = self.survey().await;
+            let found = self.survey(&mut last).await;
+            // A connection that rests for long may be closed by the server.
+            last = last.filter(|_| near.is_some());
             let is_cluster = matches!(found, Layout::Cluster(_));
             let is_one = matches!(found, Layout::One(_));
             self.layout.send_if_modified(|layout| {
@@ -109,6 +127,9 @@ impl Backend {
                     _ => true,
                 };
                 if is_news {
+                    if let (Some(near), Layout::Cluster(old), Layout::Cluster(new)) = (&near, &**layout, &found) {
+                        new.moved_since(old).for_each(|slot| near.note_moved(slot));
+                    }
                     *layout = Arc::new(found);
                 }
                 is_news
@@ -117,7 +138,7 @@ impl Backend {
                 return;
             }
             // While a server is away, another one is about to take its place.
-            let pause = if is_cluster && self.is_up() { LAYOUT_INTERVAL } else { BACKEND_PAUSE };
+            let pause = if is_cluster && self.is_up() { interval } else { BACKEND_PAUSE };
             tokio::select! {
                 () = shutdown.requested() => return,
                 () = sleep(pause) => {}
@@ -126,7 +147,7 @@ impl Backend {
         }
     }
 
-    async fn survey(&self) -> Layout {
+    async fn survey(&self, last: &mut LastAsked) -> Layout {
         let known = match &**self.layout.borrow() {
             Layout::Cluster(cluster) => cluster.nodes.clone(),
             Layout::Unknown | Layout::Away(_) | Layout::One(_) => Vec::new(),
@@ -134,7 +155,7 @@ impl Backend {
         let mut reason = String::new();
         let addresses = known.iter().filter_map(|node| node.address.as_deref());
         for address in addresses.chain([self.url.address.as_str()]) {
-            let asked = timeout(BACKEND_CONNECT_TIMEOUT, self.slots(address)).await;
+            let asked = timeout(BACKEND_CONNECT_TIMEOUT, self.slots(address, last)).await;
             let asked = asked.unwrap_or_else(|_| Err(BackendError::Away(io::ErrorKind::TimedOut.into())));
             match asked {
                 Ok(Answer::Error(text)) if text.starts_with(b"LOADING") => reason = "it is loading its data".to_owned(),
@@ -150,9 +171,14 @@ impl Backend {
         Layout::Away(reason)
     }
 
-    async fn slots(&self, address: &str) -> Result<Answer, BackendError> {
-        let mut stream = self.open(Some(address), &Settled::default()).await?;
-        Ok(ask(&mut stream, &[b"CLUSTER", b"SLOTS"]).await?)
+    async fn slots(&self, address: &str, last: &mut LastAsked) -> Result<Answer, BackendError> {
+        let mut stream = match last.take_if(|(asked, _)| asked == address) {
+            Some((_, stream)) => stream,
+            None => self.open(Some(address), &Settled::default()).await?,
+        };
+        let answer = ask(&mut stream, &[b"CLUSTER", b"SLOTS"]).await?;
+        *last = Some((address.to_owned(), stream));
+        Ok(answer)
     }
 }
 

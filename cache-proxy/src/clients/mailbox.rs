@@ -59,7 +59,8 @@ impl Mailbox {
             return;
         }
         let bytes = inner.bytes.len() + letter.bytes.len();
-        if bytes > MAIL_BYTES_MAX || !inner.has_room(bytes, budget) {
+        // A reply holds an element that has left its list, however long that is.
+        if letter.is_overflow() || (bytes > MAIL_BYTES_MAX && !letter.is_reply) || !inner.has_room(bytes, budget) {
             inner.is_closed = true;
             inner.bytes = Vec::new();
             inner.held = None;

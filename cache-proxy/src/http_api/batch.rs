@@ -25,14 +25,23 @@ fn parse(body: &[u8]) -> Result<Batch, ApiError> {
     })
 }
 
+/// Does work on so many bytes, on another thread when they are many.
+async fn off_loop_if_long<T: Send + 'static>(
+    visit: &Visit,
+    bytes: usize,
+    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
+) -> Result<T, ApiError> {
+    if bytes <= LONG_REQUEST_BYTES {
+        return work();
+    }
+    visit.cache.tenants.common().threads.spawn(work).await.map_err(|_| ApiError::Internal)?
+}
+
 pub(super) async fn run(visit: &Visit, body: Bytes) -> Answer {
     // What is read out of it takes as much again, and some for each key.
-    let _memory = reserve(&visit.cache, body.len())?;
-    let mut batch = if body.len() <= LONG_REQUEST_BYTES {
-        parse(&body)?
-    } else {
-        visit.cache.tenants.common().threads.spawn(move || parse(&body)).await.map_err(|_| ApiError::Internal)??
-    };
+    let sent = body.len();
+    let _memory = reserve(visit, sent)?;
+    let mut batch = off_loop_if_long(visit, sent, move || parse(&body)).await?;
     if batch.get.len() + batch.put.len() + batch.delete.len() > BATCH_KEYS_MAX {
         return Err(ApiError::Invalid(format!("a batch may have {BATCH_KEYS_MAX} keys")));
     }
@@ -54,24 +63,32 @@ pub(super) async fn run(visit: &Visit, body: Bytes) -> Answer {
     puts.iter_mut().for_each(|(key, ..)| *key = text(key));
     let deletes: Vec<String> = batch.delete.iter().map(text).collect();
     let gets: Vec<String> = batch.get.iter().map(text).collect();
-    let mut told = Told { text: Vec::new(), memory: reserve(&visit.cache, 0)? };
+    let mut told = Told { text: Vec::new(), memory: reserve(visit, 0)? };
     if visit.cache.backend.is_some() {
         let found = remote::batch(visit, &puts, &deletes, &gets).await?;
-        for (key, value) in batch.get.iter().zip(found) {
-            told.add(key, value.as_deref())?;
-        }
-        return told.end();
+        let bytes = found.iter().flatten().map(Vec::len).sum();
+        let memory = reserve(visit, bytes)?;
+        let write = move || {
+            let _memory = memory;
+            batch.get.iter().zip(found).try_for_each(|(key, value)| told.add(key, value.as_deref()))?;
+            told.end()
+        };
+        return off_loop_if_long(visit, bytes, write).await;
     }
-    let keys: Vec<&[u8]> = gets.iter().map(|key| key.as_bytes()).collect();
-    let sent = puts.iter().map(|(_, value, _)| value.len() + 1).sum::<usize>();
     // Values that are long, and many of them, are written where no event loop waits.
-    let is_long = puts.len() + deletes.len() + gets.len() > 100;
-    let own = gets.clone();
+    let is_long = puts.len() + deletes.len() + gets.len() > 100 || sent > LONG_REQUEST_BYTES;
+    let names = puts.iter().map(|(key, ..)| key).chain(&deletes).chain(&gets);
+    let names: Vec<String> = if is_long { Vec::new() } else { names.cloned().collect() };
+    let keys: Vec<&[u8]> = names.iter().map(String::as_bytes).collect();
     let work = move |desk: &mut Desk<'_, '_>| {
-        carry_out(desk, &puts, &deletes, &own)?;
-        for (key, name) in batch.get.iter().zip(&own) {
-            // Another kind of value than a text is as good as none here, as with MGET.
-            told.add(key, desk.text(name.as_bytes()).unwrap_or_default().as_deref())?;
+        carry_out(desk, &puts, &deletes, &gets)?;
+        for (key, name) in batch.get.iter().zip(&gets) {
+            let value = match desk.text(name.as_bytes()) {
+                // Another kind of value than a text is as good as none here, as with MGET.
+                Err(ApiError::Refused(_)) => None,
+                found => found?,
+            };
+            told.add(key, value.as_deref())?;
         }
         Ok(told)
     };

@@ -11,6 +11,7 @@ use crate::output::Output;
 use crate::tenants::{Tenant, Turn};
 use basics::{ErrorClass, TenantName};
 use bytes::Bytes;
+use cache_engine::limits::ARGUMENT_FRAME_BYTES;
 use cache_engine::{Caller, LONG_EFFORT};
 use http::{HeaderValue, Response, StatusCode, header};
 use resp::{Command, OwnedRequest, Protocol, parse_integer};
@@ -161,7 +162,10 @@ impl Visit {
         if bytes <= LONG_REQUEST_BYTES {
             let mut turn = tenant.turn().await;
             let request = OwnedRequest::of(std::iter::once(b"mget".as_slice()).chain(keys.iter().copied()));
-            if turn.engine.effort(&CALLER, Command::Mget, &request.borrow()) <= LONG_EFFORT {
+            // Any of these keys may be written, and new data may evict others.
+            let each_change = turn.engine.change_effort(request.borrow().payload_bytes());
+            let changes = each_change.saturating_mul(keys.len() + bytes / ARGUMENT_FRAME_BYTES);
+            if turn.engine.effort(&CALLER, Command::Mget, &request.borrow()).saturating_add(changes) <= LONG_EFFORT {
                 let (done, syncing) = Desk::work(&self.cache, &mut turn, work);
                 self.note(syncing);
                 return done;
@@ -276,7 +280,6 @@ const CALLER: Caller = Caller { client: 0, database: 0, protocol: Protocol::Two,
 
 /// The engine for one step of a request.
 pub(super) struct Desk<'d, 't> {
-    pub(super) cache: &'d Cache,
     pub(super) turn: &'d mut Turn<'t>,
 }
 
@@ -287,7 +290,7 @@ impl<'d, 't> Desk<'d, 't> {
         turn: &'d mut Turn<'t>,
         work: impl FnOnce(&mut Desk<'_, 't>) -> Result<T, ApiError>,
     ) -> (Result<T, ApiError>, Option<Syncing>) {
-        let done = work(&mut Desk { cache, turn: &mut *turn });
+        let done = work(&mut Desk { turn: &mut *turn });
         turn.deliver();
         (done, cache.write_durable(turn))
     }
@@ -296,7 +299,7 @@ impl<'d, 't> Desk<'d, 't> {
     pub(super) fn ask(&mut self, command: Command, arguments: &[&[u8]]) -> Result<Told, ApiError> {
         let name = command.name().as_bytes();
         let request = OwnedRequest::of(std::iter::once(name).chain(arguments.iter().copied()));
-        let mut out = Output::new(self.cache.budget());
+        let mut out = Output::new(&self.turn.tenant().budget);
         self.turn.engine.run(&CALLER, command, &request.borrow(), &mut out.reply(Protocol::Two));
         let told = out.into_paid().ok_or(ApiError::NoMemory).and_then(|reply| read(&reply));
         match &told {

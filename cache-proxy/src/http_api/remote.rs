@@ -7,7 +7,7 @@ use super::batch::NewValue;
 use super::desk::{ApiError, Visit};
 use super::values::{Condition, Found, condition, respond, tag, written_tag};
 use super::{Answer, Query, empty, leases, millis, reserve};
-use crate::limits::{LEASE_LOOK_INTERVAL, LEASE_WAIT_MAX};
+use crate::limits::{BATCH_ANSWER_BYTES_MAX, LEASE_LOOK_INTERVAL, LEASE_WAIT_MAX};
 use bytes::Bytes;
 use http::request::Parts;
 use http::{HeaderMap, Response, StatusCode};
@@ -29,8 +29,11 @@ const COUNT: &str = "local new = redis.call('EXISTS', KEYS[1]) == 0 local sum = 
 const FILL: &str = "if redis.call('GET', KEYS[2]) ~= ARGV[1] or redis.call('EXISTS', KEYS[1]) == 1 then return 0 end \
     redis.call('DEL', KEYS[2]) \
     if ARGV[3] == '' then redis.call('SET', KEYS[1], ARGV[2]) else redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3]) end return 1";
-/// Sets, deletes and gets many keys. The first two arguments say how many are set and deleted.
-const BATCH: &str = "local puts, deletes = tonumber(ARGV[1]), tonumber(ARGV[2]) \
+/// Sets, deletes and gets many keys. The first two arguments say how many are set and deleted. It changes nothing and
+/// returns 0 when the values to get have more bytes than the last argument.
+const BATCH: &str = "local puts, deletes = tonumber(ARGV[1]), tonumber(ARGV[2]) local left = tonumber(ARGV[#ARGV]) \
+    for i = puts + deletes + 1, #KEYS do left = left - (tonumber(redis.pcall('STRLEN', KEYS[i])) or 0) end \
+    if left < 0 then return 0 end \
     for i = 1, puts do local value, ttl = ARGV[1 + 2 * i], ARGV[2 + 2 * i] \
     if ttl == '' then redis.call('SET', KEYS[i], value) else redis.call('SET', KEYS[i], value, 'PX', ttl) end end \
     for i = puts + 1, puts + deletes do redis.call('DEL', KEYS[i]) end local found = {} \
@@ -39,9 +42,11 @@ const BATCH: &str = "local puts, deletes = tonumber(ARGV[1]), tonumber(ARGV[2]) 
 /// Asks the backend.
 pub(super) async fn ask(visit: &Visit, words: &[&[u8]]) -> Result<Told, ApiError> {
     visit.admit_to_backend()?;
-    match visit.lanes()?.ask(words, visit.cache.budget()).await {
+    // A copy of the request waits for the shared connection.
+    let _memory = reserve(visit, words.iter().map(|word| word.len()).sum())?;
+    match visit.lanes()?.ask(words, &visit.tenant().budget).await {
         Ok(Told::Error(text)) if text.starts_with(b"OOM") => Err(ApiError::NoMemory),
-        Ok(Told::Error(text)) if text.starts_with(b"ERR the backend of the cache") => {
+        Ok(Told::Error(text)) if text.starts_with(b"UNAVAILABLE ") => {
             Err(ApiError::Backend(String::from_utf8_lossy(&text).into_owned()))
         }
         Ok(Told::Error(text)) => Err(ApiError::Refused(String::from_utf8_lossy(&text).into_owned())),
@@ -65,7 +70,7 @@ async fn run(visit: &Visit, script: &str, keys: &[&[u8]], arguments: &[&[u8]]) -
 async fn text(visit: &Visit, key: &[u8]) -> Result<Option<Bytes>, ApiError> {
     match ask(visit, &[b"GET", key]).await? {
         Told::Text(text) => {
-            let memory = reserve(&visit.cache, text.capacity())?;
+            let memory = reserve(visit, text.capacity())?;
             Ok(Some(paid(text.into(), memory)))
         }
         Told::Nothing | Told::Number(_) | Told::List(_) | Told::Error(_) => Ok(None),
@@ -194,10 +199,11 @@ pub(super) async fn batch(
         return Ok(Vec::new());
     }
     let counts = [puts.len().to_string(), deletes.len().to_string()];
+    let most = BATCH_ANSWER_BYTES_MAX.to_string();
     let values =
         puts.iter().flat_map(|(_, value, ttl)| [value.as_slice(), ttl.as_deref().unwrap_or_default().as_bytes()]);
-    let arguments: Vec<&[u8]> = counts.iter().map(|count| count.as_bytes()).chain(values).collect();
-    let found = run(visit, BATCH, &keys, &arguments).await?;
-    let value = |told: &Told| if let Told::Text(text) = told { Some(text.clone()) } else { None };
-    Ok(found.list().iter().map(value).collect())
+    let arguments: Vec<&[u8]> =
+        counts.iter().map(|count| count.as_bytes()).chain(values).chain([most.as_bytes()]).collect();
+    let Told::List(found) = run(visit, BATCH, &keys, &arguments).await? else { return Err(ApiError::LongBatch) };
+    Ok(found.into_iter().map(|told| if let Told::Text(text) = told { Some(text) } else { None }).collect())
 }

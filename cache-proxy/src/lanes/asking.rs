@@ -69,6 +69,7 @@ impl Lanes {
         let is_read = command.is_some_and(|command| command.flags().reads());
         let to = To::Client(Arc::clone(&book), number);
         lane.send(Ticket { to, bytes: raw.len(), is_read, is_whole: true, sent: 0, group: 0 }, &raw);
+        drop((owned, raw));
         let mut reply = Vec::new();
         let replied = timeout(self.backend.timeout, poll_fn(|context| book.poll(context, &mut reply)));
         match replied.await {

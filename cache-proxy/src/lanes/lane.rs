@@ -426,6 +426,10 @@ impl Lane {
         };
         let text = std::str::from_utf8(error).unwrap_or_default();
         let Some(address) = text.split_ascii_whitespace().nth(2) else { return false };
+        let slot = text.split_ascii_whitespace().nth(1).and_then(|slot| slot.parse().ok());
+        if let (Some(near), Some(slot), false) = (&lanes.near, slot, is_asking) {
+            near.note_moved(slot);
+        }
         let own_host = self.node.address.as_deref().and_then(|own| own.rsplit_once(':')).map_or("", |(host, _)| host);
         let address = if address.starts_with(':') { format!("{own_host}{address}") } else { address.to_owned() };
         let known = cluster.and_then(|cluster| {

@@ -90,13 +90,13 @@ fn an_old_value_is_given_out_only_while_the_backend_is_down_and_not_for_long() {
         reader.told()
     };
     assert_eq!(ask(1), "+one\r\n");
-    assert_eq!(ask(60), "-ERR gone\r\n");
+    assert_eq!(ask(60), "-UNAVAILABLE gone\r\n");
     fetch(&near, &reader, "+two\r\n", ":-1\r\n");
     near.note_lost(now);
     assert_eq!(reader.told(), "+two\r\n");
     assert_eq!(
         ask(1),
-        "-ERR gone\r\n",
+        "-UNAVAILABLE gone\r\n",
         "what was there before the first failure is gone, and `two` came with the news of it"
     );
 }
@@ -114,4 +114,17 @@ fn memory_is_bounded() {
     }
     let (keys, bytes) = near.size();
     assert!(bytes <= 1 << 20 && keys > 500, "{keys} keys, {bytes} bytes");
+}
+
+#[test]
+fn a_reply_of_the_old_server_of_a_slot_is_not_kept() {
+    let (near, reader) = (near(), Reader::new(Instant::now()));
+    let early = near.wait(b"a:1", b"get", reader.1, reader.waiter()).unwrap();
+    near.note_moved(slot_of(b"a:1"));
+    near.deliver(&early, b"+old\r\n");
+    near.deliver(&early.time(), b":-1\r\n");
+    assert_eq!(get(&near, reader.1), None);
+    fetch(&near, &reader, "+new\r\n", ":-1\r\n");
+    near.note_moved(slot_of(b"a:2"));
+    assert!(get(&near, reader.1).is_some(), "other slots do not matter");
 }

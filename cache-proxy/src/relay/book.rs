@@ -106,6 +106,9 @@ impl Book {
             let place = Place { since, reply, is_done: true, after: None, joined: 0, asked: None, forget: None };
             inner.places.push_back(place);
         }
+        if reply.len() > UNCHARGED_BYTES {
+            self.settle(inner);
+        }
     }
 
     /// Lets a witness see what came of a request.
@@ -255,6 +258,11 @@ impl Book {
         Poll::Pending
     }
 
+    /// The bytes of replies that can leave.
+    pub(crate) fn unsent_bytes(&self) -> usize {
+        self.lock().out.len()
+    }
+
     /// How many replies are to come.
     pub(crate) fn owed(&self) -> usize {
         self.lock().places.len()
@@ -289,7 +297,7 @@ impl Place {
     }
 
     fn fail(&mut self, error: &str, waiting: &mut usize) {
-        let reply = format!("-ERR {error}\r\n").into_bytes();
+        let reply = format!("-UNAVAILABLE {error}\r\n").into_bytes();
         *waiting = *waiting + reply.len() - self.reply.len() - std::mem::take(&mut self.joined);
         self.reply = reply;
         self.is_done = true;

@@ -554,9 +554,9 @@ impl Relay {
                 Owed::Own(reply) => self.out.extend_from_slice(&reply),
                 Owed::Nobody | Owed::Backend { is_unwanted: true, .. } => {}
                 Owed::Backend { asked, .. } => {
-                    self.book.show(Some(&asked), b"-ERR", Instant::now());
+                    self.book.show(Some(&asked), b"-UNAVAILABLE", Instant::now());
                     self.backend.failed.fetch_add(1, Ordering::Relaxed);
-                    self.out.extend_from_slice(format!("-ERR {text}\r\n").as_bytes());
+                    self.out.extend_from_slice(format!("-UNAVAILABLE {text}\r\n").as_bytes());
                 }
             }
         }

@@ -26,7 +26,7 @@ impl Relay {
         self.stream.write_all(&self.out).await?;
         if self.own.is_stale() && self.guest.bound.is_any() {
             // A new connection would have another login.
-            return self.say_last(b"-ERR the backend of the cache closed the connection\r\n").await;
+            return self.say_last(b"-UNAVAILABLE the backend of the cache closed the connection\r\n").await;
         }
         // In a cluster all that listen do so at one server, where messages are published too.
         if self.own.is_stale() || matches!(&*self.layout, Layout::Cluster(_)) {
@@ -46,7 +46,7 @@ impl Relay {
         let mut upstream = match upstream {
             Ok(upstream) => upstream,
             Err(error) => {
-                let text = format!("-ERR the backend of the cache cannot be used: {error}\r\n");
+                let text = format!("-UNAVAILABLE the backend of the cache cannot be used: {error}\r\n");
                 return self.say_last(text.as_bytes()).await;
             }
         };

@@ -283,7 +283,9 @@ impl Relay {
             self.singles_left = SINGLE_REQUESTS;
             return Some(Step::Go(Next::Own));
         }
-        if self.out.len() >= RELAYED_BYTES {
+        // A value that is kept here is answered at once, so it is never owed.
+        let unsent = if self.cache.near.is_some() { self.book.unsent_bytes() } else { 0 };
+        if self.out.len() + unsent >= RELAYED_BYTES {
             return Some(Step::Wait);
         }
         let command = Command::find(request.arg(0));
@@ -374,7 +376,7 @@ impl Relay {
             Layout::Away(reason) => {
                 self.backend.failed.fetch_add(1, Ordering::Relaxed);
                 let text = format!(
-                    "-ERR the backend of the cache cannot be used: {reason}; the command was not carried out\r\n"
+                    "-UNAVAILABLE the backend of the cache cannot be used: {reason}; the command was not carried out\r\n"
                 );
                 return self.answer(now, text.as_bytes());
             }
@@ -462,7 +464,7 @@ impl Relay {
     fn send(&mut self, errand: Errand, now: Instant, raw: &[u8], owed: usize) -> Option<Step> {
         let Errand { place, is_read, group, after, forget } = errand;
         let Some(lane) = self.lane(place) else {
-            return self.answer(now, format!("-ERR {TOO_MANY_LANES}\r\n").as_bytes());
+            return self.answer(now, format!("-UNAVAILABLE {TOO_MANY_LANES}\r\n").as_bytes());
         };
         if owed > 0 && lane.is_crowded() {
             return Some(Step::Wait);
@@ -494,7 +496,7 @@ impl Relay {
         }
         let settled = Settled { hello: Some(b"3".to_vec()), is_tracking: true, ..Settled::default() };
         let Some(lane) = self.node(place).and_then(|node| self.lanes.lane(&node, &settled)) else {
-            return self.answer(now, format!("-ERR {TOO_MANY_LANES}\r\n").as_bytes());
+            return self.answer(now, format!("-UNAVAILABLE {TOO_MANY_LANES}\r\n").as_bytes());
         };
         let number = self.book.expect(now + NEAR_GRACE, None, None, self.at_hand);
         self.last_near = Some(number);

@@ -336,7 +336,7 @@ impl Session {
                 Reply::new(&mut bytes, protocol_of(&client)).error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
             }
             let letter = Letter { to: client.id, bytes: bytes.into(), is_reply: true };
-            cache.clients.deliver(std::iter::once(letter));
+            cache.clients.deliver(std::iter::once(letter), &self.tenant.budget);
         }
         reply.flag(is_waiting);
         Ok(())

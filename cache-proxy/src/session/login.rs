@@ -40,6 +40,8 @@ impl Session {
             }
             Ok(Command::Reset) => {
                 self.reset(cache).await;
+                // Behind this reply, a message would pass for the reply to the next command.
+                out.take_mail(&self.client.mailbox);
                 out.reply(self.caller.protocol).simple("RESET");
             }
             Ok(_) if self.transaction.is_some() => {
@@ -148,6 +150,7 @@ impl Session {
         self.rules = let_in(cache, &self.client, caller)?;
         self.become_tenant(cache, &tenant);
         self.trust = Trust::Known;
+        self.client.facts().tenant = Some(Arc::clone(&self.tenant));
         self.client.facts().user = user;
         Ok(())
     }
@@ -157,16 +160,16 @@ impl Session {
             return;
         }
         // What it listened to and watched belongs to the tenant it was.
-        self.tenant.forget(&self.client);
+        self.tenant.forget(self.client.id);
         (self.subscriptions, self.watched) = (0, 0);
         self.tenant = cache.tenants.get(name);
-        self.client.facts().tenant = Some(Arc::clone(&self.tenant));
+        self.client.facts().subscriptions = 0;
     }
 
     /// Begins anew, as if the client had just connected.
     async fn reset(&mut self, cache: &Cache) {
         self.transaction = None;
-        self.tenant.forget(&self.client);
+        self.tenant.forget(self.client.id);
         (self.subscriptions, self.watched) = (0, 0);
         self.caching = Default::default();
         self.mute = Default::default();
@@ -174,6 +177,7 @@ impl Session {
         if cache.auth.is_configured() {
             self.trust = Trust::Stranger;
             self.rules = None;
+            self.client.facts().tenant = None;
         }
         self.caller.database = 0;
         {

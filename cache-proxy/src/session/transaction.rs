@@ -5,9 +5,9 @@ use crate::cache::Cache;
 use crate::limits::{TRANSACTION_BYTES_MAX, UNCHARGED_BYTES};
 use crate::output::Output;
 use crate::tenants::Turn;
-use basics::Reservation;
-use cache_engine::Caller;
-use resp::{Command, OwnedRequest, Request};
+use basics::{MemoryBudget, Reservation};
+use cache_engine::{Caller, LONG_EFFORT};
+use resp::{Command, Group, OwnedRequest, Request};
 
 /// Commands that wait for `EXEC`.
 #[derive(Debug, Default)]
@@ -28,14 +28,25 @@ pub(super) fn runs_at_once(command: Command) -> bool {
     )
 }
 
+/// Whether a short request can make the commands behind it long: it puts a large value under another name, or adds listeners.
+fn spoils_estimates(command: Command) -> bool {
+    use Command::{
+        Config, Copy, Lcs, Move, Psubscribe, Rename, Renamenx, Restore, Select, Setrange, Sort, SortRo, Swapdb,
+    };
+    matches!(command, Select | Swapdb | Move | Rename | Renamenx | Copy | Restore | Setrange | Config | Psubscribe)
+// These multiply the lengths of what earlier commands have written.
+|| matches!(command, Lcs | Sort | SortRo | Command::Keys)
+|| ["store", "scan", "randmember", "randfield"].iter().any(|end| command.name().ends_with(end))
+}
+
 impl Transaction {
     /// Charges what the commands take.
-    fn has_room(&mut self, cache: &Cache) -> bool {
+    fn has_room(&mut self, budget: &MemoryBudget) -> bool {
         if self.bytes <= UNCHARGED_BYTES {
             return true;
         }
         if self.held.is_none() {
-            self.held = cache.budget().try_reserve(0);
+            self.held = budget.try_reserve(0);
         }
         let bytes = u64::try_from(self.bytes).unwrap_or(u64::MAX);
         self.held.as_mut().is_some_and(|held| held.try_grow_to(bytes))
@@ -45,16 +56,24 @@ impl Transaction {
 impl Session {
     /// How many steps its commands are going to take, by what is there before the first.
     pub(super) fn effort_of_transaction(&self, turn: &Turn<'_>, transaction: &Transaction) -> usize {
-        let efforts = transaction.queue.iter().map(|(command, request)| match command {
-            // It can make one value out of many, again and again.
-            Command::Sort => usize::MAX,
-            command => self.effort_of_one(turn, *command, &request.borrow()),
-        });
-        efforts.fold(transaction.bytes / 512, usize::saturating_add)
+        let (mut effort, mut written) = (transaction.bytes / 512, 0);
+        for (command, request) in &transaction.queue {
+            if effort > LONG_EFFORT || spoils_estimates(*command) {
+                return usize::MAX;
+            }
+            let request = request.borrow();
+            effort = effort.saturating_add(self.effort_of_one(turn, *command, &request));
+            // It may also go through all that the commands before it have written.
+            if !command.flags().is_fast() && command.group() != Group::Strings {
+                effort = effort.saturating_add(written);
+            }
+            written += request.len();
+        }
+        effort
     }
 
     /// Keeps a command until `EXEC`.
-    pub(super) fn put_off(&mut self, cache: &Cache, command: Command, request: &Request<'_>, out: &mut Output) -> Next {
+    pub(super) fn put_off(&mut self, command: Command, request: &Request<'_>, out: &mut Output) -> Next {
         let Some(transaction) = &mut self.transaction else { return Next::GoOn };
         let mut reply = out.reply(self.caller.protocol);
         if command.flags().is_refused_in_multi() {
@@ -63,14 +82,14 @@ impl Session {
             return Next::GoOn;
         }
         let request = request.to_owned();
-        transaction.bytes += request.held_bytes();
+        transaction.bytes += request.held_bytes() + size_of::<(Command, OwnedRequest)>() * 2;
         if transaction.bytes > TRANSACTION_BYTES_MAX {
             transaction.is_spoiled = true;
             transaction.queue = Vec::new();
             reply.error("ERR the commands of a transaction may take 64 MiB together");
             return Next::GoOn;
         }
-        if !transaction.has_room(cache) {
+        if !transaction.has_room(&self.tenant.budget) {
             *transaction = Transaction { is_spoiled: true, ..Transaction::default() };
             reply.error("OOM the commands of this transaction do not fit into the memory that is left (memory.budget)");
             return Next::GoOn;
@@ -148,13 +167,23 @@ impl Session {
             reply.null_array();
             return Next::GoOn;
         }
+        let begun = reply.position();
         reply.array(transaction.queue.len());
         self.caller = Caller { may_wait: false, ..self.caller };
-        let mut next = Next::GoOn;
+        let (mut next, mut is_dropped) = (Next::GoOn, false);
         for (command, request) in &transaction.queue {
             if self.run(cache, turn, *command, &request.borrow(), out) == Next::Close {
                 next = Next::Close;
             }
+            // All commands run, whatever becomes of their replies.
+            is_dropped = is_dropped || !out.charge();
+            if is_dropped {
+                out.bytes.truncate(begun);
+            }
+        }
+        if is_dropped {
+            let text = "OOM the transaction was carried out, but its replies do not fit into memory (memory.budget)";
+            out.reply(self.caller.protocol).error(text);
         }
         self.caller = Caller { may_wait: true, ..self.caller };
         next

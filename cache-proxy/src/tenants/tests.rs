@@ -10,12 +10,8 @@ use std::task::{Context, Waker};
 fn tenants() -> Tenants {
     let budget = MemoryBudget::new(1 << 30);
     Tenants::new(Common {
-        settings: EngineSettings {
-            memory: SharedMemory::new(budget.clone(), 1 << 29, true),
-            namespaces: Vec::new(),
-            seed: 7,
-        },
-        clients: Arc::new(Clients::new(budget)),
+        settings: EngineSettings { memory: SharedMemory::new(budget, 1 << 29, true), namespaces: Vec::new(), seed: 7 },
+        clients: Arc::default(),
         clock: Arc::new(SystemClock::new()),
         has_durable: false,
         threads: BackgroundThreads::new("test"),
@@ -70,4 +66,18 @@ fn a_caller_that_names_tenants_without_end_leaves_nothing_behind() {
     }
     assert!(tenants.all().len() <= IDLE_TENANTS_MAX);
     assert!(Arc::ptr_eq(&kept, &named(&tenants, "kept")));
+}
+
+#[test]
+fn a_connection_that_leaves_much_behind_is_forgotten_by_another_thread_before_the_next_turn() {
+    let tenants = tenants();
+    let tenant = named(&tenants, "shop");
+    let caller = Caller { client: 7, database: 0, protocol: Protocol::Two, is_tracking: false, may_wait: true };
+    let names: Vec<String> = (0..5_000).map(|number| number.to_string()).collect();
+    let request = OwnedRequest::of(names.iter().map(String::as_bytes));
+    tenant.try_turn().unwrap().engine.watch(&caller, &request.borrow()).unwrap();
+    tenant.note_left(7);
+    assert!(tenant.try_turn().is_none());
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    assert_eq!(runtime.block_on(tenant.turn()).engine.forget_effort(7), 0);
 }

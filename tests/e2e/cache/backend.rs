@@ -222,6 +222,9 @@ fn a_server_is_reached_by_tls_when_its_url_wants_that() {
 
 #[test]
 fn services_use_valkey_through_the_same_address() {
+    if tests::surroundings::is_not_run(tests::surroundings::missing_valkey()) {
+        return;
+    }
     let address = free_address().unwrap();
     let _server = RedisServer::valkey(address, &["--requirepass", "behind"]);
     let (_dir, cache) = before(address);
@@ -241,7 +244,7 @@ fn a_client_keeps_its_connection_while_the_server_is_away() {
     drop(server);
     let begun = Instant::now();
     let refusals = [client.say("get a"), client.say("get a")];
-    assert!(refusals.iter().all(|refusal| refusal.starts_with("ERR the backend of the cache")), "{refusals:?}");
+    assert!(refusals.iter().all(|refusal| refusal.starts_with("UNAVAILABLE the backend of the cache")), "{refusals:?}");
     assert!(refusals[1].contains("was not carried out"), "{refusals:?}");
     assert!(begun.elapsed() < Duration::from_secs(3), "nobody waits for a server that is away");
 

@@ -155,6 +155,27 @@ fn a_slot_that_moves_loses_and_doubles_nothing() {
     cache.stop();
 }
 
+/// The old server never reports this key, just as it reports nothing for seconds after a large slot has moved in one step.
+#[test]
+fn near_values_are_dropped_when_their_slot_moves() {
+    let cluster = Cluster::start(0);
+    let (_dir, cache) = cluster.before("namespaces: [{ name: page, near: true }]");
+    let mut client = cache.open();
+    (0..3).for_each(|_| assert_eq!(client.say("get page:{foo}"), ""));
+    let [source, target] = [2, 0].map(|place| cluster.server(place).say("cluster myid"));
+    assert_eq!(cluster.server(0).say(&format!("cluster setslot 12182 importing {source}")), "OK");
+    for place in [0, 2, 1] {
+        assert_eq!(cluster.server(place).say(&format!("cluster setslot 12182 node {target}")), "OK");
+    }
+    assert_eq!(cluster.server(0).say("set page:{foo} new"), "OK");
+    let begun = Instant::now();
+    while client.say("get page:{foo}") != "new" {
+        assert!(begun.elapsed() < PATIENCE, "the old value is still given out");
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    cache.stop();
+}
+
 #[test]
 fn a_primary_of_a_cluster_dies_and_no_client_loses_its_connection() {
     let mut cluster = Cluster::start(1);

@@ -108,13 +108,13 @@ fn mistakes(cache: &CacheProcess, server: SocketAddr, time: Duration) -> Vec<Str
                     let version = told.parse::<u64>().unwrap_or(0);
                     // An error is no wrong answer.
                     let is_wrong = version < known || version > own.begun[key].load(Ordering::SeqCst);
-                    if is_wrong && !told.starts_with("ERR") {
+                    if is_wrong && !told.starts_with("UNAVAILABLE") {
                         found.push(format!("own {key}: {told:?} after {known}"));
                     }
                     let known = foreign.acknowledged[key].load(Ordering::SeqCst);
                     let told = client.say(&format!("get near:foreign:{key}"));
                     let version = told.parse::<u64>().unwrap_or(0);
-                    if version < known && !told.starts_with("ERR") {
+                    if version < known && !told.starts_with("UNAVAILABLE") {
                         // The news may be on its way, but not for long.
                         let asked = Instant::now();
                         while client.say(&format!("get near:foreign:{key}")).parse::<u64>().unwrap_or(0) < known {

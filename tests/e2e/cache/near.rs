@@ -86,7 +86,7 @@ fn when_a_server_is_full_or_comes_back_empty_clients_are_told_the_truth() {
     let _server = RedisServer::with(address, &[]);
     let begun = Instant::now();
     let mut told = client.say("get page:home");
-    while told.starts_with("ERR") || told == "one" {
+    while told.starts_with("UNAVAILABLE") || told == "one" {
         assert!(begun.elapsed() < Duration::from_secs(5), "{told}");
         std::thread::sleep(Duration::from_millis(20));
         told = client.say("get page:home");
@@ -135,9 +135,9 @@ fn while_the_server_is_down_old_values_are_given_out_where_that_is_allowed() {
     assert_eq!(client.say("get page:home"), "old");
     for key in ["stock:7", "other:1", "page:unknown"] {
         let told = client.say(&format!("get {key}"));
-        assert!(told.starts_with("ERR the backend of the cache"), "{key}: {told}");
+        assert!(told.starts_with("UNAVAILABLE the backend of the cache"), "{key}: {told}");
     }
-    assert!(client.say("set page:other new").starts_with("ERR"), "nothing can be written");
+    assert!(client.say("set page:other new").starts_with("UNAVAILABLE"), "nothing can be written");
     while client.say("get page:home") == "old" {
         assert!(begun.elapsed() < Duration::from_secs(5), "old values have their time too");
         std::thread::sleep(Duration::from_millis(50));

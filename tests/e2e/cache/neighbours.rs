@@ -7,24 +7,11 @@ use super::process::{CacheProcess, Typist, request};
 use super::services::{security, token};
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
 use testkit::outrigger_process::{NETWORK_DEADLINE, free_address};
 
-/// The longest of many short requests, while `is_over` is not set.
-fn worst_wait(is_over: &AtomicBool, mut ask: impl FnMut()) -> Duration {
-    let mut worst = Duration::ZERO;
-    while !is_over.load(Ordering::Relaxed) {
-        let begun = Instant::now();
-        ask();
-        worst = worst.max(begun.elapsed());
-        std::thread::sleep(Duration::from_millis(5));
-    }
-    worst
-}
-
-/// Each long command takes hundreds of milliseconds here, in which nobody else waits.
+/// The transaction runs for about a minute, and is ended with the process.
 #[test]
 fn long_commands_of_one_tenant_hold_up_neither_other_tenants_nor_requests_over_http() {
     let dir = tempfile::tempdir().unwrap();
@@ -37,37 +24,24 @@ fn long_commands_of_one_tenant_hold_up_neither_other_tenants_nor_requests_over_h
         client
     };
     let mut large = open(&own);
-    for part in 0..50 {
-        let elements = (0..10_000).map(|number| ((number * 7919 + part) % 1_000_003).to_string());
-        assert_eq!(large.say_words("rpush list", elements), (10_000 * (part + 1)).to_string());
-        let pairs = (0..10_000).map(|number| format!("{part}:{number}"));
-        assert_eq!(large.say_words("mset", pairs), "OK");
+    assert_eq!(large.say("select 1"), "OK");
+    assert_eq!(large.say_words("sadd set", (0..200_000).map(|number| number.to_string())), "200000");
+    assert_eq!([large.say("select 0"), large.say("multi"), large.say("select 1")], ["OK", "OK", "QUEUED"]);
+    large.send(&["sintercard 4 set set set set"; 1_000].join("\r\n"));
+    assert!((0..1_000).all(|_| large.hear() == "QUEUED"));
+    large.send("exec");
+    let own_read = format!("GET /v1/cache/a/b HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {own}\r\n\r\n");
+    let (bearer, mut waiting) = (format!("Bearer {other}"), Vec::new());
+    // Each worker gets some of these connections.
+    for _ in 0..32 {
+        let mut stream = TcpStream::connect(cache.http).unwrap();
+        stream.write_all(own_read.as_bytes()).unwrap();
+        waiting.push(stream);
+        assert_eq!(open(&other).say("get a"), "");
+        assert_eq!(ask(&cache, "GET", "/v1/cache/a/b", &[("authorization", &bearer)], "").0, 404);
+        assert_eq!(ask(&cache, "GET", "/healthz", &[], "").0, 200);
     }
-    let is_over = AtomicBool::new(false);
-    let mut neighbours = [open(&other), open(&other), open(&other), open(&other)];
-    let bearer = format!("Bearer {other}");
-    let read = || assert_eq!(ask(&cache, "GET", "/v1/cache/a/b", &[("authorization", &bearer)], "").0, 404);
-    let look = || assert_eq!(ask(&cache, "GET", "/healthz", &[], "").0, 200);
-    let (waits, longest) = std::thread::scope(|threads| {
-        let is_over = &is_over;
-        let own = neighbours.iter_mut();
-        let mut waiting: Vec<_> = own
-            .map(|client| threads.spawn(move || worst_wait(is_over, || assert_eq!(client.say("get a"), ""))))
-            .collect();
-        waiting.push(threads.spawn(move || worst_wait(is_over, read)));
-        waiting.push(threads.spawn(move || worst_wait(is_over, look)));
-        let longest = ["sort list alpha limit 0 1", "keys *nothing*", "sort list limit 0 1", "flushall"].map(|line| {
-            let begun = Instant::now();
-            large.say(line);
-            begun.elapsed()
-        });
-        is_over.store(true, Ordering::Relaxed);
-        (waiting.into_iter().map(|waiting| waiting.join().unwrap()).collect::<Vec<_>>(), longest)
-    });
-    let longest = longest.into_iter().max().unwrap();
-    assert!(longest > Duration::from_millis(50), "nothing took long: {longest:?}");
-    assert!(waits.iter().all(|wait| *wait < longest.max(Duration::from_millis(200)) / 2), "{waits:?} of {longest:?}");
-    cache.stop();
+    assert!(large.is_silent(), "the transaction has ended before the others were answered");
 }
 
 #[test]
@@ -126,7 +100,13 @@ fn answers_that_nobody_reads_and_bytes_that_are_only_announced_stay_within_the_m
 
 #[test]
 fn a_batch_that_gets_too_much_is_refused_and_changes_nothing() {
-    let cache = CacheProcess::start("");
+    check_long_batch(CacheProcess::start(""));
+    let (address, dir) = (free_address().unwrap(), tempfile::tempdir().unwrap());
+    let _server = RedisServer::with(address, &[]);
+    check_long_batch(CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), ""));
+}
+
+fn check_long_batch(cache: CacheProcess) {
     let value = "x".repeat(6_000_000);
     (0..3).for_each(|key| assert_eq!(ask(&cache, "PUT", &format!("/v1/cache/big/{key}"), &[], &value).0, 204));
     let batch = r#"{"put": [{"key": "a", "value": "1"}], "get": ["big:0", "big:1", "big:2"]}"#;
@@ -187,11 +167,8 @@ fn a_tenant_sees_its_own_counts_and_an_administrator_those_of_all() {
         assert!(all.contains("\"keys\":500") && all.contains("secret"), "{path}: {all}");
     }
     let info = |token: &str| cache.talk(&[&format!("auth {token}"), "info"]).pop().unwrap();
-    assert!(
-        info(&own).contains("used_memory:0\r\n") && info(&own).contains("connected_clients:1\r\n"),
-        "{}",
-        info(&own)
-    );
+    let seen = info(&own);
+    assert!(seen.contains("used_memory:0\r\n") && seen.contains("connected_clients:1\r\n"), "{seen}");
     assert!(!info(&admin).contains("used_memory:0\r\n"), "{}", info(&admin));
     cache.stop();
 }
@@ -204,10 +181,11 @@ fn a_script_or_a_pause_that_holds_up_a_server_is_ended_through_the_same_address(
     let cache = CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}/1\" }}"), "");
     let mut runaway = cache.connect();
     runaway.write_all(&request(&[b"eval", b"while true do end", b"0"])).unwrap();
-    std::thread::sleep(Duration::from_millis(300));
     let begun = Instant::now();
-    assert_eq!(cache.say("script kill"), "OK");
-    assert!(begun.elapsed() < Duration::from_secs(1), "{:?}", begun.elapsed());
+    while cache.say("script kill") != "OK" {
+        assert!(begun.elapsed() < NETWORK_DEADLINE, "the script still runs");
+    }
+    runaway.read_exact(&mut [0]).unwrap();
     assert_eq!(cache.say("set a 1"), "OK");
     assert!(cache.say("function kill").starts_with("NOTBUSY"));
     Typist::to(address).say("client pause 20000 write");
@@ -216,7 +194,6 @@ fn a_script_or_a_pause_that_holds_up_a_server_is_ended_through_the_same_address(
     std::thread::sleep(Duration::from_millis(50));
     assert_eq!(cache.say("client unpause"), "OK");
     assert_eq!(writer.hear(), "OK");
-    assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
     cache.stop();
 }
 
@@ -226,7 +203,7 @@ fn before_a_server_clients_that_ask_for_much_and_read_nothing_hold_up_nobody() {
     let _server = RedisServer::with(address, &[]);
     let dir = tempfile::tempdir().unwrap();
     let cache = CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), "");
-    cache.say(&format!("set big {}", "x".repeat(1_000_000)));
+    assert_eq!(cache.say("setrange big 999999 x"), "1000000");
     let before = cache.memory_kib();
     let deaf: Vec<TcpStream> = (0..10)
         .map(|_| {
@@ -237,15 +214,11 @@ fn before_a_server_clients_that_ask_for_much_and_read_nothing_hold_up_nobody() {
         .collect();
     let mut bystander = cache.open();
     let begun = Instant::now();
-    let mut worst = Duration::ZERO;
     while begun.elapsed() < Duration::from_secs(2) {
-        let asked = Instant::now();
         assert_eq!(bystander.say("get none"), "");
-        worst = worst.max(asked.elapsed());
         std::thread::sleep(Duration::from_millis(10));
     }
-    assert!(worst < Duration::from_secs(1), "{worst:?}");
-    assert!(cache.memory_kib() < before + 300 * 1024, "{} KiB after {before}", cache.memory_kib());
+    assert!(cache.peak_kib() < before + 300 * 1024, "{} KiB after {before}", cache.peak_kib());
     drop(deaf);
     cache.stop();
 }

@@ -32,6 +32,12 @@ impl CacheProcess {
     /// The same in a directory that may hold the data of an earlier one; `cache_yaml` goes into the section `cache`.
     #[track_caller]
     pub(crate) fn start_in(dir: &Path, cache_yaml: &str, more_yaml: &str) -> CacheProcess {
+        CacheProcess::start_by(Command::new(binary_path()), dir, cache_yaml, more_yaml)
+    }
+
+    /// The same by a command that becomes the program.
+    #[track_caller]
+    pub(crate) fn start_by(mut command: Command, dir: &Path, cache_yaml: &str, more_yaml: &str) -> CacheProcess {
         let [resp, http] = [free_address().unwrap(), free_address().unwrap()];
         let config = format!(
             "data_dir: {}\ncache:\n  resp: {{ listen: \"{resp}\" }}\n  http: {{ listen: \"{http}\" }}\n  {cache_yaml}\n{more_yaml}",
@@ -40,7 +46,6 @@ impl CacheProcess {
         let file = dir.join("outrigger.yaml");
         fs::write(&file, config).unwrap();
         let log = File::create(dir.join("log")).unwrap();
-        let mut command = Command::new(binary_path());
         command.arg("cache-proxy").arg("--config").arg(&file).current_dir(dir);
         let child = command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
         let mut process = CacheProcess { child, dir: dir.to_owned(), _own_dir: None, resp, http };
@@ -81,8 +86,17 @@ impl CacheProcess {
 
     /// What it holds in memory.
     pub(crate) fn memory_kib(&self) -> u64 {
+        self.status_kib("VmRSS:")
+    }
+
+    /// The most that it has held.
+    pub(crate) fn peak_kib(&self) -> u64 {
+        self.status_kib("VmHWM:")
+    }
+
+    fn status_kib(&self, name: &str) -> u64 {
         let status = fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
-        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
+        let line = status.lines().find_map(|line| line.strip_prefix(name)).unwrap();
         line.trim().trim_end_matches(" kB").parse().unwrap()
     }
 
@@ -148,6 +162,12 @@ impl Typist {
         let mut told = Vec::new();
         basics::carry_on(self.0.read_to_end(&mut told), "it may end with a reset");
         String::from_utf8_lossy(&told).into_owned()
+    }
+
+    /// Whether nothing has come so far. Ends the connection.
+    pub(crate) fn is_silent(mut self) -> bool {
+        self.0.get_ref().set_nonblocking(true).unwrap();
+        self.0.fill_buf().is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
     }
 
     /// All that comes until the other side ends the connection.

@@ -76,10 +76,16 @@ impl Call<'_, '_, '_> {
         end: End,
         count: usize,
     ) -> Result<Option<Vec<Box<[u8]>>>, CommandError> {
-        let popped = self.db.edit::<List, _>(self.world, key, Missing::Leave, |list, _| {
-            let count = count.min(list.len());
-            (0..count).map_while(|_| list.pop(end)).collect::<Vec<_>>()
-        })?;
+        let popped = self
+            .db
+            .edit::<List, _>(self.world, key, Missing::Leave, |list, world| {
+                let count = count.min(list.len());
+                let taken = if end == End::Left { 0..count } else { list.len() - count..list.len() };
+                // An element stays in its list when there is no memory to send it.
+                world.borrow_memory(list.elements().range(taken).map(|element| element.len()).sum())?;
+                Ok((0..count).map_while(|_| list.pop(end)).collect::<Vec<_>>())
+            })
+            .and_then(Option::transpose)?;
         if popped.as_ref().is_some_and(|popped| !popped.is_empty()) {
             self.changed(key, Class::List, if end == End::Left { "lpop" } else { "rpop" });
             self.note_if_gone(key);

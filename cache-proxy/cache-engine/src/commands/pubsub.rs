@@ -4,6 +4,7 @@ use super::{Call, Stop};
 use crate::error::CommandError;
 use crate::glob;
 use crate::world::Channel;
+use resp::limits::REPEATED_BYTES_MAX;
 
 pub(super) fn publish(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (name, text) = (call.arg(1), call.arg(2));
@@ -87,7 +88,7 @@ pub(super) fn pubsub(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         (b"shardnumsub", _) => listeners(call, Channel::Shard),
         (b"numpat", 2) => call.reply.count(call.world.hub.active(Channel::Pattern).count()),
         _ => {
-            let word = String::from_utf8_lossy(call.arg(1)).into_owned();
+            let word = String::from_utf8_lossy(call.arg(1).get(..REPEATED_BYTES_MAX).unwrap_or(call.arg(1)));
             let text = format!("ERR unknown subcommand or wrong number of arguments for '{word}'. Try PUBSUB HELP.");
             return Err(CommandError::other(text).into());
         }

@@ -54,7 +54,8 @@ impl Engine {
     /// Forgets which keys have changed: they are being read back from the log.
     pub fn end_restore(&mut self) {
         self.world.touched.clear();
-        self.world.letters.clear();
+        self.world.letters.take();
+        self.settle();
     }
 
     /// The next durable keys of a walk over all, of about `most_bytes` in total. `None` behind the last.

@@ -4,8 +4,9 @@
 //!
 //! Start at [`Engine::effort`].
 
-use super::{Caller, Engine};
+use super::{Caller, ClientId, Engine};
 use crate::database::{Database, Entry};
+use crate::limits::ARGUMENT_FRAME_BYTES;
 use crate::sorted_set::SortedSet;
 use crate::value::{End, List, Value, Weigh};
 use resp::{Command, Group, Request, parse_integer};
@@ -22,30 +23,16 @@ const HEAVY_BYTES: usize = LONG_EFFORT * 48;
 const HEAVY_TEXT_BYTES: usize = LONG_EFFORT * BYTES_PER_STEP;
 /// Entries of a table that move in one step.
 const MOVED_PER_STEP: usize = 8;
-/// Pairs of bytes that `LCS` compares in one step.
+/// Pairs of bytes that `LCS` or a pattern compares in one step.
 const PAIRS_PER_STEP: usize = 64;
 
-/// Commands whose effort does not follow from the values under their keys.
-fn is_wide(command: Command) -> bool {
-    matches!(
-        command,
-        Command::Keys
-            | Command::Scan
-            | Command::Flushall
-            | Command::Flushdb
-            | Command::Swapdb
-            | Command::Randomkey
-            | Command::Publish
-            | Command::Spublish
-            | Command::Setrange
-            | Command::Restore
-            | Command::Lcs
-            | Command::Sort
-            | Command::SortRo
-            | Command::Hrandfield
-            | Command::Srandmember
-            | Command::Zrandmember
-    )
+/// Commands that may take long while all values are small.
+fn is_always_weighed(command: Command) -> bool {
+    match command.group() {
+        Group::Strings => matches!(command, Command::Setrange | Command::Lcs),
+        Group::PubSub | Group::Server => true,
+        _ => !is_short(command),
+    }
 }
 
 impl Engine {
@@ -53,8 +40,9 @@ impl Engine {
     pub fn may_be_long(&self, caller: &Caller, command: Command, count: usize) -> bool {
         let heavy = if command.group() == Group::Strings { HEAVY_TEXT_BYTES } else { HEAVY_BYTES };
         self.world.heaviest.saturating_mul(count) >= heavy
-            || is_wide(command)
-            || (command.flags().writes() && (!self.world.notices.is_empty() || self.moves(caller) > 0))
+            || is_always_weighed(command)
+            || self.change_effort(0) > 0
+            || (command.flags().writes() && self.moves(caller) > 0)
     }
 
     /// How many steps a command is going to take, about. More than [`LONG_EFFORT`] is long.
@@ -64,14 +52,48 @@ impl Engine {
         if !self.may_be_long(caller, command, count) {
             return count;
         }
-        let mut effort = count.saturating_add(self.weigh(database, command, request));
+        let effort = count.saturating_add(self.weigh(database, command, request));
+        let each_change = self.change_effort(0);
         if command.flags().writes() {
-            effort = effort.saturating_add(self.moves(caller));
-            if !self.world.notices.is_empty() {
-                effort = effort.saturating_add(self.world.hub.len().saturating_mul(count));
+            let effort = effort.saturating_add(self.moves(caller));
+            if each_change == 0 {
+                return effort;
             }
+            let keys = command.keys(request);
+            let longest = keys.iter().map(|place| request.arg(*place).len()).max().unwrap_or(0);
+            // New data may evict as many bytes of small keys.
+            let added = request.payload_bytes().saturating_add(self.unsent_growth(caller, command, request));
+            let changes = keys.len() + added / ARGUMENT_FRAME_BYTES;
+            return effort.saturating_add(self.change_effort(longest).saturating_mul(changes));
         }
-        effort
+        if each_change == 0 || database.expiring == 0 {
+            return effort;
+        }
+        // A read removes the expired keys that it meets.
+        let entries = command.keys(request).into_iter().filter_map(|place| database.keys().get(request.arg(place)));
+        let expired = entries.filter(|entry| entry.expires_at <= self.world.now_ms).count();
+        effort.saturating_add(each_change.saturating_mul(expired))
+    }
+
+    /// The steps that the change of one key may cause: invalidations, keyspace notifications and woken clients. `key_bytes` is the
+    /// length of a key that may be new.
+    pub fn change_effort(&self, key_bytes: usize) -> usize {
+        let key_bytes = key_bytes.max(self.world.longest_key);
+        let notices = if self.world.notices.is_empty() { 0 } else { self.publish_effort(key_bytes, key_bytes) };
+        let invalidations = self.world.tracking.fan_out().saturating_mul(1 + key_bytes / BYTES_PER_STEP);
+        notices.saturating_add(invalidations).saturating_add(self.world.waiting.large_bytes() / ARGUMENT_FRAME_BYTES)
+    }
+
+    /// The steps of [`Engine::forget`].
+    pub fn forget_effort(&self, client: ClientId) -> usize {
+        let subscriptions = self.world.hub.count(client);
+        let awaited = self.world.waiting.get(client).map_or(0, |waiter| waiter.keys.len());
+        (subscriptions.plain + subscriptions.shard + self.world.watches.count(client) + awaited) * 4
+    }
+
+    fn publish_effort(&self, channel_bytes: usize, message_bytes: usize) -> usize {
+        let copies = self.world.hub.len().saturating_mul(1 + message_bytes / BYTES_PER_STEP);
+        copies.saturating_add(matching(self.world.hub.pattern_bytes(), channel_bytes))
     }
 
     /// The steps when the keys themselves move because there is one more or less.
@@ -83,13 +105,23 @@ impl Engine {
         let value = |place: usize| database.keys().get(request.arg(place)).map(|entry| &entry.value);
         let number = |place: usize| request.get(place).and_then(parse_integer);
         let all = || -> usize { command.keys(request).into_iter().filter_map(value).map(whole).sum() };
+        let each_key = |pattern_bytes: usize| {
+            matching(pattern_bytes + 1, self.world.longest_key).saturating_add(self.change_effort(0))
+        };
         let others = match command {
-            Command::Keys | Command::Flushdb => database.keys().len() + self.noted(),
+            Command::Keys => database.keys().len().saturating_mul(each_key(request.arg(1).len())),
+            Command::Flushdb => database.keys().len() + self.noted(),
             Command::Flushall => self.key_count() + self.noted(),
             Command::Swapdb => self.key_count() + self.noted(),
-            Command::Scan => option(request, "count").unwrap_or(10).min(database.keys().len()),
-            Command::Randomkey => database.expiring,
-            Command::Publish | Command::Spublish => self.world.hub.len(),
+            Command::Scan => {
+                scanned(request).min(database.keys().len()).saturating_mul(each_key(pattern_bytes(request)))
+            }
+            Command::Randomkey => database.expiring.saturating_mul(each_key(0)),
+            Command::Publish | Command::Spublish => self.publish_effort(request.arg(1).len(), request.payload_bytes()),
+            Command::Pubsub => matching(request.arg(2).len() + 1, self.world.hub.bytes()),
+            Command::Unsubscribe | Command::Punsubscribe | Command::Sunsubscribe if request.len() == 1 => self.noted(),
+            // Each of them writes or searches a whole table.
+            Command::Command | Command::Config | Command::Info => LONG_EFFORT / 10 + request.payload_bytes(),
             Command::Setrange => number(2).map_or(0, |begin| count(begin) / BYTES_PER_STEP) + all(),
             // What is packed well is many times longer than it looks.
             Command::Restore => request.arg(3).len(),
@@ -98,14 +130,23 @@ impl Engine {
                 length(1).saturating_mul(length(2)) / PAIRS_PER_STEP
             }
             // Each element may be looked up by each pattern.
-            Command::Sort | Command::SortRo => all().saturating_mul(4 + request.len()),
+            Command::Sort | Command::SortRo => {
+                let has_pattern = request.from(2).any(|word| word.contains(&b'*'));
+                let found =
+                    if has_pattern { (self.world.heaviest + request.payload_bytes()) / BYTES_PER_STEP } else { 0 };
+                all().saturating_mul(4 + request.len()).saturating_mul(1 + found)
+            }
             Command::Hrandfield | Command::Srandmember | Command::Zrandmember => match number(2) {
                 None => 0,
-                Some(wanted) if wanted < 0 => count(wanted.saturating_neg()),
+                Some(wanted) if wanted < 0 => {
+                    count(wanted.saturating_neg()).saturating_mul(value(1).map_or(1, |value| part(value, 1)))
+                }
                 Some(_) => all(),
             },
             Command::Hscan | Command::Sscan | Command::Zscan => {
-                option(request, "count").unwrap_or(10).min(value(1).map_or(0, Value::elements)) + 128
+                // One element may hold nearly all bytes of the value.
+                let matched = value(1).map_or(0, |value| matching(pattern_bytes(request), value.weight()));
+                matched.saturating_add(value(1).map_or(0, |value| part(value, scanned(request).max(128))))
             }
             Command::Lrange | Command::Zrange | Command::Zrevrange if !has_words(request) => {
                 let length = value(1).map_or(0, Value::elements);
@@ -229,15 +270,29 @@ fn has_words(request: &Request<'_>) -> bool {
     request.from(4).any(|word| word.eq_ignore_ascii_case(b"byscore") || word.eq_ignore_ascii_case(b"bylex"))
 }
 
-/// The number behind a word.
-fn option(request: &Request<'_>, word: &str) -> Option<usize> {
-    let place = (2..request.len()).find(|place| request.arg(*place).eq_ignore_ascii_case(word.as_bytes()))?;
-    request.get(place + 1).and_then(parse_integer).map(count)
+/// The steps to compare a text with a pattern, at worst.
+fn matching(pattern_bytes: usize, text_bytes: usize) -> usize {
+    pattern_bytes.saturating_mul(1 + text_bytes / PAIRS_PER_STEP)
+}
+
+/// The arguments behind a word, which may be repeated.
+fn options<'r>(request: &Request<'r>, word: &'static str) -> impl Iterator<Item = &'r [u8]> {
+    let pairs = request.from(2).zip(request.from(3));
+    pairs.filter(move |(name, _)| name.eq_ignore_ascii_case(word.as_bytes())).map(|(_, value)| value)
+}
+
+/// How many entries one step of a scan visits.
+fn scanned(request: &Request<'_>) -> usize {
+    options(request, "count").filter_map(parse_integer).max().map_or(10, count)
+}
+
+fn pattern_bytes(request: &Request<'_>) -> usize {
+    options(request, "match").map(<[u8]>::len).max().unwrap_or(0)
 }
 
 /// How many `LIMIT offset count` passes over and takes.
 fn limit(request: &Request<'_>) -> Option<usize> {
-    let place = (4..request.len()).find(|place| request.arg(*place).eq_ignore_ascii_case(b"limit"))?;
+    let place = (4..request.len()).rfind(|place| request.arg(*place).eq_ignore_ascii_case(b"limit"))?;
     let taken = request.get(place + 2).and_then(parse_integer).filter(|count| *count >= 0)?;
     Some(count(taken).saturating_add(request.get(place + 1).and_then(parse_integer).map_or(0, count)))
 }

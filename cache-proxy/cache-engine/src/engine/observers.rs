@@ -97,7 +97,7 @@ impl Engine {
     /// Publishes these events of keys from now on; `false` when a letter stands for nothing.
     pub fn set_notices(&mut self, letters: &str) -> bool {
         const KNOWN: &str = "KEg$lshzxetdmnA";
-        let is_known = letters.chars().all(|letter| KNOWN.contains(letter));
+        let is_known = letters.len() <= KNOWN.len() * 2 && letters.chars().all(|letter| KNOWN.contains(letter));
         if is_known {
             letters.clone_into(&mut self.world.notices);
         }

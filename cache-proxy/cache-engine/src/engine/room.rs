@@ -1,17 +1,18 @@
 //! Keeps keys within their memory: what is seldom used goes first, and what somebody may have nowhere else goes last.
 //!
 //! Always true:
-//! - durable keys are never evicted, and neither are lists and sorted sets that clients have waited for;
-//! - other lists, and sorted sets without a time, go when hardly anything else is left: they may be jobs.
+//! - durable keys are never evicted, and neither are queues (lists and sorted sets that clients pop from) and their schedules;
+//! - other keys that may hold jobs are evicted only when no text is left; see [`going`].
 
 use super::{Caller, Engine};
-use crate::database::{Database, Entry, NEVER};
+use crate::database::{Database, DatabaseId, Entry, NEVER};
 use crate::error::CommandError;
 use crate::limits::{
-    ARGUMENT_FRAME_BYTES, EVICTION_ATTEMPTS, EVICTION_SAMPLES, NOTED_BYTES_FREE, PAID_KEYS, TEXT_BYTES_MAX,
+    ARGUMENT_FRAME_BYTES, EVICTION_ATTEMPTS, EVICTION_SAMPLES, MOVED_BYTES_FREE, NOTED_BYTES_FREE, PAID_KEYS,
+    TEXT_BYTES_MAX,
 };
 use crate::value::{Value, Weigh};
-use crate::world::{Class, Gone};
+use crate::world::{Class, Gone, World};
 use basics::{KIB, MIB, Reservation};
 use resp::{Command, Request, parse_integer};
 
@@ -30,23 +31,61 @@ pub struct Discarded {
     _memory: Reservation,
 }
 
-/// Which keys may go.
+/// In which order keys are evicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Going {
     Usual,
-    /// Those that may be jobs.
+    Late,
     Last,
+    Never,
 }
 
-fn going(entry: &Entry) -> Going {
+fn going(world: &World, id: DatabaseId, key: &[u8], entry: &Entry) -> Going {
+    let is_beside_queues = || entry.expires_at == NEVER && world.queues.is_any_in(id);
     match &entry.value {
+        _ if world.is_durable(key) => Going::Never,
+        Value::List(_) | Value::Sorted(_) if world.queues.contains(id, key) => Going::Never,
+        // Job queues keep scheduled jobs and retries in sorted sets, which they read by range.
+        Value::Sorted(_) if is_beside_queues() => Going::Never,
+        // RQ, for one, keeps only ids in its lists, and each job in a hash.
+        Value::Hash(_) | Value::Set(_) if is_beside_queues() => Going::Late,
         Value::List(_) => Going::Last,
         Value::Sorted(_) if entry.expires_at == NEVER => Going::Last,
         Value::Sorted(_) | Value::Text(_) | Value::Hash(_) | Value::Set(_) => Going::Usual,
     }
 }
 
+/// Whether a command moves data to another key. Only the name of that key is new.
+fn only_moves(command: Command) -> bool {
+    use Command::{Blmove, Brpoplpush, Lmove, Rename, Renamenx, Rpoplpush, Smove};
+    matches!(command, Lmove | Blmove | Rpoplpush | Brpoplpush | Smove | Rename | Renamenx)
+}
+
+fn sent_bytes(request: &Request<'_>) -> usize {
+    request.payload_bytes() + request.len() * ARGUMENT_FRAME_BYTES
+}
+
 impl Engine {
+    /// Makes room for what a command is about to add.
+    pub(super) fn make_room_for(
+        &mut self,
+        caller: &Caller,
+        command: Command,
+        request: &Request<'_>,
+    ) -> Result<(), CommandError> {
+        if only_moves(command) {
+            let sent = sent_bytes(request);
+            let wanted = self.needed().saturating_add(u64::try_from(sent).unwrap_or(u64::MAX));
+            if wanted <= self.memory.bytes() + MOVED_BYTES_FREE { Ok(()) } else { self.make_room(sent) }
+        } else if command.flags().grows() {
+            self.make_room(sent_bytes(request).saturating_add(self.unsent_growth(caller, command, request)))
+        } else if matches!(command, Command::Subscribe | Command::Psubscribe | Command::Ssubscribe) {
+            self.make_room_for_notes(request)
+        } else {
+            Ok(())
+        }
+    }
+
     /// What keys take, and what clients have asked to be remembered.
     fn needed(&self) -> u64 {
         let noted = u64::try_from(self.world.noted_bytes()).unwrap_or(u64::MAX);
@@ -65,7 +104,8 @@ impl Engine {
             if self.memory.try_grow_to(wanted.saturating_add(step)) || self.memory.try_grow_to(wanted) {
                 return Ok(());
             }
-            if more > self.shared.bytes_max() || !self.shared.evicts() || !self.evict_one() {
+            // No key is evicted for data that would not fit into an empty engine either.
+            if !self.shared.evicts() || !self.memory.try_grow_to(more) || !self.evict_one() {
                 return Err(CommandError::OutOfMemory);
             }
         }
@@ -79,10 +119,10 @@ impl Engine {
         }
     }
 
-    /// Makes room for subscriptions and watches, beyond what any tenant may have.
+    /// Makes room for subscriptions, watches and blocked commands, beyond what any tenant may have.
     pub(super) fn make_room_for_notes(&mut self, request: &Request<'_>) -> Result<(), CommandError> {
-        let sent = request.payload_bytes() + request.len() * ARGUMENT_FRAME_BYTES;
-        if self.world.noted_bytes() + sent * 2 <= NOTED_BYTES_FREE { Ok(()) } else { self.make_room(sent * 2) }
+        let bytes = sent_bytes(request) * 3;
+        if self.world.noted_bytes() + bytes <= NOTED_BYTES_FREE { Ok(()) } else { self.make_room(bytes) }
     }
 
     /// What a command adds beyond the bytes that were sent: a text is filled up to a place far behind its end, or a value copied.
@@ -102,32 +142,44 @@ impl Engine {
 
     /// Removes the least used of a few random keys; `false` when none may go.
     fn evict_one(&mut self) -> bool {
-        [Going::Usual, Going::Last].into_iter().any(|wanted| (0..EVICTION_ATTEMPTS).any(|_| self.evict(wanted)))
+        let found = self
+            .sample(Going::Usual)
+            // Samples miss a few large texts among many small lists.
+            .or_else(|| {
+                self.databases.iter_mut().find_map(|database| Some((database.id, database.next_text(&self.world)?)))
+            })
+            .or_else(|| self.sample(Going::Late))
+            .or_else(|| self.sample(Going::Last));
+        let Some((id, place)) = found else { return false };
+        let removed = self.databases.get_mut(id.0).and_then(|database| database.remove_at(&mut self.world, place));
+        let Some(key) = removed else { return false };
+        self.world.note_evicted(&key);
+        self.world.changed(id, &key, Class::Evicted, "evicted");
+        true
     }
 
-    fn evict(&mut self, wanted: Going) -> bool {
-        let total: usize = self.databases.iter().map(|database| database.keys().len()).sum();
+    fn sample(&mut self, wanted: Going) -> Option<(DatabaseId, u32)> {
+        (0..EVICTION_ATTEMPTS).find_map(|_| self.least_used(wanted))
+    }
+
+    fn least_used(&mut self, wanted: Going) -> Option<(DatabaseId, u32)> {
+        let total = self.key_count();
         if total == 0 {
-            return false;
+            return None;
         }
         // A database is chosen as often as it has keys.
         let mut choice = self.world.dice.below(total);
-        let Some(database) = self.databases.iter_mut().find(|database| {
+        let database = self.databases.iter().find(|database| {
             let count = database.keys().len();
             let is_it = choice < count;
             choice = choice.saturating_sub(count);
             is_it
-        }) else {
-            return false;
-        };
+        })?;
         let mut least: Option<((u8, u32), u32)> = None;
         for _ in 0..EVICTION_SAMPLES {
             let Some(place) = database.keys().random(&mut self.world.dice) else { continue };
             let Some((key, entry)) = database.keys().at(place) else { continue };
-            if going(entry) != wanted || self.world.is_durable(key) {
-                continue;
-            }
-            if wanted == Going::Last && self.world.queues.contains(database.id, key) {
+            if going(&self.world, database.id, key, entry) != wanted {
                 continue;
             }
             let rank = (entry.frequency(self.world.now_s), entry.seen_s);
@@ -135,12 +187,7 @@ impl Engine {
                 least = Some((rank, place));
             }
         }
-        let Some((_, place)) = least else { return false };
-        let id = database.id;
-        let Some(key) = database.remove_at(&mut self.world, place) else { return false };
-        self.world.note_evicted(&key);
-        self.world.changed(id, &key, Class::Evicted, "evicted");
-        true
+        least.map(|(_, place)| (database.id, place))
     }
 
     /// Gives back what keys have left free, but for some.

@@ -1,3 +1,5 @@
+mod ceilings;
+
 use super::*;
 use crate::world::TrackingSettings;
 use basics::MemoryBudget;
@@ -493,7 +495,7 @@ fn large_values_are_handed_over_to_be_freed_elsewhere() {
 
 #[test]
 fn what_a_command_needs_while_it_runs_is_reserved() {
-    let process = MemoryBudget::new(8 << 20);
+    let process = MemoryBudget::new(24 << 20);
     let mut table = Table::sharing(SharedMemory::new(process.clone(), 6 << 20, true));
     for name in ["a", "b"] {
         (0..20).for_each(|part| {

@@ -56,7 +56,7 @@ impl Engine {
             self.world.leases.end_all(database.id);
         }
         if self.world.counts.bytes == 0 {
-            self.world.heaviest = 0;
+            (self.world.heaviest, self.world.longest_key) = (0, 0);
         }
         self.world.changes += 1;
         self.world.tracking.invalidate_all(&self.world.hub, &mut self.world.letters);

@@ -1,11 +1,10 @@
 //! Channels and patterns, and who hears what is published to them.
 
-use super::{Letter, message};
+use super::Outbox;
 use crate::ClientId;
 use crate::glob;
 use resp::Protocol;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::Arc;
 
 /// Ways to subscribe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -46,6 +45,8 @@ pub(crate) struct Hub {
     by_client: HashMap<ClientId, (BTreeSet<Name>, Subscriptions)>,
     subscriptions: usize,
     bytes: usize,
+    /// The length of all distinct patterns together.
+    pattern_bytes: usize,
 }
 
 /// What a subscription takes: its name stands twice.
@@ -63,7 +64,11 @@ impl Hub {
             *count += 1;
             self.subscriptions += 1;
             self.bytes += bytes_of(name);
-            self.listeners.entry(key).or_default().push(client);
+            let listeners = self.listeners.entry(key).or_default();
+            if listeners.is_empty() && channel == Channel::Pattern {
+                self.pattern_bytes += name.len();
+            }
+            listeners.push(client);
         }
     }
 
@@ -84,6 +89,9 @@ impl Hub {
             listeners.retain(|(listener, _)| *listener != client);
             if listeners.is_empty() {
                 self.listeners.remove(&key);
+                if channel == Channel::Pattern {
+                    self.pattern_bytes -= name.len();
+                }
             }
         }
     }
@@ -91,6 +99,10 @@ impl Hub {
     /// How many subscriptions there are: as many listeners may hear one message, and as many patterns are compared with it.
     pub(crate) fn len(&self) -> usize {
         self.subscriptions
+    }
+
+    pub(crate) fn pattern_bytes(&self) -> usize {
+        self.pattern_bytes
     }
 
     /// What they take in memory.
@@ -130,7 +142,7 @@ impl Hub {
     }
 
     /// Sends a message to all who listen, and says how many they are.
-    pub(crate) fn publish(&self, name: &[u8], text: &[u8], letters: &mut Vec<Letter>) -> usize {
+    pub(crate) fn publish(&self, name: &[u8], text: &[u8], letters: &mut Outbox) -> usize {
         if self.listeners.is_empty() {
             return 0;
         }
@@ -145,11 +157,11 @@ impl Hub {
     }
 
     /// Sends a message to the listeners of `SSUBSCRIBE`.
-    pub(crate) fn publish_shard(&self, name: &[u8], text: &[u8], letters: &mut Vec<Letter>) -> usize {
+    pub(crate) fn publish_shard(&self, name: &[u8], text: &[u8], letters: &mut Outbox) -> usize {
         self.publish_to(Channel::Shard, "smessage", name, text, letters)
     }
 
-    fn publish_to(&self, channel: Channel, word: &str, name: &[u8], text: &[u8], letters: &mut Vec<Letter>) -> usize {
+    fn publish_to(&self, channel: Channel, word: &str, name: &[u8], text: &[u8], letters: &mut Outbox) -> usize {
         let Some(listeners) = self.listeners.get(&(channel, name.into())) else { return 0 };
         send(listeners, &[word.as_bytes(), name, text], letters);
         listeners.len()
@@ -167,16 +179,12 @@ impl Hub {
 }
 
 /// Sends a message to many. It is written once for each protocol, however many they are.
-fn send(listeners: &[(ClientId, Protocol)], parts: &[&[u8]], letters: &mut Vec<Letter>) {
+fn send(listeners: &[(ClientId, Protocol)], parts: &[&[u8]], letters: &mut Outbox) {
     for protocol in [Protocol::Two, Protocol::Three] {
-        let mut receivers = listeners.iter().filter(|(_, own)| *own == protocol).peekable();
-        if receivers.peek().is_none() {
-            continue;
-        }
-        let bytes = message(protocol, |reply| {
+        let receivers = listeners.iter().filter(|(_, own)| *own == protocol).map(|(to, _)| *to);
+        letters.send(receivers, protocol, parts.iter().map(|part| part.len()).sum(), |reply| {
             reply.push(parts.len());
             parts.iter().for_each(|part| reply.bulk(part));
         });
-        letters.extend(receivers.map(|(to, _)| Letter { to: *to, bytes: Arc::clone(&bytes), is_reply: false }));
     }
 }

@@ -17,6 +17,9 @@ struct Lease {
 pub(crate) struct Leases {
     by_key: HashMap<DatabaseId, HashMap<Box<[u8]>, Lease>>,
     bytes: usize,
+    bytes_max: usize,
+    /// When ended leases were last removed. That visits all of them, so it happens at most once a second.
+    swept_at: u64,
 }
 
 fn bytes_of(key: &[u8]) -> usize {
@@ -24,6 +27,14 @@ fn bytes_of(key: &[u8]) -> usize {
 }
 
 impl Leases {
+    pub(crate) fn new(keys_bytes_max: usize) -> Leases {
+        Leases { bytes_max: LEASES_BYTES_MAX.min(keys_bytes_max / 16), ..Leases::default() }
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Gives the lease of a key until a time. `Some(false)`: somebody has it; `None`: there is no memory for more.
     pub(crate) fn give(
         &mut self,
@@ -31,9 +42,9 @@ impl Leases {
         token: u64,
         (now, ends_at): (u64, u64),
     ) -> Option<bool> {
-        if self.bytes + bytes_of(key) > LEASES_BYTES_MAX {
+        if self.bytes + bytes_of(key) > self.bytes_max {
             self.forget_ended(now);
-            if self.bytes + bytes_of(key) > LEASES_BYTES_MAX {
+            if self.bytes + bytes_of(key) > self.bytes_max {
                 return None;
             }
         }
@@ -72,6 +83,10 @@ impl Leases {
     }
 
     fn forget_ended(&mut self, now: u64) {
+        if now.abs_diff(self.swept_at) < 1_000 {
+            return;
+        }
+        self.swept_at = now;
         self.by_key.values_mut().for_each(|leases| leases.retain(|_, lease| lease.ends_at > now));
         self.by_key.retain(|_, leases| !leases.is_empty());
         self.bytes = self.by_key.values().flat_map(HashMap::keys).map(|key| bytes_of(key)).sum();

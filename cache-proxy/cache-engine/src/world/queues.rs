@@ -1,4 +1,4 @@
-//! Lists and sorted sets that clients have waited for (`BLPOP` and its family): queues, whose elements nobody has anywhere else.
+//! Lists and sorted sets that clients pop from (`BLPOP`, `LPOP` and their family): queues, whose elements exist nowhere else.
 //!
 //! They are never evicted, also while nobody waits at the moment.
 
@@ -34,6 +34,11 @@ impl Queues {
             self.bytes += bytes_of(name);
             self.names.entry(id).or_default().insert(name.into());
         }
+    }
+
+    /// Whether a database holds queues.
+    pub(crate) fn is_any_in(&self, id: DatabaseId) -> bool {
+        self.is_full || self.names.contains_key(&id)
     }
 
     pub(crate) fn contains(&self, id: DatabaseId, name: &[u8]) -> bool {

@@ -2,7 +2,7 @@
 //!
 //! As in Redis, a key is told without its database, and once: whoever reads it again is told again.
 
-use super::{Gone, Hub, Letter, message};
+use super::{Gone, Hub, Outbox};
 use crate::ClientId;
 use crate::limits::{TRACKED_BYTES_MAX, TRACKED_KEYS_MAX};
 use resp::Protocol;
@@ -30,6 +30,7 @@ struct Tracker {
 #[derive(Debug, Default)]
 pub(crate) struct Tracking {
     trackers: HashMap<ClientId, Tracker>,
+    /// Clients that hear of all keys, and their prefixes: each change is compared with them.
     broadcasts: usize,
     /// Who has read a key.
     readers: HashMap<Box<[u8]>, Vec<ClientId>>,
@@ -37,6 +38,9 @@ pub(crate) struct Tracking {
     order: VecDeque<Box<[u8]>>,
     /// What the keys in the order take in memory. Those of the readers are among them.
     bytes: usize,
+    bytes_max: usize,
+    /// Readers of all keys together.
+    readings: usize,
     /// Whose command is running.
     pub(crate) author: ClientId,
 }
@@ -47,11 +51,26 @@ fn bytes_of(key: &[u8]) -> usize {
     key.len() * 2 + PLACES
 }
 
+impl TrackingSettings {
+    fn broadcasts(&self) -> usize {
+        usize::from(self.is_broadcast) + self.prefixes.len()
+    }
+}
+
 impl Tracking {
+    pub(crate) fn new(keys_bytes_max: usize) -> Tracking {
+        Tracking { bytes_max: TRACKED_BYTES_MAX.min(keys_bytes_max / 8), ..Tracking::default() }
+    }
+
+    /// How many prefixes and clients the change of one key may have to visit.
+    pub(crate) fn fan_out(&self) -> usize {
+        self.broadcasts + self.trackers.len()
+    }
+
     pub(crate) fn begin(&mut self, client: ClientId, protocol: Protocol, settings: TrackingSettings) {
-        self.broadcasts += usize::from(settings.is_broadcast);
+        self.broadcasts += settings.broadcasts();
         if let Some(before) = self.trackers.insert(client, Tracker { protocol, settings }) {
-            self.broadcasts -= usize::from(before.settings.is_broadcast);
+            self.broadcasts -= before.settings.broadcasts();
         }
     }
 
@@ -59,11 +78,11 @@ impl Tracking {
     #[must_use]
     pub(crate) fn end(&mut self, client: ClientId) -> Option<Gone> {
         let tracker = self.trackers.remove(&client)?;
-        self.broadcasts -= usize::from(tracker.settings.is_broadcast);
+        self.broadcasts -= tracker.settings.broadcasts();
         if !self.trackers.is_empty() || self.order.is_empty() {
             return None;
         }
-        self.bytes = 0;
+        (self.bytes, self.readings) = (0, 0);
         Some(Box::new((std::mem::take(&mut self.readers), std::mem::take(&mut self.order))))
     }
 
@@ -84,7 +103,7 @@ impl Tracking {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.bytes
+        self.bytes + self.readings * size_of::<ClientId>() * 2
     }
 
     pub(crate) fn of(&self, client: ClientId) -> Option<&TrackingSettings> {
@@ -92,23 +111,25 @@ impl Tracking {
     }
 
     /// Notes that a client has read a key.
-    pub(crate) fn note(&mut self, client: ClientId, key: &[u8], hub: &Hub, letters: &mut Vec<Letter>) {
+    pub(crate) fn note(&mut self, client: ClientId, key: &[u8], hub: &Hub, letters: &mut Outbox) {
         if self.trackers.get(&client).is_none_or(|tracker| tracker.settings.is_broadcast) {
             return;
         }
         if let Some(readers) = self.readers.get_mut(key) {
-            if !readers.contains(&client) {
-                readers.push(client);
+            if readers.contains(&client) {
+                return;
             }
-            return;
+            readers.push(client);
+        } else {
+            self.readers.insert(key.into(), vec![client]);
+            self.order.push_back(key.into());
+            self.bytes += bytes_of(key);
         }
-        self.readers.insert(key.into(), vec![client]);
-        self.order.push_back(key.into());
-        self.bytes += bytes_of(key);
+        self.readings += 1;
         // Keys that were told already are still in the order; each turn takes at least one of them away.
         while self.readers.len() > TRACKED_KEYS_MAX
             || self.order.len() > TRACKED_KEYS_MAX * 2
-            || self.bytes > TRACKED_BYTES_MAX
+            || self.bytes() > self.bytes_max
         {
             let Some(key) = self.order.pop_front() else { break };
             self.bytes -= bytes_of(&key);
@@ -117,7 +138,7 @@ impl Tracking {
     }
 
     /// Tells all who have read a key, or want to hear of all such keys, that it has changed.
-    pub(crate) fn invalidate(&mut self, key: &[u8], hub: &Hub, letters: &mut Vec<Letter>) {
+    pub(crate) fn invalidate(&mut self, key: &[u8], hub: &Hub, letters: &mut Outbox) {
         if self.trackers.is_empty() {
             return;
         }
@@ -130,32 +151,34 @@ impl Tracking {
             let is_wanted = prefixes.is_empty() || prefixes.iter().any(|prefix| key.starts_with(prefix));
             let is_own = tracker.settings.is_without_own && *client == self.author;
             if tracker.settings.is_broadcast && is_wanted && !is_own {
-                letters.extend(tracker.letter(*client, Some(key), hub));
+                tracker.tell(*client, Some(key), hub, letters);
             }
         }
     }
 
-    fn tell_readers(&mut self, key: &[u8], (hub, letters): (&Hub, &mut Vec<Letter>), is_change: bool) {
+    fn tell_readers(&mut self, key: &[u8], (hub, letters): (&Hub, &mut Outbox), is_change: bool) {
         let Some(readers) = self.readers.remove(key) else { return };
+        self.readings -= readers.len();
         for client in readers {
             let Some(tracker) = self.trackers.get(&client) else { continue };
             if !(is_change && tracker.settings.is_without_own && client == self.author) {
-                letters.extend(tracker.letter(client, Some(key), hub));
+                tracker.tell(client, Some(key), hub, letters);
             }
         }
     }
 
     /// Tells all clients that nothing they keep is right any more.
-    pub(crate) fn invalidate_all(&mut self, hub: &Hub, letters: &mut Vec<Letter>) {
+    pub(crate) fn invalidate_all(&mut self, hub: &Hub, letters: &mut Outbox) {
         self.readers.clear();
-        letters.extend(self.trackers.iter().filter_map(|(client, tracker)| tracker.letter(*client, None, hub)));
+        self.readings = 0;
+        self.trackers.iter().for_each(|(client, tracker)| tracker.tell(*client, None, hub, letters));
     }
 }
 
 impl Tracker {
-    /// The message about one key, or about all. A client of RESP2 hears nothing itself; whom it redirects to does, while that
+    /// Sends the message about one key, or about all. A client of RESP2 hears nothing itself; whom it redirects to does, while that
     /// one listens to channels.
-    fn letter(&self, client: ClientId, key: Option<&[u8]>, hub: &Hub) -> Option<Letter> {
+    fn tell(&self, client: ClientId, key: Option<&[u8]>, hub: &Hub, letters: &mut Outbox) {
         let (to, protocol) = self.settings.redirect.unwrap_or((client, self.protocol));
         let write_keys = |reply: &mut resp::Reply<'_>| match key {
             Some(key) => {
@@ -164,20 +187,17 @@ impl Tracker {
             }
             None => reply.null_array(),
         };
-        let bytes = match protocol {
-            Protocol::Three => message(protocol, |reply| {
-                reply.push(2);
-                reply.bulk(b"invalidate");
-                write_keys(reply);
-            }),
-            Protocol::Two if to == client || !hub.is_listening(to) => return None,
-            Protocol::Two => message(protocol, |reply| {
-                reply.array(3);
-                reply.bulk(b"message");
-                reply.bulk(b"__redis__:invalidate");
-                write_keys(reply);
-            }),
-        };
-        Some(Letter { to, bytes, is_reply: false })
+        if protocol == Protocol::Two && (to == client || !hub.is_listening(to)) {
+            return;
+        }
+        letters.send(std::iter::once(to), protocol, key.map_or(0, <[u8]>::len), |reply| {
+            let words: &[&[u8]] = match protocol {
+                Protocol::Three => &[b"invalidate"],
+                Protocol::Two => &[b"message", b"__redis__:invalidate"],
+            };
+            reply.push(words.len() + 1);
+            words.iter().for_each(|word| reply.bulk(word));
+            write_keys(reply);
+        });
     }
 }

@@ -1,6 +1,7 @@
 //! Clients that wait for an element of a list or a sorted set. Per key they are served in the order they came.
 
 use crate::database::DatabaseId;
+use crate::limits::{ARGUMENT_FRAME_BYTES, LARGE_WAIT_BYTES};
 use crate::{Caller, ClientId};
 use resp::{Command, OwnedRequest};
 use std::collections::{BTreeMap, HashMap, VecDeque};
@@ -14,12 +15,25 @@ pub(crate) struct Waiter {
     pub(crate) keys: Vec<(DatabaseId, Box<[u8]>)>,
 }
 
+impl Waiter {
+    /// What it takes in memory: each key is held three times.
+    pub(crate) fn bytes(&self) -> usize {
+        self.request.held_bytes() * 3 + self.keys.len() * ARGUMENT_FRAME_BYTES
+    }
+
+    fn large_bytes(&self) -> usize {
+        if self.bytes() > LARGE_WAIT_BYTES { self.bytes() } else { 0 }
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Waiting {
     by_client: BTreeMap<ClientId, Waiter>,
     by_key: HashMap<DatabaseId, HashMap<Box<[u8]>, VecDeque<ClientId>>>,
     /// Keys that have changed and that somebody waits for.
     ready: VecDeque<(DatabaseId, Box<[u8]>)>,
+    bytes: usize,
+    large_bytes: usize,
 }
 
 impl Waiting {
@@ -27,7 +41,18 @@ impl Waiting {
         self.by_client.len()
     }
 
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// The bytes of waits that name so many keys that serving them takes long.
+    pub(crate) fn large_bytes(&self) -> usize {
+        self.large_bytes
+    }
+
     pub(crate) fn add(&mut self, waiter: Waiter) {
+        self.bytes += waiter.bytes();
+        self.large_bytes += waiter.large_bytes();
         for (database, key) in &waiter.keys {
             let queue = self.by_key.entry(*database).or_default().entry(key.clone()).or_default();
             if !queue.contains(&waiter.caller.client) {
@@ -71,6 +96,8 @@ impl Waiting {
 
     pub(crate) fn end(&mut self, client: ClientId) -> Option<Waiter> {
         let waiter = self.by_client.remove(&client)?;
+        self.bytes -= waiter.bytes();
+        self.large_bytes -= waiter.large_bytes();
         for (database, key) in &waiter.keys {
             let Some(keys) = self.by_key.get_mut(database) else { continue };
             if let Some(queue) = keys.get_mut(key) {

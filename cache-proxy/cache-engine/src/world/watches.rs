@@ -43,6 +43,11 @@ impl Watches {
         self.spoiled.extend(watchers.into_iter().flatten());
     }
 
+    /// How many keys a client watches.
+    pub(crate) fn count(&self, client: ClientId) -> usize {
+        self.by_client.get(&client).map_or(0, Vec::len)
+    }
+
     /// The keys that a client watches.
     pub(crate) fn of(&self, client: ClientId) -> Vec<WatchedKey> {
         self.by_client.get(&client).cloned().unwrap_or_default()

@@ -36,7 +36,7 @@ fn a_reply_that_comes_too_late_reaches_nobody() {
     assert_eq!(book.expire(now, "too late"), 1);
     book.deliver(late, b"old", true, now);
     book.deliver(next, b"new", true, now);
-    assert_eq!(told(&book), "-ERR too late\r\nnew");
+    assert_eq!(told(&book), "-UNAVAILABLE too late\r\nnew");
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn replies_that_wait_for_an_earlier_one_are_charged_until_they_leave() {
         book.fail(late, "gone");
         assert_eq!(book.poll(&mut context, &mut Vec::new()), Poll::Pending);
         book.deliver(first, b"a", true, now);
-        assert_eq!(told(&book).len(), 1 + "-ERR gone\r\n".len() + 2 * half.len());
+        assert_eq!(told(&book).len(), 1 + "-UNAVAILABLE gone\r\n".len() + 2 * half.len());
     }
     let [_first, second, third] = [0, 0, 0].map(|_| book.expect(now, None, None, None));
     [second, second, third].iter().for_each(|number| book.deliver(*number, &half, false, now));

@@ -107,5 +107,6 @@ pub(super) enum Refusal {
 }
 
 fn refusal(reason: &str) -> Vec<u8> {
-    format!("-ERR the backend of the cache cannot be used: {reason}; the command was not carried out\r\n").into_bytes()
+    format!("-UNAVAILABLE the backend of the cache cannot be used: {reason}; the command was not carried out\r\n")
+        .into_bytes()
 }

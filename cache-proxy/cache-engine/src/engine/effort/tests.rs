@@ -52,11 +52,11 @@ fn what_goes_through_much_data_is_long_and_the_rest_is_not() {
 }
 
 #[test]
-fn while_all_values_are_small_only_what_sees_all_keys_is_weighed() {
+fn while_all_values_are_small_only_what_may_see_many_of_them_is_weighed() {
     let memory = SharedMemory::new(MemoryBudget::new(1 << 40), 1 << 30, true);
     let mut engine = Engine::new(&EngineSettings { memory, namespaces: Vec::new(), seed: 7 });
     (0..LONG_EFFORT).for_each(|number| drop(with(&mut engine, &format!("set {number} 1"))));
-    assert!(!engine.may_be_long(&CALLER, Command::Get, 2) && !engine.may_be_long(&CALLER, Command::Smembers, 2));
+    assert!(!engine.may_be_long(&CALLER, Command::Get, 2) && !engine.may_be_long(&CALLER, Command::Sadd, 3));
     for line in ["keys *", "flushall", "scan 0 count 20000"] {
         let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
         let command = Command::find(request.borrow().arg(0)).unwrap();

@@ -1,0 +1,74 @@
+//! Messages that a command has produced for clients, until the owner of the engine delivers them.
+//!
+//! One command can produce many copies of a long text: one for each matching pattern, or for each client that tracks a key.
+//!
+//! Always true: a message is reserved before it is written. Its receivers are disconnected when it does not fit, like
+//! subscribers that read too slowly.
+
+use super::Letter;
+use crate::ClientId;
+use crate::limits::BORROWED_BYTES_FREE;
+use basics::{MemoryBudget, Reservation};
+use resp::{Protocol, Reply};
+use std::collections::HashSet;
+use std::sync::Arc;
+
+/// What a message takes beside its texts.
+const FRAME_BYTES: usize = 96;
+
+#[derive(Debug)]
+pub(crate) struct Outbox {
+    letters: Vec<Letter>,
+    bytes: usize,
+    memory: Reservation,
+    /// Clients that have missed a message.
+    overflowed: HashSet<ClientId>,
+}
+
+impl Outbox {
+    pub(crate) fn new(budget: &MemoryBudget) -> Outbox {
+        let memory = budget.try_reserve(0).expect("an empty reservation always succeeds");
+        Outbox { letters: Vec::new(), bytes: 0, memory, overflowed: HashSet::new() }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.letters.is_empty()
+    }
+
+    /// Writes one message for all receivers. `text_bytes` is the length of the texts in it.
+    pub(crate) fn send(
+        &mut self,
+        receivers: impl Iterator<Item = ClientId> + Clone,
+        protocol: Protocol,
+        text_bytes: usize,
+        write: impl FnOnce(&mut Reply<'_>),
+    ) {
+        let count = receivers.clone().count();
+        if count == 0 {
+            return;
+        }
+        let wanted = self.bytes + text_bytes + FRAME_BYTES + count * size_of::<Letter>();
+        if wanted > BORROWED_BYTES_FREE && !self.memory.try_grow_to(u64::try_from(wanted).unwrap_or(u64::MAX)) {
+            let new = receivers.filter(|to| self.overflowed.insert(*to));
+            return self.letters.extend(new.map(|to| Letter { to, bytes: Arc::default(), is_reply: false }));
+        }
+        self.bytes = wanted;
+        let mut bytes = Vec::with_capacity(text_bytes + FRAME_BYTES);
+        write(&mut Reply::new(&mut bytes, protocol));
+        let bytes: Arc<[u8]> = bytes.into();
+        self.letters.extend(receivers.map(|to| Letter { to, bytes: Arc::clone(&bytes), is_reply: false }));
+    }
+
+    /// Adds the reply that a blocked client waits for.
+    pub(crate) fn reply(&mut self, to: ClientId, bytes: Vec<u8>) {
+        self.letters.push(Letter { to, bytes: bytes.into(), is_reply: true });
+    }
+
+    /// Hands over all messages. The caller charges them to their receivers.
+    pub(crate) fn take(&mut self) -> Vec<Letter> {
+        self.bytes = 0;
+        self.memory.shrink_to(0);
+        self.overflowed.clear();
+        std::mem::take(&mut self.letters)
+    }
+}
