@@ -205,8 +205,10 @@ fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedHouses) 
         request_bytes_max: collector.request_bytes_max(),
         keeps_own_logs: config.telemetry.self_logs,
     });
+    let keys_bytes_max = config.cache.keys_bytes_max(memory_budget_bytes(config));
     StartFacts {
         collector,
+        embedded_cache: config.cache.backend.url.is_none().then_some((keys_bytes_max, config.cache.when_full)),
         cache_proxy: prepared.cache_proxy.as_ref().map(cache_proxy::Prepared::addresses),
         queue_bridge: prepared.queue_bridge.as_ref().map(queue_bridge::Prepared::addresses),
         data_dir: readable(&config.data_dir),

@@ -14,6 +14,8 @@ pub(crate) struct StartFacts {
     /// Of each house that runs.
     pub(crate) collector: Option<CollectorFacts>,
     pub(crate) cache_proxy: Option<cache_proxy::Addresses>,
+    /// What keys may take and what happens then; `None` before a backend.
+    pub(crate) embedded_cache: Option<(u64, cache_proxy::WhenFull)>,
     pub(crate) queue_bridge: Option<queue_bridge::Addresses>,
     /// As a person finds it.
     pub(crate) data_dir: String,
@@ -104,6 +106,14 @@ impl StartFacts {
         }
         rows.push(("data", self.data_dir.clone(), "data_dir"));
         rows.push(("memory", self.memory(), "memory.budget"));
+        if let Some((bytes, when_full)) = self.embedded_cache.filter(|_| self.cache_proxy.is_some()) {
+            let when_full = match when_full {
+                cache_proxy::WhenFull::Evict => "evicts; lists last, job queues never",
+                cache_proxy::WhenFull::Refuse => "refuses new data",
+            };
+            rows.push(("cache keys", format!("at most {}", rounded(bytes)), "cache.memory"));
+            rows.push(("a full cache", when_full.to_owned(), "cache.when_full"));
+        }
         if let Some(collector) = &self.collector {
             let own_logs = if collector.keeps_own_logs { "kept as tenant _self" } else { "not kept" };
             let at_most = |bytes| format!("at most {}", rounded(bytes));

@@ -18,6 +18,7 @@ fn facts() -> StartFacts {
             resp: "127.0.0.1:6380".parse().unwrap(),
             http: "127.0.0.1:7071".parse().unwrap(),
         }),
+        embedded_cache: Some((2 * basics::GIB, cache_proxy::WhenFull::Evict)),
         queue_bridge: Some(queue_bridge::Addresses { http: "127.0.0.1:7072".parse().unwrap() }),
         data_dir: "/home/kim/outrigger-data".to_owned(),
         configuration: "the defaults; there is no ./outrigger.yaml".to_owned(),
@@ -44,6 +45,8 @@ fn a_newcomer_reads_where_things_are_and_what_to_try() {
   queue HTTP       http://127.0.0.1:7072                queue.http.listen
   data             /home/kim/outrigger-data             data_dir
   memory           at most 11.6GiB, 50% of the machine  memory.budget
+  cache keys       at most 2GiB                         cache.memory
+  a full cache     evicts; lists last, job queues never cache.when_full
   write-ahead log  at most 4GiB                         collector.wal.budget
   one request      at most 64MiB                        collector.otlp.request_size
   own log records  kept as tenant _self                 telemetry.self_logs
