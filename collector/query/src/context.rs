@@ -7,9 +7,9 @@ use crate::SearchRequest;
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::SLICE_RECORDS;
-use crate::pipeline::{Held, Row, Sides, Surroundings};
-use crate::search::{just_behind, search_in_slices};
+use crate::pipeline::{Row, Sides, Surroundings};
+use crate::scan::{Held, Scan};
+use crate::search::{just_behind, search};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use model::{Filter, Record, RecordPosition, TimeRange};
@@ -63,11 +63,11 @@ pub fn context(snapshot: &Snapshot, request: &ContextRequest, guard: &QueryGuard
         before: Some(just_behind(position)),
         after_sequence: None,
     };
-    let mut found = search_in_slices(snapshot, &found, guard, SLICE_RECORDS)?;
+    let mut found = search(snapshot, &found, guard)?;
     let mut answer = ContextAnswer { cut_short: found.cut_short, work: found.work, ..ContextAnswer::default() };
     let record = found.records.pop().filter(|record| record.position == position);
     let Some(record) = record else { return Ok(answer) };
-    if let Err(stop) = widen(snapshot, request, &record, &mut answer, guard)? {
+    if let Err(stop) = widen(snapshot, request, &record, &mut answer, guard) {
         let stopped = Some(stop.cut_short()?);
         answer.cut_short = answer.cut_short.into_iter().chain(stopped).min();
     }
@@ -81,7 +81,7 @@ fn widen(
     record: &Record,
     answer: &mut ContextAnswer,
     guard: &QueryGuard,
-) -> Result<Result<(), Stop>, QueryError> {
+) -> Result<(), Stop> {
     let whole = times_of(snapshot);
     let time = record.position.time;
     let (mut back, mut forth) = (FIRST_SPAN, FIRST_SPAN);
@@ -90,22 +90,19 @@ fn widen(
             start: time.saturating_sub(back),
             end: time.saturating_add(forth).saturating_add(Duration::from_nanos(1)),
         };
-        let surroundings = Surroundings::within(range, request.is_of_stream)?;
-        let sources = surroundings.sources(snapshot);
+        let scan = Scan::unfiltered(snapshot, range);
+        let sources = &scan.sources;
         let sides = Sides { before: request.before, after: request.after };
         let hit = Row { position: Some(record.position), record: Some(record.clone()), made: Vec::new(), bytes: 0 };
-        let around = Held::new(&sources, guard).and_then(|mut held| {
-            let rows = surroundings.around(&sources, vec![hit], sides, SLICE_RECORDS, &mut held, guard)?;
+        let around = Held::new(sources, guard).and_then(|mut held| {
+            let rows = Surroundings::new(vec![hit], sides, request.is_of_stream).read(&scan, &mut held, guard)?;
             Ok((rows, held.settle()))
         });
         if sources.has_damage() {
             answer.cut_short = answer.cut_short.into_iter().chain([CutShort::Damaged]).min();
         }
         answer.work = answer.work.and(sources.work());
-        let (rows, memory) = match around {
-            Ok(around) => around,
-            Err(stop) => return Ok(Err(stop)),
-        };
+        let (rows, memory) = around?;
         let records = rows.into_iter().filter_map(|row| row.record);
         let (after, not_after): (Vec<Record>, Vec<Record>) =
             records.partition(|found| found.position > record.position);
@@ -115,7 +112,7 @@ fn widen(
         let is_back_done = answer.before.len() >= request.before || range.start <= whole.start;
         let is_forth_done = answer.after.len() >= request.after || range.end >= whole.end;
         if is_back_done && is_forth_done {
-            return Ok(Ok(()));
+            return Ok(());
         }
         if !is_back_done {
             back = back.saturating_mul(GROWTH);

@@ -1,6 +1,6 @@
 //! Threads that a query may share its work with.
 //!
-//! The rooms start no threads: whoever runs queries hands a [`Crew`] in with the guard.
+//! This crate starts no threads: the caller passes a [`Crew`] in with the guard.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -21,7 +21,7 @@ pub trait Crew: Debug + Send + Sync {
     fn pause(&self, now: Duration);
 }
 
-/// The caller's own hand, and no other.
+/// Runs everything on the caller's thread.
 #[derive(Debug)]
 pub(crate) struct Alone;
 
@@ -37,16 +37,16 @@ impl Crew for Alone {
     fn pause(&self, _now: Duration) {}
 }
 
-/// Hands that are free for a moment.
-pub(crate) struct Hands<'c> {
+/// Workers that are free for a moment.
+pub(crate) struct Workers<'c> {
     crew: &'c dyn Crew,
     count: usize,
 }
 
-impl<'c> Hands<'c> {
-    pub(crate) fn of(crew: &'c dyn Crew, most: usize) -> Hands<'c> {
+impl<'c> Workers<'c> {
+    pub(crate) fn of(crew: &'c dyn Crew, most: usize) -> Workers<'c> {
         let count = if most > 1 { crew.free(most) } else { 1 };
-        Hands { crew, count }
+        Workers { crew, count }
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -55,9 +55,6 @@ impl<'c> Hands<'c> {
 
     /// Puts each piece of work to `work`, side by side, and gives what came of them in their order.
     pub(crate) fn map<P: Send, R: Send>(&self, pieces: Vec<P>, work: impl Fn(P) -> R + Sync) -> Vec<R> {
-        if pieces.len() <= 1 {
-            return pieces.into_iter().map(work).collect();
-        }
         let mut results: Vec<Option<R>> = pieces.iter().map(|_| None).collect();
         let work = &work;
         let boxes = pieces.into_iter().zip(&mut results);

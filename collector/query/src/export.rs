@@ -5,15 +5,12 @@
 
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::Question;
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::{FOUND_PER_RESERVATION, SLICE_RECORDS};
+use crate::limits::FOUND_PER_RESERVATION;
 use crate::newest::Found;
-use crate::pipeline::{Cell, View, touch_fields};
-use crate::plan::{Scan, Window};
+use crate::pipeline::{Cell, View, touch_fields, touch_position};
+use crate::scan::{Accumulator, Held, Matches, Scan, Sources, Window};
 use crate::search::just_behind;
-use crate::sources::Sources;
-use basics::Reservation;
 use model::{Field, Filter, Record, RecordPosition, TimeRange};
 use signals::{RecordColumns, Snapshot};
 use std::collections::BinaryHeap;
@@ -72,126 +69,81 @@ pub fn export(
     guard: &QueryGuard,
     take: &mut dyn FnMut(ExportRow) -> ControlFlow<ExportEnd>,
 ) -> Result<ExportAnswer, QueryError> {
-    export_in_slices(snapshot, request, guard, take, SLICE_RECORDS)
-}
-
-pub(crate) fn export_in_slices(
-    snapshot: &Snapshot,
-    request: &ExportRequest,
-    guard: &QueryGuard,
-    take: &mut dyn FnMut(ExportRow) -> ControlFlow<ExportEnd>,
-    slice_records: usize,
-) -> Result<ExportAnswer, QueryError> {
-    let question = Question::compile(&request.filter)?;
-    let range = request.range.intersect(question.time_range());
-    let window = Window { range, before: request.before, after_sequence: None };
-    let sources = Sources::new(snapshot, &window, &question);
-    let mut scan = Scan::new(&sources, &question, window, slice_records);
-    let answer = ExportAnswer::default();
-    let columns = request.columns.as_deref();
-    let mut run = Run { question: &question, sources: &sources, columns, take, answer, is_over: false };
-    let mut pending = Pending { found: BinaryHeap::new(), memory: None };
-    let result = run.run(&mut scan, &mut pending, guard);
-    let Run { mut answer, is_over, .. } = run;
-    let stopped = match result {
-        Ok(()) => None,
-        Err(stop) => Some(stop.cut_short()?),
+    let scan = Scan::new(snapshot, &request.filter, Window { before: request.before, ..Window::of(request.range) })?;
+    let mut exporter = Exporter {
+        sources: &scan.sources,
+        columns: request.columns.as_deref(),
+        take,
+        pending: BinaryHeap::new(),
+        records: 0,
+        is_over: false,
     };
-    if stopped.is_some() || is_over {
-        let newest_left = pending.found.peek().map(|found| found.position);
-        answer.next = newest_left.max(scan.frontier()).map(just_behind);
-    }
-    answer.cut_short = CutShort::first(snapshot.is_replaying(), sources.has_damage(), stopped);
-    Ok(answer)
+    let progress = scan.newest_first(&mut exporter, guard);
+    let stop = progress.result().and_then(|()| exporter.hand_over(None, guard)).err();
+    let newest_left = exporter.pending.peek().map(|found| found.position).max(progress.frontier);
+    Ok(ExportAnswer {
+        records: exporter.records,
+        scanned: progress.scanned,
+        cut_short: scan.cut_short(stop)?,
+        next: newest_left.map(just_behind),
+    })
 }
 
-struct Run<'a> {
-    question: &'a Question,
+struct Exporter<'a> {
     sources: &'a Sources,
     columns: Option<&'a [Field]>,
     take: &'a mut dyn FnMut(ExportRow) -> ControlFlow<ExportEnd>,
-    answer: ExportAnswer,
+    /// Matches that wait because an unread record may be newer.
+    pending: BinaryHeap<Found>,
+    /// How many records were handed over.
+    records: u64,
+    /// True when `take` wants no more.
     is_over: bool,
 }
 
-/// Records that were found and that newer ones may stand before.
-struct Pending {
-    found: BinaryHeap<Found>,
-    memory: Option<Reservation>,
-}
+impl Accumulator for Exporter<'_> {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        touch_position(columns);
+    }
 
-impl Pending {
-    /// Takes all of them or none.
-    fn extend(&mut self, found: Vec<Found>, guard: &QueryGuard) -> Result<(), Stop> {
-        if self.found.len() + found.len() > self.found.capacity() {
-            let wanted = self.found.len() + FOUND_PER_RESERVATION.max(self.found.len()).max(found.len());
-            let bytes = (wanted * size_of::<Found>()) as u64;
-            let memory = match self.memory.take() {
-                Some(memory) => self.memory.insert(memory),
-                None => self.memory.insert(guard.reserve(0)?),
-            };
-            if !memory.try_grow_to(bytes) {
-                return Err(Stop::OUT_OF_MEMORY);
-            }
-            self.found.reserve_exact(wanted - self.found.len());
+    /// Adds all matches or none: after a failure the slice counts as unread.
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+        let (length, capacity) = (self.pending.len(), self.pending.capacity());
+        if length + matches.count() > capacity {
+            let more = FOUND_PER_RESERVATION.max(length).max(matches.count());
+            held.take(((length + more - capacity) * size_of::<Found>()) as u64)?;
+            self.pending.reserve_exact(more);
         }
-        self.found.extend(found);
+        self.pending.extend(matches.rows().map(|row| matches.found(row)));
         Ok(())
     }
+
+    fn wants_more(&mut self, frontier: Option<RecordPosition>, guard: &QueryGuard) -> Result<bool, Stop> {
+        self.hand_over(frontier, guard)?;
+        Ok(!self.is_over)
+    }
 }
 
-impl Run<'_> {
-    fn run(&mut self, scan: &mut Scan<'_>, pending: &mut Pending, guard: &QueryGuard) -> Result<(), Stop> {
-        while let Some(next) = scan.next_slice(None, guard)? {
-            guard.look()?;
-            let matches = self.question.matches(next.slice(), next.candidates, guard)?;
-            let first = next.slice().rows().start;
-            let mut found = Vec::new();
-            for row in matches.rows() {
-                let row = first + row;
-                found.push(Found { position: next.batch.position(row), source: next.source, row });
-            }
-            if self.sources.is_damaged(next.source, &next.batch) {
-                scan.give_up(&next);
-                continue;
-            }
-            // What is not pending is unread.
-            pending.extend(found, guard)?;
-            self.answer.scanned += next.candidates.count() as u64;
-            scan.pass(&next, None);
-            self.hand_over(pending, scan.frontier(), guard)?;
-            if self.is_over {
-                return Ok(());
-            }
-        }
-        self.hand_over(pending, None, guard)
-    }
-
-    /// Hands over what is newer than all that is unread.
-    fn hand_over(
-        &mut self,
-        pending: &mut Pending,
-        frontier: Option<RecordPosition>,
-        guard: &QueryGuard,
-    ) -> Result<(), Stop> {
-        while let Some(found) = pending.found.peek().copied() {
+impl Exporter<'_> {
+    /// Hands over the pending records that are newer than every unread one.
+    fn hand_over(&mut self, frontier: Option<RecordPosition>, guard: &QueryGuard) -> Result<(), Stop> {
+        while !self.is_over
+            && let Some(found) = self.pending.peek().copied()
+        {
             if frontier.is_some_and(|frontier| found.position <= frontier) {
                 return Ok(());
             }
             let row = self.row(found, guard)?;
             let taken = row.map_or(ControlFlow::Continue(()), |row| {
-                self.answer.records += 1;
+                self.records += 1;
                 (self.take)(row)
             });
             self.is_over = taken.is_break();
             if taken == ControlFlow::Break(ExportEnd::Refused) {
-                self.answer.records -= 1;
+                self.records -= 1;
                 return Ok(());
             }
-            pending.found.pop();
-            if self.is_over {
-                return Ok(());
-            }
+            self.pending.pop();
         }
         Ok(())
     }

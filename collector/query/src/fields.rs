@@ -10,13 +10,12 @@
 
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::{Question, RowValues};
+use crate::evaluate::RowValues;
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::{ENTRY_BYTES, PARSED_FIELDS_MAX, SLICE_RECORDS};
+use crate::limits::{ENTRY_BYTES, PARSED_FIELDS_MAX};
 use crate::newest::{Found, Newest};
-use crate::pipeline::{Base, Cell, Counts, Held, Parse, Road, Sink, View};
-use crate::plan::{Scan, Window};
-use crate::sources::Sources;
+use crate::pipeline::{Base, Cell, Parse, View};
+use crate::scan::{Held, Scan, Sources, Window};
 use crate::work::Work;
 use model::{Amount, BodyPath, Field, Filter, ParseSyntax, Record, RecordField, Signal, TimeRange, Value, ValueKind};
 use signals::{RecordColumns, Snapshot};
@@ -93,53 +92,31 @@ fn own_fields(signal: Signal) -> &'static [Field] {
 ///
 /// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn fields(snapshot: &Snapshot, request: &FieldsRequest, guard: &QueryGuard) -> Result<FieldsAnswer, QueryError> {
-    fields_in_slices(snapshot, request, guard, SLICE_RECORDS)
-}
-
-pub(crate) fn fields_in_slices(
-    snapshot: &Snapshot,
-    request: &FieldsRequest,
-    guard: &QueryGuard,
-    slice_records: usize,
-) -> Result<FieldsAnswer, QueryError> {
-    let question = Question::compile(&request.filter)?;
-    let range = request.range.intersect(question.time_range());
-    let window = Window { range, before: None, after_sequence: None };
-    let sources = Sources::new(snapshot, &window, &question);
+    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
     let mut answer = FieldsAnswer::default();
     let mut table = Table::new()?;
-    let mut stopped = None;
-    if let Err(stop) = count(&question, &sources, window, request, slice_records, &mut table, &mut answer, guard) {
-        stopped = Some(stop.cut_short()?);
-    }
-    answer.is_sample |= stopped.is_some();
-    answer.cut_short = CutShort::first(snapshot.is_replaying(), sources.has_damage(), stopped);
-    answer.work = sources.work();
+    let stop = count(&scan, request.records_max, &mut table, &mut answer, guard).err();
+    answer.is_sample |= stop.is_some();
+    answer.cut_short = scan.cut_short(stop)?;
+    answer.work = scan.sources.work();
     answer.fields = table.into_facts();
     Ok(answer)
 }
 
-#[expect(clippy::too_many_arguments, reason = "the parts of one question that are borrowed apart")]
 fn count(
-    question: &Question,
-    sources: &Sources,
-    window: Window,
-    request: &FieldsRequest,
-    slice_records: usize,
+    scan: &Scan,
+    records_max: usize,
     table: &mut Table,
     answer: &mut FieldsAnswer,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
+    let mut newest = Newest::new(records_max);
+    let progress = scan.newest_first(&mut newest, guard);
+    answer.scanned = progress.scanned;
+    progress.result()?;
+    answer.is_sample = newest.has_left_out() || progress.is_unfinished;
+    let sources = &scan.sources;
     let mut held = Held::new(sources, guard)?;
-    let mut scan = Scan::new(sources, question, window, slice_records);
-    let mut sink = Sink::Newest(Newest::new(request.records_max));
-    let mut counts = Counts::default();
-    let road = Road { question, sources, steps: &[] };
-    let gathered = road.gather(&mut scan, &mut sink, &mut counts, &mut held, guard);
-    answer.scanned = counts.scanned;
-    gathered?;
-    let Sink::Newest(newest) = sink else { return Ok(()) };
-    answer.is_sample = newest.has_left_out() || scan.is_unfinished();
     let (mut found, _found_memory) = newest.into_sorted(None);
     // Each source is opened once.
     found.sort_unstable_by_key(|found| (found.source, found.row));

@@ -6,7 +6,7 @@
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::OPEN_GROUPS_MAX;
 use crate::newest::Found;
-use crate::sources::{Picked, Sources};
+use crate::scan::{Picked, Sources};
 use parts::Batch;
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,9 +1,9 @@
 //! What ends a query before its own end: its deadline, its memory, its caller's going.
 
-use crate::crew::{Alone, Crew, Hands};
+use crate::crew::{Alone, Crew, Workers};
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::limits::{LET_OTHERS_EVERY, WORK_PER_LOOK};
+use crate::limits::{LET_OTHERS_EVERY, SLICE_RECORDS, WORK_PER_LOOK};
 use crate::series_guard::SeriesGuard;
 use basics::{Clock, MemoryBudget, Reservation};
 use std::cell::Cell;
@@ -19,8 +19,10 @@ pub struct QueryGuard {
     is_cancelled: Arc<AtomicBool>,
     memory: MemoryBudget,
     crew: Arc<dyn Crew>,
-    /// Set when another hand of the same query has stopped: there is no sense in going on.
+    /// Set when another worker of the same query has stopped: there is no sense in going on.
     is_given_up: Arc<AtomicBool>,
+    /// Most records in a slice; the guard is checked at least that often.
+    slice_records: usize,
     work: Cell<usize>,
     /// When other threads were let go first last.
     let_others: Cell<Duration>,
@@ -33,7 +35,7 @@ pub(crate) enum Stop {
     CutShort(CutShort),
     /// Nobody waits for an answer.
     Cancelled,
-    /// Another hand of the query has stopped, and knows why.
+    /// Another worker of the query has stopped, and knows why.
     GivenUp,
 }
 
@@ -54,6 +56,7 @@ impl QueryGuard {
             memory,
             crew,
             is_given_up,
+            slice_records: SLICE_RECORDS,
             work: Cell::new(0),
             let_others: Cell::default(),
         }
@@ -66,25 +69,35 @@ impl QueryGuard {
         self
     }
 
+    /// Makes slices smaller, so that a few records span several of them.
+    #[cfg(test)]
+    pub(crate) fn in_slices_of(self, slice_records: usize) -> QueryGuard {
+        QueryGuard { slice_records, ..self }
+    }
+
+    pub(crate) fn slice_records(&self) -> usize {
+        self.slice_records
+    }
+
     /// The same limits for a question about series.
     pub fn for_series(&self) -> SeriesGuard {
         let (clock, is_cancelled) = (self.clock.clone(), self.is_cancelled.clone());
         SeriesGuard::new(clock, self.deadline, is_cancelled, self.crew.clone(), self.memory.clone())
     }
 
-    /// Hands for pieces of work of this query, as many as are free and at most so many.
-    pub(crate) fn hands(&self, most: usize) -> Hands<'_> {
-        Hands::of(&*self.crew, most)
+    /// Workers for pieces of work of this query, as many as are free and at most so many.
+    pub(crate) fn workers(&self, most: usize) -> Workers<'_> {
+        Workers::of(&*self.crew, most)
     }
 
-    /// A guard for each of so many hands: the first that stops stops all of them.
-    pub(crate) fn for_hands(&self, count: usize) -> Vec<QueryGuard> {
+    /// A guard for each of so many workers: the first that stops stops all of them.
+    pub(crate) fn for_workers(&self, count: usize) -> Vec<QueryGuard> {
         let is_given_up = Arc::new(AtomicBool::new(false));
         let one = || QueryGuard { is_given_up: is_given_up.clone(), ..self.later(Duration::ZERO) };
         std::iter::repeat_with(one).take(count).collect()
     }
 
-    /// Stops the other hands.
+    /// Stops the other workers.
     pub(crate) fn give_up(&self) {
         self.is_given_up.store(true, Ordering::Release);
     }
@@ -98,6 +111,7 @@ impl QueryGuard {
             memory: self.memory.clone(),
             crew: self.crew.clone(),
             is_given_up: Arc::default(),
+            slice_records: self.slice_records,
             work: Cell::new(0),
             let_others: Cell::default(),
         }
@@ -160,7 +174,7 @@ impl QueryGuard {
 }
 
 impl Stop {
-    /// Of what several hands came to: why they stopped, if they did.
+    /// Of what several workers came to: why they stopped, if they did.
     pub(crate) fn first(stops: impl IntoIterator<Item = Option<Stop>>) -> Option<Stop> {
         stops.into_iter().flatten().find(|stop| *stop != Stop::GivenUp)
     }
@@ -171,7 +185,7 @@ impl Stop {
     pub(crate) fn cut_short(self) -> Result<CutShort, QueryError> {
         match self {
             Stop::CutShort(reason) => Ok(reason),
-            // Only a hand of several meets the last one, and the one that gave up first tells the reason.
+            // Only a worker of several meets the last one, and the one that gave up first tells the reason.
             Stop::Cancelled | Stop::GivenUp => Err(QueryError::Cancelled),
         }
     }

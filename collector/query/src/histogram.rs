@@ -2,17 +2,16 @@
 
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::{Mask, Question, Slice};
+use crate::evaluate::Question;
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::{BUCKETS_MAX, SLICE_RECORDS};
+use crate::limits::BUCKETS_MAX;
 use crate::pipeline::all_fields_of_filter;
-use crate::plan::{Scan, Window};
 use crate::rollups::{self, CountedGroups};
-use crate::sources::Sources;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use model::{Filter, Level, Severity, TimeRange, TimeStep};
-use signals::Snapshot;
+use signals::{RecordColumns, Snapshot};
 
 /// What is asked.
 #[derive(Debug, Clone, PartialEq)]
@@ -70,137 +69,30 @@ pub fn histogram(
     request: &HistogramRequest,
     guard: &QueryGuard,
 ) -> Result<HistogramAnswer, QueryError> {
-    histogram_in_slices(snapshot, request, guard, SLICE_RECORDS)
-}
-
-pub(crate) fn histogram_in_slices(
-    snapshot: &Snapshot,
-    request: &HistogramRequest,
-    guard: &QueryGuard,
-    slice_records: usize,
-) -> Result<HistogramAnswer, QueryError> {
-    let question = Question::compile(&request.filter)?;
+    let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
     let grid = Grid::new(request.range, request.bucket)?;
-    let mut answer = HistogramAnswer::default();
-    let range = request.range.intersect(question.time_range());
-    let window = Window { range, before: None, after_sequence: None };
-    let mut sources = Sources::new(snapshot, &window, &question);
-    let in_advance = Counted::in_advance(&request.filter, &mut sources, window, &grid, guard)?;
-    let hands = guard.hands(sources.hands_wanted());
-    let planned = sources.work();
-    let pieces = sources.deal_out(hands.count()).into_iter().zip(guard.for_hands(hands.count())).collect();
-    let counts = hands
-        .map(pieces, |(sources, guard)| Counted::of(&request.filter, sources, window, &grid, slice_records, &guard));
-    let counts = in_advance.into_iter().map(Ok).chain(counts).collect::<Result<Vec<Counted>, QueryError>>()?;
-    let has_damage = counts.iter().any(|counted| counted.has_damage);
-    let stopped = Stop::first(counts.iter().map(|counted| counted.stopped)).map(Stop::cut_short).transpose()?;
-    let work = counts.iter().fold(planned, |work, counted| work.and(counted.answer.work));
-    for counted in counts {
-        answer.add(counted);
-    }
-    answer.work = work;
-    answer.cut_short = CutShort::first(snapshot.is_replaying(), has_damage, stopped);
-    Ok(answer)
-}
-
-/// What one hand counted.
-struct Counted {
-    answer: HistogramAnswer,
-    stopped: Option<Stop>,
-    has_damage: bool,
-}
-
-impl Counted {
-    /// Takes out of the sources the row groups that were counted in advance by what is asked, each of which lies in one bucket.
-    fn in_advance(
-        filter: &Filter,
-        sources: &mut Sources,
-        window: Window,
-        grid: &Grid,
-        guard: &QueryGuard,
-    ) -> Result<Option<Counted>, QueryError> {
-        let Some(fields) = all_fields_of_filter(filter) else { return Ok(None) };
-        let is_one = |times: TimeRange| grid.index_of(times.start.0) == grid.index_of(times.end.0.saturating_sub(1));
-        let parts = rollups::take(sources, window.range, &fields, is_one, guard);
-        if parts.is_empty() {
-            return Ok(None);
-        }
-        let question = Question::compile(filter)?;
-        let mut answer = HistogramAnswer::default();
-        let counted = grid.empty_buckets(guard).and_then(|(buckets, memory)| {
-            answer.buckets = buckets;
-            answer.memory = Some(memory);
-            parts.iter().try_for_each(|part| answer.add_counted(part, &question, grid, guard))
-        });
-        Ok(Some(Counted { answer, stopped: counted.err(), has_damage: false }))
-    }
-
-    fn of(
-        filter: &Filter,
-        mut sources: Sources,
-        window: Window,
-        grid: &Grid,
-        slice_records: usize,
-        guard: &QueryGuard,
-    ) -> Result<Counted, QueryError> {
-        sources.begin_on_this_thread();
-        let question = Question::compile(filter)?;
-        let mut scan = Scan::new(&sources, &question, window, slice_records).in_any_order();
-        let mut answer = HistogramAnswer::default();
-        let counted = grid.empty_buckets(guard).and_then(|(buckets, memory)| {
-            answer.buckets = buckets;
-            answer.memory = Some(memory);
-            count(&question, &sources, &mut scan, grid, &mut answer, guard)
-        });
-        answer.work = sources.work();
-        let stopped = counted.err();
-        if stopped.is_some() {
-            guard.give_up();
-        }
-        Ok(Counted { answer, stopped, has_damage: sources.has_damage() })
-    }
+    let mut total = BucketCounts::new(&grid);
+    let mut scanned = 0;
+    let from_rollups = take_rollups(&mut scan, &request.filter, &grid, guard).iter().try_for_each(|part| {
+        scanned += total.add_rollup(part, scan.question(), guard)?;
+        Ok(())
+    });
+    let (outputs, progress) = scan.in_any_order(guard, || Ok(BucketCounts::new(&grid)))?;
+    scan.sources.close_all();
+    outputs.into_iter().for_each(|counts| total.absorb(counts));
+    // An answer without matches has buckets too.
+    let allocated = total.allocate(guard);
+    Ok(HistogramAnswer {
+        scanned: scanned + progress.scanned,
+        matched: total.buckets.iter().map(|bucket| bucket.count).sum(),
+        cut_short: scan.cut_short(from_rollups.and(progress.result()).and(allocated).err())?,
+        work: scan.sources.work(),
+        buckets: total.buckets,
+        memory: total.memory,
+    })
 }
 
 impl HistogramAnswer {
-    fn add_counted(
-        &mut self,
-        part: &CountedGroups,
-        question: &Question,
-        grid: &Grid,
-        guard: &QueryGuard,
-    ) -> Result<(), Stop> {
-        let levels = level_places();
-        let rows = part.matching(question, guard)?;
-        let severities = part.columns().severity();
-        for slot in part.slots() {
-            self.scanned += slot.records();
-            let Some(bucket) = grid.index_of(slot.times.start.0).and_then(|index| self.buckets.get_mut(index)) else {
-                continue;
-            };
-            for (row, count) in slot.matches(&rows) {
-                self.matched += count;
-                bucket.count += count;
-                bucket.by_level[levels.get(usize::from(severities[row])).copied().unwrap_or_default()] += count;
-            }
-        }
-        Ok(())
-    }
-
-    /// Adds what a hand counted to that of others.
-    fn add(&mut self, counted: Counted) {
-        let HistogramAnswer { buckets, scanned, matched, memory, .. } = counted.answer;
-        self.scanned += scanned;
-        self.matched += matched;
-        if self.buckets.is_empty() {
-            (self.buckets, self.memory) = (buckets, memory);
-            return;
-        }
-        for (own, other) in self.buckets.iter_mut().zip(buckets) {
-            own.count += other.count;
-            own.by_level.iter_mut().zip(other.by_level).for_each(|(own, other)| *own += other);
-        }
-    }
-
     /// The answer about no records at all.
     pub fn without_records(request: &HistogramRequest, guard: &QueryGuard) -> Result<HistogramAnswer, QueryError> {
         let mut answer = HistogramAnswer::default();
@@ -215,66 +107,101 @@ impl HistogramAnswer {
     }
 }
 
-fn count(
-    question: &Question,
-    sources: &Sources,
-    scan: &mut Scan<'_>,
-    grid: &Grid,
-    answer: &mut HistogramAnswer,
-    guard: &QueryGuard,
-) -> Result<(), Stop> {
-    let levels = level_places();
-    while let Some(next) = scan.next_slice(None, guard)? {
-        guard.look()?;
-        let matches = question.matches(next.slice(), next.candidates, guard)?;
-        // What is counted of a slice is read before it is known to be whole.
-        let severities = match matches.is_empty() {
-            true => &[],
-            false => {
-                next.batch.times();
-                next.slice().columns().severity()
-            }
-        };
-        if sources.is_damaged(next.source, &next.batch) {
-            scan.give_up(&next);
-            continue;
-        }
-        if !matches.is_empty() {
-            add(&mut answer.buckets, grid, &levels, next.slice(), severities, matches);
-        }
-        answer.scanned += next.candidates.count() as u64;
-        answer.matched += matches.count() as u64;
-        scan.pass(&next, None);
-    }
-    Ok(())
+/// Takes out of the scan the row groups whose rollups answer the filter and fit the buckets.
+fn take_rollups(scan: &mut Scan, filter: &Filter, grid: &Grid, guard: &QueryGuard) -> Vec<CountedGroups> {
+    let Some(fields) = all_fields_of_filter(filter) else { return Vec::new() };
+    let is_one = |times: TimeRange| grid.index_of(times.start.0) == grid.index_of(times.end.0.saturating_sub(1));
+    rollups::take(scan, &fields, is_one, guard)
 }
 
-/// Counts records.
-fn add(
-    buckets: &mut [HistogramBucket],
-    grid: &Grid,
-    levels: &[usize],
-    slice: Slice<'_>,
-    severities: &[u8],
-    matches: Mask,
-) {
-    let times = &slice.columns().batch().times()[slice.rows()];
-    let severities = &severities[slice.rows()];
-    // Records of one stream follow each other in time, so most are in the bucket of the one before.
-    let mut last = (1, 0, 0);
-    matches.for_each_row(|row| {
-        let time = times[row];
-        if time < last.0 || time >= last.1 {
-            // A time that is in no bucket is one of a damaged part that says otherwise of itself.
-            let Some(index) = grid.index_of(time).filter(|index| *index < buckets.len()) else { return };
-            let end = buckets.get(index + 1).map_or(time.saturating_add(1), |next| next.start.0);
-            last = (buckets[index].start.0, end, index);
+/// The counts of one worker.
+struct BucketCounts<'g> {
+    grid: &'g Grid,
+    levels: [usize; 25],
+    /// Empty until there is something to count.
+    buckets: Vec<HistogramBucket>,
+    memory: Option<Reservation>,
+}
+
+impl<'g> BucketCounts<'g> {
+    fn new(grid: &'g Grid) -> BucketCounts<'g> {
+        BucketCounts { grid, levels: level_places(), buckets: Vec::new(), memory: None }
+    }
+
+    fn allocate(&mut self, guard: &QueryGuard) -> Result<(), Stop> {
+        if self.memory.is_none() {
+            let (buckets, memory) = self.grid.empty_buckets(guard)?;
+            (self.buckets, self.memory) = (buckets, Some(memory));
         }
-        let bucket = &mut buckets[last.2];
-        bucket.count += 1;
-        let level = levels.get(usize::from(severities[row])).copied().unwrap_or_default();
-        bucket.by_level[level] += 1;
-    });
+        Ok(())
+    }
+
+    /// Adds the matches of a rollup, and returns how many records it covers.
+    fn add_rollup(&mut self, part: &CountedGroups, question: &Question, guard: &QueryGuard) -> Result<u64, Stop> {
+        self.allocate(guard)?;
+        let rows = part.matching(question, guard)?;
+        let severities = part.columns().severity();
+        let mut scanned = 0;
+        for slot in part.slots() {
+            scanned += slot.records();
+            let index = self.grid.index_of(slot.times.start.0);
+            let Some(bucket) = index.and_then(|index| self.buckets.get_mut(index)) else { continue };
+            for (row, count) in slot.matches(&rows) {
+                bucket.count += count;
+                bucket.by_level[self.levels.get(usize::from(severities[row])).copied().unwrap_or_default()] += count;
+            }
+        }
+        Ok(scanned)
+    }
+
+    fn absorb(&mut self, other: BucketCounts<'g>) {
+        if self.memory.is_none() {
+            *self = other;
+            return;
+        }
+        for (own, other) in self.buckets.iter_mut().zip(other.buckets) {
+            own.count += other.count;
+            own.by_level.iter_mut().zip(other.by_level).for_each(|(own, other)| *own += other);
+        }
+    }
+}
+
+impl ParallelAccumulator for BucketCounts<'_> {
+    type Output = Self;
+
+    fn finish(self) -> Self {
+        self
+    }
+}
+
+impl Accumulator for BucketCounts<'_> {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.batch().times();
+        columns.severity();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        self.allocate(guard)?;
+        let (grid, levels, buckets) = (self.grid, &self.levels, &mut self.buckets[..]);
+        let times = &matches.columns().batch().times()[matches.slice.rows()];
+        let severities = &matches.columns().severity()[matches.slice.rows()];
+        // Records of one stream follow each other in time, so most are in the bucket of the one before.
+        let mut last = (1, 0, 0);
+        matches.mask.for_each_row(|row| {
+            let time = times[row];
+            if time < last.0 || time >= last.1 {
+                // A time that is in no bucket is one of a damaged part that says otherwise of itself.
+                let Some(index) = grid.index_of(time).filter(|index| *index < buckets.len()) else { return };
+                let end = buckets.get(index + 1).map_or(time.saturating_add(1), |next| next.start.0);
+                last = (buckets[index].start.0, end, index);
+            }
+            let bucket = &mut buckets[last.2];
+            bucket.count += 1;
+            let level = levels.get(usize::from(severities[row])).copied().unwrap_or_default();
+            bucket.by_level[level] += 1;
+        });
+        Ok(())
+    }
 }
 
 /// For each severity the place of its level.

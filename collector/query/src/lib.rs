@@ -1,8 +1,7 @@
 //! Answers questions about records: which of them match, and how many when.
 //!
-//! A question meets a snapshot: immutable batches, read without a lock. The newest unread slice of any batch is always
-//! read next, so the records found so far are the answer's beginning, without gaps, and the search stops as soon as
-//! nothing newer can follow.
+//! A question meets a snapshot: immutable batches, read without a lock. Every question reads it through the one loop in
+//! `scan.rs`: newest first, stopping as soon as nothing newer can follow, or in any order on several workers.
 //!
 //! Always true:
 //! - answers are exact: what matches is said in [`model::Filter`], and records come in the order of their positions;
@@ -35,15 +34,13 @@ mod newest;
 mod nothing;
 mod patterns;
 mod pipeline;
-mod plan;
 mod rollups;
+mod scan;
 mod search;
 mod series_guard;
 mod services;
-mod sources;
 mod tail;
 mod traces;
-mod visit;
 mod work;
 
 pub use context::{ContextAnswer, ContextRequest, context};

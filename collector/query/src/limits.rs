@@ -6,7 +6,7 @@ use std::time::Duration;
 /// which matches often stops early, large enough that the columns, not the calls, take the time.
 pub(crate) const SLICE_RECORDS: usize = 1_024;
 
-/// Work between two looks at the clock and the caller, in bytes of text or comparisons of values. The slowest road does
+/// Work between two looks at the clock and the caller, in bytes of text or comparisons of values. The slowest operator does
 /// about 50 of them in a microsecond, so a look comes within two milliseconds, or within the 20 that one text of 1 MiB
 /// takes there.
 pub(crate) const WORK_PER_LOOK: usize = 64 * 1_024;
@@ -62,10 +62,10 @@ pub(crate) const PICKED_BYTES: u64 = 1 << 20;
 pub(crate) const PICKED_SHARE: u64 = 4;
 /// Most row groups that a query holds open. Parts of one day overlap, at most a dozen of them when the day is over.
 pub(crate) const OPEN_GROUPS_MAX: usize = 16;
-/// A hand more is worth its while for so many row groups.
-pub(crate) const GROUPS_PER_HAND: usize = if cfg!(test) { 1 } else { 8 };
-/// Most hands of one query.
-pub(crate) const HANDS_MAX: usize = 8;
+/// A scan uses at most one worker for this many row groups.
+pub(crate) const GROUPS_PER_WORKER: usize = if cfg!(test) { 1 } else { 8 };
+/// Most workers of one query.
+pub(crate) const WORKERS_MAX: usize = 8;
 /// What asking the index of a row group costs, in the same units as [`WORK_PER_LOOK`].
 pub(crate) const WORK_PER_GROUP: usize = 4 * 1_024;
 
@@ -84,7 +84,7 @@ pub(crate) const CONTEXT_HITS_MAX: usize = 100;
 /// Conditions of a question without an answer that are looked at one by one; those beyond are taken together.
 pub(crate) const NOTHING_CONDITIONS_MAX: usize = 8;
 /// Matches of one of them are counted up to here.
-pub(crate) const NOTHING_COUNT_MAX: u64 = 1_000;
+pub(crate) const NOTHING_COUNT_MAX: usize = 1_000;
 /// How long is looked for why nothing was found.
 pub(crate) const NOTHING_TIME: std::time::Duration = std::time::Duration::from_secs(2);
 /// Records among which near words are looked for: the newest ones.

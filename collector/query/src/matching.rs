@@ -1,15 +1,15 @@
-//! Which records match, by their sequences: for whoever does something to all of them.
+//! Which records match, by their sequences: for callers that act on all of them, such as a delete.
 
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::Question;
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::{SEQUENCES_PER_RESERVATION, SLICE_RECORDS};
-use crate::plan::{Scan, Window};
-use crate::sources::Sources;
+use crate::limits::SEQUENCES_PER_RESERVATION;
+use crate::pipeline::touch_position;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use basics::{Reservation, Timestamp};
-use model::{Filter, TimeRange};
-use signals::Snapshot;
+use model::{Filter, RecordPosition, TimeRange};
+use signals::{RecordColumns, Snapshot};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// What is asked.
 #[derive(Debug, Clone, PartialEq)]
@@ -38,7 +38,7 @@ pub struct MatchingAnswer {
     /// Why not everything was looked at.
     pub cut_short: Option<CutShort>,
     /// Held as long as the sequences are.
-    memory: Option<Reservation>,
+    memory: Vec<Reservation>,
 }
 
 /// Finds all records that match.
@@ -50,76 +50,103 @@ pub fn matching(
     request: &MatchingRequest,
     guard: &QueryGuard,
 ) -> Result<MatchingAnswer, QueryError> {
-    let question = Question::compile(&request.filter)?;
-    let mut answer = MatchingAnswer::default();
-    let range = request.range.intersect(question.time_range());
-    let window = Window { range, before: None, after_sequence: None };
-    let sources = Sources::new(snapshot, &window, &question);
-    let mut scan = Scan::new(&sources, &question, window, SLICE_RECORDS).in_any_order();
-    let stopped = match read(&question, &sources, &mut scan, request.records_max, &mut answer, guard) {
-        Ok(()) => None,
-        Err(stop) => Some(stop.cut_short()?),
-    };
-    answer.cut_short = CutShort::first(snapshot.is_replaying(), sources.has_damage(), stopped);
-    Ok(answer)
+    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
+    let (answer, stop) = matches_of(&scan, request.records_max, guard)?;
+    Ok(MatchingAnswer { cut_short: scan.cut_short(stop)?, ..answer })
 }
 
-fn read(
-    question: &Question,
-    sources: &Sources,
-    scan: &mut Scan<'_>,
+/// Runs the scan. Returns the answer without `cut_short`, and why the guard ended the scan, if it did.
+pub(crate) fn matches_of(
+    scan: &Scan,
     records_max: Option<usize>,
-    answer: &mut MatchingAnswer,
     guard: &QueryGuard,
-) -> Result<(), Stop> {
-    while let Some(next) = scan.next_slice(None, guard)? {
-        guard.look()?;
-        let matches = question.matches(next.slice(), next.candidates, guard)?;
-        let rows = next.slice().rows();
-        let (times, sequences) = match matches.is_empty() {
-            true => (&[][..], &[][..]),
-            false => (&next.batch.times()[rows.clone()], &next.batch.sequences()[rows]),
-        };
-        // What is named of a slice is read before it is known to be whole.
-        if sources.is_damaged(next.source, &next.batch) {
-            scan.give_up(&next);
-            continue;
-        }
-        answer.scanned += next.candidates.count() as u64;
-        for row in matches.rows() {
-            if let Some(records_max) = records_max {
-                if answer.sequences.len() >= records_max {
-                    answer.has_more = true;
-                    return Ok(());
-                }
-                answer.name(sequences[row], guard)?;
-            }
-            answer.count(Timestamp(times[row]));
-        }
-        scan.pass(&next, None);
+) -> Result<(MatchingAnswer, Option<Stop>), QueryError> {
+    let limit = Limit { records_max, seen: AtomicUsize::new(0) };
+    let make = || Ok(MatchList { limit: &limit, answer: MatchingAnswer::default() });
+    let (outputs, progress) = scan.in_any_order(guard, make)?;
+    let answer = outputs.into_iter().reduce(MatchingAnswer::and).unwrap_or_default();
+    Ok((MatchingAnswer { scanned: progress.scanned, has_more: limit.is_exceeded(), ..answer }, progress.stop))
+}
+
+/// How many records all workers together may name.
+struct Limit {
+    records_max: Option<usize>,
+    seen: AtomicUsize,
+}
+
+impl Limit {
+    /// Returns how many of `count` new matches are within the limit.
+    fn admit(&self, count: usize) -> usize {
+        let before = self.seen.fetch_add(count, Ordering::Relaxed);
+        self.records_max.map_or(count, |most| count.min(most.saturating_sub(before)))
     }
-    Ok(())
+
+    fn is_exceeded(&self) -> bool {
+        self.records_max.is_some_and(|most| self.seen.load(Ordering::Relaxed) > most)
+    }
+}
+
+/// The matches of one worker.
+struct MatchList<'a> {
+    limit: &'a Limit,
+    answer: MatchingAnswer,
+}
+
+impl ParallelAccumulator for MatchList<'_> {
+    type Output = MatchingAnswer;
+
+    fn finish(self) -> MatchingAnswer {
+        self.answer
+    }
+}
+
+impl Accumulator for MatchList<'_> {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        touch_position(columns);
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let batch = matches.columns().batch();
+        let (times, sequences) = (batch.times(), batch.sequences());
+        for row in matches.rows().take(self.limit.admit(matches.count())) {
+            if self.limit.records_max.is_some() {
+                self.answer.name(sequences[row], guard)?;
+            }
+            self.answer.matched += 1;
+            self.answer.include_time(Timestamp(times[row]));
+        }
+        Ok(())
+    }
+
+    fn wants_more(&mut self, _frontier: Option<RecordPosition>, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(!self.limit.is_exceeded())
+    }
 }
 
 impl MatchingAnswer {
-    fn count(&mut self, time: Timestamp) {
-        self.matched += 1;
+    /// Adds the matches of another worker.
+    fn and(mut self, other: MatchingAnswer) -> MatchingAnswer {
+        self.matched += other.matched;
+        if let Some((oldest, newest)) = other.times {
+            self.include_time(oldest);
+            self.include_time(newest);
+        }
+        self.sequences.reserve_exact(other.sequences.len());
+        self.sequences.extend(other.sequences);
+        self.memory.extend(other.memory);
+        self
+    }
+
+    fn include_time(&mut self, time: Timestamp) {
         let (oldest, newest) = self.times.unwrap_or((time, time));
         self.times = Some((oldest.min(time), newest.max(time)));
     }
 
     fn name(&mut self, sequence: u64, guard: &QueryGuard) -> Result<(), Stop> {
         if self.sequences.len() == self.sequences.capacity() {
-            let memory = match self.memory.take() {
-                Some(memory) => self.memory.insert(memory),
-                None => self.memory.insert(guard.reserve(0)?),
-            };
             let more = self.sequences.len().max(SEQUENCES_PER_RESERVATION);
             // While a list grows, the old one is there as well; and the store makes a copy of it.
-            let bytes = (self.sequences.len() + more) * size_of::<u64>() * 2;
-            if !memory.try_grow_to(bytes as u64) {
-                return Err(Stop::OUT_OF_MEMORY);
-            }
+            self.memory.push(guard.reserve((more * size_of::<u64>() * 2) as u64)?);
             self.sequences.reserve_exact(more);
         }
         self.sequences.push(sequence);

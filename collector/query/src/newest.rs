@@ -2,8 +2,11 @@
 
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::FOUND_PER_RESERVATION;
+use crate::pipeline::touch_position;
+use crate::scan::{Accumulator, Held, Matches};
 use basics::Reservation;
 use model::RecordPosition;
+use signals::RecordColumns;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
@@ -28,12 +31,6 @@ pub(crate) struct Newest {
 impl Newest {
     pub(crate) fn new(limit: usize) -> Newest {
         Newest { limit, found: BinaryHeap::new(), memory: None, has_left_out: false }
-    }
-
-    /// What a record must be newer than to be kept; `None` while there is room.
-    pub(crate) fn floor(&self) -> Option<RecordPosition> {
-        let oldest = self.found.peek().map(|Reverse(oldest)| oldest.position);
-        oldest.filter(|_| self.found.len() >= self.limit)
     }
 
     /// True when a record that matches was not kept.
@@ -82,5 +79,27 @@ impl Newest {
         found.retain(|found| frontier.is_none_or(|frontier| found.position > frontier));
         found.sort_unstable_by_key(|found| Reverse(found.position));
         (found, self.memory)
+    }
+}
+
+impl Accumulator for Newest {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        touch_position(columns);
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        for row in matches.rows_backwards() {
+            let may_follow = self.offer(matches.found(row), guard)?;
+            if !may_follow && matches.columns().batch().is_sorted() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// What a record must be newer than to be kept; `None` while there is room.
+    fn floor(&self) -> Option<RecordPosition> {
+        let oldest = self.found.peek().map(|Reverse(oldest)| oldest.position);
+        oldest.filter(|_| self.found.len() >= self.limit)
     }
 }

@@ -13,17 +13,16 @@ mod rewritten;
 use crate::context::times_of;
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::Question;
 use crate::fields::{FieldsRequest, fields};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::{
     ENTRY_BYTES, NEAR_PER_CONDITION_MAX, NEAR_SAMPLE_RECORDS, NOTHING_CONDITIONS_MAX, NOTHING_COUNT_MAX, NOTHING_TIME,
-    SLICE_RECORDS,
 };
-use crate::plan::{Scan, Window};
-use crate::sources::Sources;
+use crate::matching::{MatchingAnswer, matches_of};
+use crate::newest::Newest;
+use crate::scan::{Accumulator, Held, Matches, Scan, Window};
 use basics::Timestamp;
-use model::{Field, Filter, Record, Term, TextTarget, TimeRange, Value};
+use model::{Field, Filter, Record, RecordPosition, Term, TextTarget, TimeRange, Value};
 use signals::{RecordColumns, Snapshot};
 use std::collections::HashMap;
 use std::time::Duration;
@@ -66,7 +65,7 @@ pub struct Counted {
     pub is_more: bool,
 }
 
-/// Something that there is, near to something that there is not.
+/// An existing value close to one that matched nothing.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Near {
     /// Which of the conditions.
@@ -85,58 +84,67 @@ pub struct Near {
 pub fn nothing(snapshot: &Snapshot, request: &NothingRequest, guard: &QueryGuard) -> Result<NothingAnswer, QueryError> {
     let guard = &guard.sooner(NOTHING_TIME);
     let mut answer = NothingAnswer::default();
-    let looked = look(snapshot, request, &mut answer, guard)?;
-    let stopped = match looked {
+    let mut reader = SnapshotReader { snapshot, guard, has_damage: false };
+    let stopped = match look(&mut reader, request, &mut answer) {
         Ok(()) => None,
-        Err(stop) => Some(stop.cut_short()?),
+        Err(Interrupted::Stopped(stop)) => Some(stop.cut_short()?),
+        Err(Interrupted::Failed(error)) => return Err(error),
     };
-    answer.cut_short = CutShort::first(snapshot.is_replaying(), false, stopped);
+    answer.cut_short = CutShort::first(snapshot.is_replaying(), reader.has_damage, stopped);
     Ok(answer)
 }
 
-/// Takes the matches of a slice, counted in the batch, and says whether to go on.
-type Each<'a> = dyn FnMut(&RecordColumns<'_>, &[usize]) -> Result<bool, Stop> + 'a;
-
-type Looked<T> = Result<Result<T, Stop>, QueryError>;
-
-/// Hands on a mistake, and ends the looking where it is to stop.
-macro_rules! go_on {
-    ($looked:expr) => {
-        match $looked? {
-            Ok(found) => found,
-            Err(stop) => return Ok(Err(stop)),
-        }
-    };
+/// Why the answer was not completed.
+enum Interrupted {
+    Stopped(Stop),
+    Failed(QueryError),
 }
 
-fn look(snapshot: &Snapshot, request: &NothingRequest, answer: &mut NothingAnswer, guard: &QueryGuard) -> Looked<()> {
+impl From<QueryError> for Interrupted {
+    fn from(error: QueryError) -> Interrupted {
+        Interrupted::Failed(error)
+    }
+}
+
+/// Runs the scans of one answer, and remembers whether any of them met damage.
+struct SnapshotReader<'a> {
+    snapshot: &'a Snapshot,
+    guard: &'a QueryGuard,
+    has_damage: bool,
+}
+
+fn look(
+    reader: &mut SnapshotReader<'_>,
+    request: &NothingRequest,
+    answer: &mut NothingAnswer,
+) -> Result<(), Interrupted> {
     let parts = conditions(&request.filter);
     for part in &parts {
-        let counted = go_on!(count(snapshot, part, request.range, guard));
+        let counted = reader.count(part, request.range)?;
         answer.conditions.push(counted);
     }
     let are_all_met = answer.conditions.iter().all(|counted| counted.records > 0);
     if are_all_met && parts.len() > 1 {
         for place in 0..parts.len() {
-            let counted = go_on!(count(snapshot, &with(&parts, place, None), request.range, guard));
+            let counted = reader.count(&with(&parts, place, None), request.range)?;
             answer.without.push(counted);
         }
     }
     let before = TimeRange { start: Timestamp::MIN, end: request.range.start };
-    answer.last_before = go_on!(newest(snapshot, &request.filter, before, guard));
-    answer.first_after = go_on!(oldest_from(snapshot, &request.filter, request.range.end, guard));
+    answer.last_before = reader.newest(&request.filter, before)?;
+    answer.first_after = reader.oldest_from(&request.filter, request.range.end)?;
     if are_all_met {
-        return Ok(Ok(()));
+        return Ok(());
     }
-    go_on!(near(snapshot, request, &parts, answer, guard));
+    near(reader, request, &parts, answer)?;
     // A hint that finds nothing either would send people the wrong way.
     for near in std::mem::take(&mut answer.near) {
         let is_told = answer.near.iter().any(|told| told.filter == near.filter);
-        if !is_told && go_on!(newest(snapshot, &near.filter, request.range, guard)).is_some() {
+        if !is_told && reader.newest(&near.filter, request.range)?.is_some() {
             answer.near.push(near);
         }
     }
-    Ok(Ok(()))
+    Ok(())
 }
 
 /// What all has to hold, as far as it is plain to see.
@@ -172,93 +180,66 @@ fn with(parts: &[Filter], place: usize, instead: Option<Filter>) -> Filter {
     }
 }
 
-/// Puts slices of what matches to `each`, newest first, until it has enough.
-fn read(snapshot: &Snapshot, filter: &Filter, range: TimeRange, guard: &QueryGuard, each: &mut Each<'_>) -> Looked<()> {
-    let question = Question::compile(filter)?;
-    let range = range.intersect(question.time_range());
-    let window = Window { range, before: None, after_sequence: None };
-    let sources = Sources::new(snapshot, &window, &question);
-    let mut scan = Scan::new(&sources, &question, window, SLICE_RECORDS);
-    Ok(read_slices(&question, &sources, &mut scan, guard, each))
-}
-
-fn read_slices(
-    question: &Question,
-    sources: &Sources,
-    scan: &mut Scan<'_>,
-    guard: &QueryGuard,
-    each: &mut Each<'_>,
-) -> Result<(), Stop> {
-    while let Some(next) = scan.next_slice(None, guard)? {
-        guard.look()?;
-        let matches = question.matches(next.slice(), next.candidates, guard)?;
-        let first = next.slice().rows().start;
-        let rows: Vec<usize> = matches.rows().map(|row| first + row).collect();
-        if sources.is_damaged(next.source, &next.batch) {
-            scan.give_up(&next);
-            continue;
-        }
-        if !rows.is_empty() && !each(&next.slice().columns(), &rows)? {
-            return Ok(());
-        }
-        scan.pass(&next, None);
-    }
-    Ok(())
-}
-
-fn count(snapshot: &Snapshot, filter: &Filter, range: TimeRange, guard: &QueryGuard) -> Looked<Counted> {
-    let mut records = 0;
-    go_on!(read(snapshot, filter, range, guard, &mut |_, rows| {
-        records += rows.len() as u64;
-        Ok(records <= NOTHING_COUNT_MAX)
-    }));
-    let is_more = records > NOTHING_COUNT_MAX;
-    Ok(Ok(Counted { filter: filter.clone(), records: records.min(NOTHING_COUNT_MAX), is_more }))
-}
-
-/// The newest match in a range.
-fn newest(snapshot: &Snapshot, filter: &Filter, range: TimeRange, guard: &QueryGuard) -> Looked<Option<Timestamp>> {
-    let request = crate::SearchRequest { filter: filter.clone(), range, limit: 1, before: None, after_sequence: None };
-    if range.is_empty() {
-        return Ok(Ok(None));
-    }
-    let found = crate::search(snapshot, &request, guard)?;
-    match (found.records.first(), found.cut_short) {
-        (Some(record), _) => Ok(Ok(Some(record.position.time))),
-        (None, Some(reason @ (CutShort::Deadline | CutShort::Memory))) => Ok(Err(Stop::CutShort(reason))),
-        (None, _) => Ok(Ok(None)),
-    }
-}
-
 /// How far is looked at first behind the range, and by what that grows.
 const FIRST_SPAN: Duration = Duration::from_secs(60);
 const GROWTH: u32 = 16;
 
-/// The oldest match from a moment on. The span that is read grows from there, so that a near one is found soon.
-fn oldest_from(
-    snapshot: &Snapshot,
-    filter: &Filter,
-    start: Timestamp,
-    guard: &QueryGuard,
-) -> Looked<Option<Timestamp>> {
-    let end = times_of(snapshot).end;
-    let mut range = TimeRange { start, end: start.saturating_add(FIRST_SPAN) };
-    let mut span = FIRST_SPAN;
-    while range.start < end {
-        let mut oldest: Option<Timestamp> = None;
-        go_on!(read(snapshot, filter, range, guard, &mut |columns, rows| {
-            let times = columns.batch().times();
-            let first = rows.iter().map(|row| Timestamp(times[*row])).min();
-            oldest = oldest.into_iter().chain(first).min();
-            Ok(true)
-        }));
-        if oldest.is_some() {
-            return Ok(Ok(oldest));
-        }
-        span = span.saturating_mul(GROWTH);
-        range = TimeRange { start: range.end, end: range.end.saturating_add(span) };
+impl SnapshotReader<'_> {
+    fn count(&mut self, filter: &Filter, range: TimeRange) -> Result<Counted, Interrupted> {
+        let found = self.matching(filter, range, Some(NOTHING_COUNT_MAX))?;
+        Ok(Counted { filter: filter.clone(), records: found.matched, is_more: found.has_more })
     }
-    Ok(Ok(None))
+
+    /// The time of the newest match in a range.
+    fn newest(&mut self, filter: &Filter, range: TimeRange) -> Result<Option<Timestamp>, Interrupted> {
+        let scan = Scan::new(self.snapshot, filter, Window::of(range))?;
+        let mut newest = Newest::new(1);
+        let progress = scan.newest_first(&mut newest, self.guard);
+        self.check(&scan, progress.stop)?;
+        Ok(newest.floor().map(|position| position.time))
+    }
+
+    /// The oldest match from a moment on. The span that is read grows from there, so that a near one is found soon.
+    fn oldest_from(&mut self, filter: &Filter, start: Timestamp) -> Result<Option<Timestamp>, Interrupted> {
+        let end = times_of(self.snapshot).end;
+        let mut range = TimeRange { start, end: start.saturating_add(FIRST_SPAN) };
+        let mut span = FIRST_SPAN;
+        while range.start < end {
+            if let Some((oldest, _)) = self.matching(filter, range, None)?.times {
+                return Ok(Some(oldest));
+            }
+            span = span.saturating_mul(GROWTH);
+            range = TimeRange { start: range.end, end: range.end.saturating_add(span) };
+        }
+        Ok(None)
+    }
+
+    fn sample<'a>(&mut self, range: TimeRange, asked: &'a [(usize, Asked)]) -> Result<Sample<'a>, Interrupted> {
+        let mut sample = Sample { asked, words: vec![HashMap::new(); asked.len()], records: 0 };
+        if !asked.is_empty() {
+            let scan = Scan::unfiltered(self.snapshot, range);
+            let progress = scan.newest_first(&mut sample, self.guard);
+            self.check(&scan, progress.stop)?;
+        }
+        Ok(sample)
+    }
+
+    fn matching(
+        &mut self,
+        filter: &Filter,
+        range: TimeRange,
+        records_max: Option<usize>,
+    ) -> Result<MatchingAnswer, Interrupted> {
+        let scan = Scan::new(self.snapshot, filter, Window::of(range))?;
+        let (answer, stop) = matches_of(&scan, records_max, self.guard)?;
+        self.check(&scan, stop)?;
+        Ok(answer)
+    }
+
+    fn check(&mut self, scan: &Scan, stop: Option<Stop>) -> Result<(), Interrupted> {
+        self.has_damage |= scan.sources.has_damage();
+        stop.map_or(Ok(()), |stop| Err(Interrupted::Stopped(stop)))
+    }
 }
 
 /// What a condition asks for, when something may be near to it.
@@ -317,19 +298,18 @@ fn about(filter: &Filter, other: &Field) -> Filter {
 }
 
 fn near(
-    snapshot: &Snapshot,
+    reader: &mut SnapshotReader<'_>,
     request: &NothingRequest,
     parts: &[Filter],
     answer: &mut NothingAnswer,
-    guard: &QueryGuard,
-) -> Looked<()> {
+) -> Result<(), Interrupted> {
     let unmet: Vec<usize> = (0..parts.len()).filter(|place| answer.conditions[*place].records == 0).collect();
     for place in &unmet {
         answer.near.extend(rewritten::all(parts, *place));
     }
     let of_values: Vec<(usize, Asked)> =
         unmet.iter().filter_map(|place| Some((*place, asked(&parts[*place])?))).collect();
-    let sample = go_on!(Sample::read(snapshot, request.range, &of_values, guard));
+    let sample = reader.sample(request.range, &of_values)?;
     for ((place, asked), words) in of_values.iter().zip(&sample.words) {
         for (wanted, found) in nearest_words(asked, words) {
             let text: Box<str> = match asked.is_whole {
@@ -341,9 +321,10 @@ fn near(
         }
     }
     let names = FieldsRequest { filter: Filter::All, range: request.range, records_max: NEAR_SAMPLE_RECORDS / 10 };
-    let names = fields(snapshot, &names, guard)?;
+    let names = fields(reader.snapshot, &names, reader.guard)?;
+    reader.has_damage |= names.cut_short == Some(CutShort::Damaged);
     if let Some(reason @ (CutShort::Deadline | CutShort::Memory)) = names.cut_short {
-        return Ok(Err(Stop::CutShort(reason)));
+        return Err(Interrupted::Stopped(Stop::CutShort(reason)));
     }
     for place in unmet {
         let Some(field @ (Field::Attribute(_) | Field::BodyPath(_))) = field_of(&parts[place]) else { continue };
@@ -370,7 +351,7 @@ fn near(
             });
         }
     }
-    Ok(Ok(()))
+    Ok(())
 }
 
 /// A field is often asked for without the names before it: `user` for `request.user`, or for `body.user`.
@@ -407,39 +388,33 @@ fn replaced(text: &str, word: &str, other: &str) -> String {
 }
 
 /// What there is in the newest records, for each condition that asks for a text.
-struct Sample {
+struct Sample<'a> {
+    asked: &'a [(usize, Asked)],
     /// Folded words, or whole values, and how often they were seen.
     words: Vec<HashMap<Box<str>, u64>>,
+    records: usize,
 }
 
-impl Sample {
-    fn read(snapshot: &Snapshot, range: TimeRange, asked: &[(usize, Asked)], guard: &QueryGuard) -> Looked<Sample> {
-        let mut sample = Sample { words: vec![HashMap::new(); asked.len()] };
-        if asked.is_empty() {
-            return Ok(Ok(sample));
-        }
-        let mut memory = match guard.reserve(0) {
-            Ok(memory) => memory,
-            Err(stop) => return Ok(Err(stop)),
-        };
-        let (mut seen, mut bytes) = (0, 0);
-        go_on!(read(snapshot, &Filter::All, range, guard, &mut |columns, rows| {
-            for row in rows.iter().rev() {
-                let record = columns.record(*row);
-                for ((_, asked), words) in asked.iter().zip(&mut sample.words) {
-                    bytes += note_words(&record, asked, words, guard)?;
-                }
-                if bytes > memory.bytes() && !memory.try_grow_to(bytes * 2) {
-                    return Err(Stop::OUT_OF_MEMORY);
-                }
-                seen += 1;
-                if seen >= NEAR_SAMPLE_RECORDS {
-                    return Ok(false);
-                }
+impl Accumulator for Sample<'_> {
+    /// The columns of a whole record are only known once it is read.
+    fn touch(&self, _columns: RecordColumns<'_>) {}
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        for row in matches.rows_backwards().take(NEAR_SAMPLE_RECORDS - self.records) {
+            let record = matches.columns().record(row);
+            if matches.is_damaged() {
+                break;
             }
-            Ok(true)
-        }));
-        Ok(Ok(sample))
+            for ((_, asked), words) in self.asked.iter().zip(&mut self.words) {
+                held.take(note_words(&record, asked, words, guard)?)?;
+            }
+            self.records += 1;
+        }
+        Ok(())
+    }
+
+    fn wants_more(&mut self, _frontier: Option<RecordPosition>, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(self.records < NEAR_SAMPLE_RECORDS)
     }
 }
 
@@ -516,9 +491,9 @@ fn nearest_words(asked: &Asked, words: &HashMap<Box<str>, u64>) -> Vec<(Box<str>
 
 /// Longer words are not compared letter by letter.
 const LETTERS_MAX: usize = 64;
-/// From so many letters on two may differ; below, one.
+/// Words of at least this length may differ in two letters, shorter ones in one.
 const LONG_WORD: usize = 5;
-/// So many letters make a beginning.
+/// A prefix needs at least this many letters.
 const BEGINNING: usize = 3;
 
 /// How far two words are from each other, when they are near: few letters differ, or one begins with the other.
@@ -526,36 +501,20 @@ fn distance_of_near(left: &str, right: &str) -> Option<usize> {
     if left == right {
         return Some(0);
     }
-    let (left, right): (Vec<char>, Vec<char>) = (left.chars().collect(), right.chars().collect());
-    let (shorter, longer) = if left.len() <= right.len() { (&left, &right) } else { (&right, &left) };
-    let most = if longer.len() >= LONG_WORD { 2 } else { 1 };
-    if longer.len() - shorter.len() <= most && longer.len() <= LETTERS_MAX {
-        let distance = distance(&left, &right);
-        if distance <= most && distance < shorter.len() {
+    let (left, right) = ((left.chars().count(), left), (right.chars().count(), right));
+    let ((shorter_letters, shorter), (longer_letters, longer)) = (left.min(right), left.max(right));
+    let extra_letters = longer_letters - shorter_letters;
+    let most = if longer_letters >= LONG_WORD { 2 } else { 1 };
+    if extra_letters <= most && longer_letters <= LETTERS_MAX {
+        // Swapping two neighbours counts as one edit.
+        let distance = strsim::osa_distance(shorter, longer);
+        if distance <= most && distance < shorter_letters {
             return Some(distance);
         }
     }
-    // Behind all that differ in letters.
-    let is_beginning = shorter.len() >= BEGINNING && longer.starts_with(shorter);
-    is_beginning.then(|| 2 + longer.len() - shorter.len())
-}
-
-/// Letters put in, left out, replaced, or swapped with their neighbour.
-fn distance(left: &[char], right: &[char]) -> usize {
-    let mut rows = [vec![0; right.len() + 1], (0..=right.len()).collect::<Vec<usize>>()];
-    for (place, here) in left.iter().enumerate() {
-        let mut current = vec![place + 1; right.len() + 1];
-        for (column, there) in right.iter().enumerate() {
-            let replaced = rows[1][column] + usize::from(here != there);
-            current[column + 1] = replaced.min(rows[1][column + 1] + 1).min(current[column] + 1);
-            if place > 0 && column > 0 && left[place - 1] == *there && right[column - 1] == *here {
-                current[column + 1] = current[column + 1].min(rows[0][column - 1] + 1);
-            }
-        }
-        rows.swap(0, 1);
-        rows[1] = current;
-    }
-    rows[1][right.len()]
+    // A prefix ranks after every typing error.
+    let is_prefix = shorter_letters >= BEGINNING && longer.starts_with(shorter);
+    is_prefix.then_some(2 + extra_letters)
 }
 
 #[cfg(test)]

@@ -8,20 +8,19 @@
 use crate::answer::AnswerMemory;
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::Question;
 use crate::guard::{QueryGuard, Stop};
 use crate::histogram::Grid;
-use crate::limits::{ENTRY_BYTES, SLICE_RECORDS};
+use crate::limits::ENTRY_BYTES;
 use crate::newest::Found;
-use crate::pipeline::{Cell, Held, PipelineRequest, PipelineRows, pipeline_in_slices};
-use crate::plan::{NextSlice, Scan, Window};
-use crate::sources::Sources;
+use crate::pipeline::{Cell, PipelineRequest, PipelineRows, pipeline};
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Sources, Window};
 use crate::work::Work;
 use arrow_array::Array;
 use basics::{Reservation, Timestamp};
 use model::{Filter, Pipe, Record, TimeRange, TimeStep, Value, ValueKind};
 use signals::{RecordColumns, Snapshot};
 use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use text_index::Splitter;
 
 /// What is asked.
@@ -84,17 +83,7 @@ pub fn patterns(
     request: &PatternsRequest,
     guard: &QueryGuard,
 ) -> Result<PatternsAnswer, QueryError> {
-    patterns_in_slices(snapshot, request, guard, SLICE_RECORDS)
-}
-
-pub(crate) fn patterns_in_slices(
-    snapshot: &Snapshot,
-    request: &PatternsRequest,
-    guard: &QueryGuard,
-    slice_records: usize,
-) -> Result<PatternsAnswer, QueryError> {
     let grid = Grid::new(request.range, request.bucket)?;
-    let question = Question::compile(&request.filter)?;
     let counted = PipelineRequest {
         filter: request.filter.clone(),
         pipes: vec![Pipe::Patterns { count: Some(u32::try_from(request.count).unwrap_or(u32::MAX).saturating_add(1)) }],
@@ -102,7 +91,7 @@ pub(crate) fn patterns_in_slices(
         rows_max: request.count,
         now: request.now,
     };
-    let counted = pipeline_in_slices(snapshot, &counted, guard, slice_records)?;
+    let counted = pipeline(snapshot, &counted, guard)?;
     let mut answer = PatternsAnswer {
         has_more: counted.has_more,
         scanned: counted.scanned,
@@ -118,17 +107,17 @@ pub(crate) fn patterns_in_slices(
     if matches!(counted.cut_short, Some(CutShort::Deadline | CutShort::Memory)) {
         return Ok(answer);
     }
-    let range = request.range.intersect(question.time_range());
-    let window = Window { range, before: None, after_sequence: None };
-    let sources = Sources::new(snapshot, &window, &question);
-    if let Err(stop) = add_trends(&question, &sources, window, &grid, slice_records, &mut answer, guard) {
-        let stopped = Some(stop.cut_short()?);
-        answer.cut_short = answer.cut_short.into_iter().chain(stopped).min();
+    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
+    let shapes = Shapes::new(&answer.patterns);
+    let (outputs, progress) = scan.in_any_order(guard, || Ok(Trends::new(&shapes, &grid, answer.patterns.len())))?;
+    let stop = progress.result().and_then(|()| add_trends(&scan.sources, &outputs, &grid, &mut answer, guard)).err();
+    answer.cut_short = answer.cut_short.into_iter().chain(scan.cut_short(stop)?).min();
+    if stop.is_some() {
         // Half a trend is a wrong one.
         answer.bucket_starts = Vec::new();
         answer.patterns.iter_mut().for_each(|pattern| pattern.trend = Vec::new());
     }
-    answer.work = answer.work.and(sources.work());
+    answer.work = answer.work.and(scan.sources.work());
     Ok(answer)
 }
 
@@ -144,50 +133,26 @@ fn facts(row: Vec<Cell>) -> Option<PatternFacts> {
     }
 }
 
-/// Reads the records again for the patterns that are shown.
+/// Merges the trends of the workers, and reads the newest record of each pattern.
 fn add_trends(
-    question: &Question,
     sources: &Sources,
-    window: Window,
+    outputs: &[Vec<Trend>],
     grid: &Grid,
-    slice_records: usize,
     answer: &mut PatternsAnswer,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
     let mut held = Held::new(sources, guard)?;
     held.take((answer.patterns.len() as u64 + 1).saturating_mul(grid.count() as u64 * size_of::<u64>() as u64))?;
     answer.bucket_starts = grid.starts().collect();
-    let mut shapes = Shapes::new(&answer.patterns);
-    for pattern in &mut answer.patterns {
-        pattern.trend = vec![0; grid.count()];
-    }
-    let mut newest: Vec<Option<Found>> = vec![None; answer.patterns.len()];
-    let mut scan = Scan::new(sources, question, window, slice_records).in_any_order();
-    while let Some(next) = scan.next_slice(None, guard)? {
-        guard.look()?;
-        held.read_from(next.source);
-        let matches = question.matches(next.slice(), next.candidates, guard)?;
-        let placed = shapes.places(&next, matches.rows(), &mut held, guard)?;
-        let founds = placed.iter().map(|(row, place)| {
-            (Found { position: next.batch.position(*row), source: next.source, row: *row }, *place)
-        });
-        let founds: Vec<(Found, usize)> = founds.collect();
-        if sources.is_damaged(next.source, &next.batch) {
-            scan.give_up(&next);
-            continue;
-        }
-        for (found, place) in founds {
-            let trend = &mut answer.patterns[place].trend;
-            if let Some(count) = grid.index_of(found.position.time.0).and_then(|bucket| trend.get_mut(bucket)) {
-                *count += 1;
-            }
-            newest[place] = newest[place].max(Some(found));
-        }
-        scan.pass(&next, None);
-    }
     let mut memory = AnswerMemory::new(guard)?;
-    for (pattern, found) in answer.patterns.iter_mut().zip(newest) {
-        let Some(found) = found else { continue };
+    for (place, pattern) in answer.patterns.iter_mut().enumerate() {
+        pattern.trend = vec![0; grid.count()];
+        let mut newest = None;
+        for trend in outputs.iter().map(|trends| &trends[place]) {
+            pattern.trend.iter_mut().zip(&trend.counts).for_each(|(sum, count)| *sum += count);
+            newest = newest.max(trend.newest);
+        }
+        let Some(found) = newest else { continue };
         let batch = sources.batch(found.source, guard)?;
         let columns = RecordColumns::of(&batch);
         memory.expect(&columns, found.row, guard)?;
@@ -202,13 +167,15 @@ fn add_trends(
     Ok(())
 }
 
-/// Which pattern a body is of.
+/// For a part and the number of a shape in it, the place of its pattern; `None` for one that is not shown.
+type PlacesByNumber = HashMap<(usize, u32), Option<usize>>;
+
+/// Maps bodies to patterns, for all workers.
 struct Shapes {
-    splitter: Splitter,
     /// The patterns that are shown, by shape.
     shown: HashMap<Box<str>, usize>,
-    /// By part and number of the shape.
-    by_number: HashMap<(usize, u32), Option<usize>>,
+    /// Shared, so that a worker reads no bodies for a number that another one has resolved.
+    by_number: Mutex<PlacesByNumber>,
 }
 
 impl Shapes {
@@ -218,43 +185,111 @@ impl Shapes {
         for (place, pattern) in patterns.iter().enumerate() {
             shown.insert(shape_of(&mut splitter, &pattern.example).into(), place);
         }
-        Shapes { splitter, shown, by_number: HashMap::new() }
+        Shapes { shown, by_number: Mutex::default() }
     }
 
-    /// The records of a slice that are of a shown pattern, counted in the batch, each with its pattern's place.
-    fn places(
+    fn by_number(&self) -> MutexGuard<'_, PlacesByNumber> {
+        self.by_number.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// One worker's records of one pattern.
+#[derive(Clone, Default)]
+struct Trend {
+    /// By bucket; empty until the first record.
+    counts: Vec<u64>,
+    newest: Option<Found>,
+}
+
+/// One worker's trends of the patterns that are shown.
+struct Trends<'a> {
+    shapes: &'a Shapes,
+    grid: &'a Grid,
+    splitter: Splitter,
+    /// The entries of [`Shapes::by_number`] that this worker has used; they need no lock.
+    by_number: PlacesByNumber,
+    by_place: Vec<Trend>,
+}
+
+impl<'a> Trends<'a> {
+    fn new(shapes: &'a Shapes, grid: &'a Grid, pattern_count: usize) -> Trends<'a> {
+        let by_place = vec![Trend::default(); pattern_count];
+        Trends { shapes, grid, splitter: Splitter::new(), by_number: HashMap::new(), by_place }
+    }
+
+    /// The place of a record's pattern, if it is shown. `number` identifies its shape, if it has one.
+    fn place_of(
         &mut self,
-        next: &NextSlice,
-        rows: impl Iterator<Item = usize>,
+        matches: &Matches<'_>,
+        row: usize,
+        number: Option<(usize, u32)>,
         held: &mut Held<'_>,
         guard: &QueryGuard,
-    ) -> Result<Vec<(usize, usize)>, Stop> {
-        let slice = next.slice();
-        let (columns, first) = (slice.columns(), slice.rows().start);
-        let numbers = next.batch.group().zip(next.batch.shapes());
+    ) -> Result<Option<usize>, Stop> {
+        if let Some(place) = number.and_then(|number| self.by_number.get(&number)) {
+            return Ok(*place);
+        }
+        let known = number.and_then(|number| self.shapes.by_number().get(&number).copied());
+        let place = match known {
+            Some(place) => place,
+            None if matches.columns().body_kind(row) == ValueKind::Empty => return Ok(None),
+            None => {
+                let text = matches.columns().body().value(row);
+                guard.spend(text.len())?;
+                self.shapes.shown.get(shape_of(&mut self.splitter, text)).copied()
+            }
+        };
+        if let Some(number) = number
+            && !matches.is_damaged()
+        {
+            held.take(2 * ENTRY_BYTES)?;
+            self.by_number.insert(number, place);
+            self.shapes.by_number().insert(number, place);
+        }
+        Ok(place)
+    }
+}
+
+impl ParallelAccumulator for Trends<'_> {
+    type Output = Vec<Trend>;
+
+    fn finish(self) -> Vec<Trend> {
+        self.by_place
+    }
+}
+
+impl Accumulator for Trends<'_> {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.batch().shapes();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let batch = matches.columns().batch();
+        let numbers = batch.group().zip(batch.shapes());
         let mut placed = Vec::new();
-        for row in rows.map(|row| first + row) {
+        for row in matches.rows() {
             guard.spend(1)?;
             let numbered = numbers.filter(|(_, shapes)| shapes.is_valid(row));
             let number = numbered.map(|(group, shapes)| (group.part_key(), shapes.value(row)));
-            let known = number.and_then(|number| self.by_number.get(&number)).copied();
-            let place = match known {
-                Some(place) => place,
-                None if columns.body_kind(row) == ValueKind::Empty => None,
-                None => {
-                    let text = columns.body().value(row);
-                    guard.spend(text.len())?;
-                    let place = self.shown.get(shape_of(&mut self.splitter, text)).copied();
-                    if let Some(number) = number {
-                        held.take(ENTRY_BYTES)?;
-                        self.by_number.insert(number, place);
-                    }
-                    place
-                }
-            };
-            placed.extend(place.map(|place| (row, place)));
+            placed.extend(self.place_of(matches, row, number, held, guard)?.map(|place| (matches.found(row), place)));
         }
-        Ok(placed)
+        if matches.is_damaged() {
+            return Ok(());
+        }
+        for (found, place) in placed {
+            let trend = &mut self.by_place[place];
+            if trend.newest.is_none() {
+                held.take((self.grid.count() * size_of::<u64>()) as u64)?;
+                trend.counts = vec![0; self.grid.count()];
+            }
+            if let Some(count) =
+                self.grid.index_of(found.position.time.0).and_then(|bucket| trend.counts.get_mut(bucket))
+            {
+                *count += 1;
+            }
+            trend.newest = trend.newest.max(Some(found));
+        }
+        Ok(())
     }
 }
 

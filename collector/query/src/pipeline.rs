@@ -1,19 +1,19 @@
 //! What is made of the records that match: pipes, one behind the other.
 //!
-//! The records are read once, newest first as everywhere. Each goes through the pipes that look at one row at a time
+//! The records are read once. Each goes through the pipes that look at one row at a time
 //! ([`step`]) into the first one that looks at more ([`gather`]); what that yields is held in memory and goes through the
 //! rest. A `where` that only asks about the record is part of the filter.
 //!
 //! Always true:
 //! - every figure and every order is exact, whatever the parts that records lie in;
-//! - what is held is charged before it is allocated ([`held`]); where the memory or the time is up, the answer is made of
-//!   what was read by then and says so: the newer part of the records, or, where several hands read, the newer part of what
+//! - what is held is charged before it is allocated ([`Held`]); where the memory or the time is up, the answer is made of
+//!   what was read by then and says so: the newer part of the records, or, where several workers read, the newer part of what
 //!   each of them was given. When even that does not fit, it has no rows.
 //!
 //! The pipes, one file each: [`step`] (`where`, and beside it [`parse`] and [`fields`]), [`stats`], [`top`], [`patterns`],
 //! [`sort`] and [`first`], [`context`]. `limit` has no file: it is a number of rows.
 //!
-//! A pipe that groups is fed by as many hands as are free ([`shared`]).
+//! A pipe that groups or sorts is fed by as many workers as are free.
 //!
 //! Start at [`pipeline`].
 
@@ -24,10 +24,9 @@ mod context;
 mod fields;
 mod first;
 mod gather;
-mod held;
+mod groups;
 mod parse;
 mod patterns;
-mod shared;
 mod sort;
 mod stats;
 mod step;
@@ -37,28 +36,21 @@ mod view;
 
 pub use cell::Cell;
 pub(crate) use context::{Sides, Surroundings};
-pub(crate) use gather::{Counts, Road, Sink};
-pub(crate) use held::Held;
 pub(crate) use parse::Parse;
 pub(crate) use step::all_fields_of_filter;
-pub(crate) use view::{Base, Row, View};
+pub(crate) use view::{Base, Row, View, touch_position};
 
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::Question;
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::{CONTEXT_HITS_MAX, ENTRY_BYTES, PATTERNS_DEFAULT, PIPES_GRACE, SLICE_RECORDS};
-use crate::newest::Newest;
-use crate::plan::{Scan, Window};
-use crate::sources::Sources;
+use crate::limits::{CONTEXT_HITS_MAX, ENTRY_BYTES, PATTERNS_DEFAULT, PIPES_GRACE};
+use crate::scan::{Held, Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
-use first::First;
-use gather::Groups;
+use gather::{Target, make_rows, make_sorted_rows};
+use groups::Groups;
 use model::{Field, Filter, Pipe, Record, TimeRange};
-use shared::Shared;
 use signals::{RecordColumns, Snapshot};
-use sort::Sorter;
 use stats::Stats;
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -146,7 +138,41 @@ pub fn pipeline(
     request: &PipelineRequest,
     guard: &QueryGuard,
 ) -> Result<PipelineAnswer, QueryError> {
-    pipeline_in_slices(snapshot, request, guard, SLICE_RECORDS)
+    let mut plan = Plan::new(request)?;
+    let mut scan = Scan::new(snapshot, &plan.filter, Window::of(request.range))?;
+    let (targets, mut progress) = gather::gather(&mut scan, &mut plan, request, guard)?;
+    if progress.stop == Some(Stop::Cancelled) {
+        return Err(QueryError::Cancelled);
+    }
+    let rate_range = rate_range(scan.range(), request.now);
+    let mut run =
+        Run { snapshot, sources: &scan.sources, plan: &plan, rate_range, has_damage: false, work: Work::default() };
+    let mut state = State { columns: plan.columns.clone(), ..State::default() };
+    let mut memory = None;
+    let late_guard = guard.later(PIPES_GRACE);
+    if let Some((target, mut held)) = gather::merge(targets, &mut progress, &scan.sources, &late_guard) {
+        let made = run.first_rows(target, progress.stopped_at(), &mut state, &mut held, &late_guard);
+        let rest = made.and_then(|()| run.rest(&plan.rest, &mut state, &mut held, &late_guard));
+        state.has_more |= state.rows.len() > request.rows_max;
+        state.rows.truncate(request.rows_max);
+        if let Err(stop) = rest.and_then(|()| state.settle_columns(&mut held, &late_guard)) {
+            // Rows that did not go through every pipe are no answer.
+            progress.stop.get_or_insert(Stop::CutShort(stop.cut_short()?));
+            state.rows = Vec::new();
+            state.columns.clone_from(&plan.columns);
+            run.columns_of_rest(&plan.rest, &mut state);
+        }
+        memory = Some(held.settle());
+    }
+    Ok(PipelineAnswer {
+        has_more: state.has_more,
+        rows: rows_of(state),
+        scanned: progress.scanned,
+        matched: progress.matched,
+        cut_short: scan.cut_short(progress.stop)?.into_iter().chain(run.has_damage.then_some(CutShort::Damaged)).min(),
+        work: scan.sources.work().and(run.work),
+        memory,
+    })
 }
 
 /// The pipes of a request, taken apart.
@@ -210,109 +236,10 @@ fn check_columns<'a>(fields: impl Iterator<Item = &'a Field>) -> Result<(), Quer
     if names.len() < count { Err(QueryError::ColumnTwice) } else { Ok(()) }
 }
 
-pub(crate) fn pipeline_in_slices(
-    snapshot: &Snapshot,
-    request: &PipelineRequest,
-    guard: &QueryGuard,
-    slice_records: usize,
-) -> Result<PipelineAnswer, QueryError> {
-    let plan = Plan::new(request)?;
-    let question = Question::compile(&plan.filter)?;
-    let range = request.range.intersect(question.time_range());
-    let window = Window { range, before: None, after_sequence: None };
-    let mut sources = Sources::new(snapshot, &window, &question);
-    let rate_range = rate_range(range, request.now);
-    let grouped = match plan.rest.first().filter(|pipe| is_grouping(pipe)) {
-        None => None,
-        Some(pipe) => {
-            let shared = Shared { request, window, slice_records, pipe, rate_range };
-            Some(shared.gather(std::mem::take(&mut sources), guard)?)
-        }
-    };
-    // The caller's thread was a hand as well, and what it read is counted there.
-    sources.begin_on_this_thread();
-    let mut scan = Scan::new(&sources, &question, window, slice_records);
-    let mut run = Run {
-        snapshot,
-        request,
-        rate_range,
-        surroundings: Surroundings::new()?,
-        slice_records,
-        has_damage: false,
-        work: Work::default(),
-    };
-    let mut counts = Counts::default();
-    let mut stopped = None;
-    let road = Road { question: &question, sources: &sources, steps: &plan.steps };
-    let mut state = State { columns: plan.columns.clone(), ..State::default() };
-    let mut memory = None;
-    let begun = match grouped {
-        Some(grouped) => {
-            run.has_damage = grouped.has_damage;
-            run.work = grouped.work;
-            counts = grouped.counts;
-            grouped.together(&sources, guard, &mut stopped)?
-        }
-        None => Held::new(&sources, guard).map(|held| (held, None)),
-    };
-    match begun {
-        Err(stop) => stopped = Some(stop.cut_short()?),
-        Ok((mut held, groups)) => {
-            let sink = match groups {
-                Some(groups) => Sink::Groups(groups),
-                None => {
-                    let mut sink = run.sink(&plan.rest);
-                    if !matches!(sink, Sink::Newest(_)) {
-                        scan = scan.in_any_order();
-                    }
-                    if let Err(stop) = road.gather(&mut scan, &mut sink, &mut counts, &mut held, guard) {
-                        stopped = Some(stop.cut_short()?);
-                    }
-                    sink
-                }
-            };
-            let frontier = if stopped.is_some() { scan.frontier() } else { None };
-            let late_guard = guard.later(PIPES_GRACE);
-            let made = run.first_rows(&plan, sink, &road, frontier, &mut state, &mut held, &late_guard);
-            let rest = made.and_then(|()| run.rest(&plan.rest, &mut state, &mut held, &late_guard));
-            state.has_more |= state.rows.len() > request.rows_max;
-            state.rows.truncate(request.rows_max);
-            let rest = rest.and_then(|()| state.settle_columns(&mut held, &late_guard));
-            if let Err(stop) = rest {
-                // Rows that did not go through every pipe are no answer.
-                stopped = stopped.or(Some(stop.cut_short()?));
-                state.rows = Vec::new();
-                state.columns.clone_from(&plan.columns);
-                run.columns_of_rest(&plan.rest, &mut state);
-            }
-            memory = Some(held.settle());
-        }
-    }
-    let has_damage = sources.has_damage() || run.has_damage;
-    let cut_short = CutShort::first(snapshot.is_replaying(), has_damage, stopped);
-    let has_more = state.has_more;
-    let (scanned, matched) = (counts.scanned, counts.matched);
-    let work = sources.work().and(run.work);
-    Ok(PipelineAnswer { rows: rows_of(state), has_more, scanned, matched, cut_short, work, memory })
-}
-
 /// The time that rates are counted over; a range without a beginning has none.
 fn rate_range(range: TimeRange, now: Timestamp) -> Option<TimeRange> {
     let end = if range.end == Timestamp::MAX { now } else { range.end };
     (range.start > Timestamp::MIN && range.start < end).then_some(TimeRange { start: range.start, end })
-}
-
-/// True for a pipe that makes one row of many.
-fn is_grouping(pipe: &Pipe) -> bool {
-    match pipe {
-        Pipe::Stats { .. } | Pipe::Top { .. } | Pipe::Patterns { .. } => true,
-        Pipe::Where(_)
-        | Pipe::Fields(_)
-        | Pipe::Sort(_)
-        | Pipe::Limit(_)
-        | Pipe::Context { .. }
-        | Pipe::Parse { .. } => false,
-    }
 }
 
 /// What a pipe counts in; `None` for one that does not group.
@@ -337,70 +264,36 @@ fn groups_of(pipe: &Pipe, rate_range: Option<TimeRange>) -> Result<Option<Groups
 
 struct Run<'a> {
     snapshot: &'a Snapshot,
-    request: &'a PipelineRequest,
+    sources: &'a Sources,
+    plan: &'a Plan,
     rate_range: Option<TimeRange>,
-    surroundings: Surroundings,
-    slice_records: usize,
+    /// True when a scan for the surroundings of records met damage.
     has_damage: bool,
     /// What the surroundings of records took.
     work: Work,
 }
 
 impl Run<'_> {
-    /// What the records of the store go into, where that is no pipe that groups.
-    fn sink(&self, rest: &[Pipe]) -> Sink {
-        // One more than is shown tells whether there are more.
-        let rows_max = self.request.rows_max.saturating_add(1);
-        let Some((pipe, behind)) = rest.split_first() else { return Sink::Newest(Newest::new(rows_max)) };
-        match pipe {
-            Pipe::Sort(keys) => match self.wanted(behind) {
-                Some(wanted) => Sink::First(First::new(keys, wanted)),
-                None => Sink::Sort(Sorter::new(keys)),
-            },
-            Pipe::Limit(count) => {
-                let count = usize::try_from(*count).unwrap_or(usize::MAX);
-                let wanted = if behind.is_empty() { count.min(rows_max) } else { count };
-                Sink::Newest(Newest::new(wanted))
-            }
-            Pipe::Context { .. } => Sink::Newest(Newest::new(CONTEXT_HITS_MAX)),
-            Pipe::Stats { .. }
-            | Pipe::Top { .. }
-            | Pipe::Patterns { .. }
-            | Pipe::Where(_)
-            | Pipe::Parse { .. }
-            | Pipe::Fields(_) => Sink::Newest(Newest::new(rows_max)),
-        }
-    }
-
-    /// How many of the first rows the pipes behind a sort ask for; `None` for all.
-    fn wanted(&self, behind: &[Pipe]) -> Option<usize> {
-        match behind.iter().find(|pipe| !matches!(pipe, Pipe::Parse { .. } | Pipe::Fields(_))) {
-            None => Some(self.request.rows_max.saturating_add(1)),
-            Some(Pipe::Limit(count)) => usize::try_from(*count).ok(),
-            Some(_) => None,
-        }
-    }
-
     /// The rows behind the first pipe that looks at more than one.
-    #[expect(clippy::too_many_arguments, reason = "the parts of one run that are borrowed apart")]
     fn first_rows(
         &mut self,
-        plan: &Plan,
-        sink: Sink,
-        road: &Road<'_>,
+        target: Target,
         frontier: Option<model::RecordPosition>,
         state: &mut State,
         held: &mut Held<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
-        match sink {
-            Sink::Groups(groups) => state.become_table(groups.finish(guard, held)?),
-            Sink::Sort(sorter) => state.rows = sorter.finish(),
-            Sink::First(first) => state.rows = road.make_sorted_rows(first.into_sorted(held), held, guard)?,
-            Sink::Newest(newest) => {
+        let Run { sources, plan, .. } = *self;
+        match target {
+            Target::Groups(groups) => state.become_table(groups.finish(guard, held)?),
+            Target::Sort(sorter) => state.rows = sorter.finish(),
+            Target::First(first) => {
+                state.rows = make_sorted_rows(sources, &plan.steps, first.into_sorted(held), held, guard)?
+            }
+            Target::Newest(newest) => {
                 let has_left_out = newest.has_left_out();
                 let (found, found_memory) = newest.into_sorted(frontier);
-                state.rows = road.make_rows(&found, held, guard)?;
+                state.rows = make_rows(sources, &plan.steps, &found, held, guard)?;
                 drop(found_memory);
                 if let Some(Pipe::Context { before, after }) = plan.rest.first() {
                     state.has_more |= has_left_out;
@@ -424,11 +317,13 @@ impl Run<'_> {
             hits.truncate(CONTEXT_HITS_MAX);
             state.has_more = true;
         }
-        let sources = self.surroundings.sources(self.snapshot);
-        let around = self.surroundings.around(&sources, hits, sides, self.slice_records, held, guard);
-        self.has_damage |= sources.has_damage();
-        // All bytes are counted by who reads for the whole query.
-        self.work = self.work.and(Work { index_bytes_read: 0, record_bytes_read: 0, ..sources.work() });
+        // The second scan needs the memory of the row groups that the first one left open.
+        self.sources.close_all();
+        let scan = Scan::unfiltered(self.snapshot, TimeRange::ALL);
+        let around = Surroundings::new(hits, sides, true).read(&scan, held, guard);
+        self.has_damage |= scan.sources.has_damage();
+        // The first scan counts all bytes that this thread reads.
+        self.work = self.work.and(Work { index_bytes_read: 0, record_bytes_read: 0, ..scan.sources.work() });
         state.rows = around?;
         Ok(())
     }

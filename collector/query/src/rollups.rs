@@ -9,7 +9,7 @@
 use crate::evaluate::{Mask, Question, Slice};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::SLICE_RECORDS;
-use crate::sources::Sources;
+use crate::scan::Scan;
 use basics::Reservation;
 use model::{Field, RecordField, TimeRange};
 use parts::{KeyPlace, Part, Rollup, RollupPiece};
@@ -37,19 +37,19 @@ pub(crate) struct CountedSlot<'a> {
 #[derive(Debug)]
 pub(crate) struct MatchingRows(Vec<bool>);
 
-/// Takes out of the sources the row groups that are counted by these fields. Their records lie within `range` and, where there are
+/// Takes out of a scan the row groups that are counted by these fields. Their records lie within its range and, where there are
 /// buckets of time, each slot in one of them: `is_one` says whether such times may be counted together.
 pub(crate) fn take(
-    sources: &mut Sources,
-    range: TimeRange,
+    scan: &mut Scan,
     fields: &[Field],
     is_one: impl Fn(TimeRange) -> bool,
     guard: &QueryGuard,
 ) -> Vec<CountedGroups> {
+    let range = scan.range();
     let is_within = |times: TimeRange| range.intersect(times) == times;
     let are_one = |piece: &RollupPiece| piece.slots.iter().flatten().all(|slot| is_one(slot.times));
     let mut taken = Vec::new();
-    sources.take_groups(|part, groups| {
+    scan.sources.take_groups(|part, groups| {
         // Who must stop learns so from the records that are left.
         if guard.look().is_err() {
             return Vec::new();

@@ -6,10 +6,8 @@ use crate::error::QueryError;
 use crate::evaluate::Question;
 use crate::found_rows::FoundRows;
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::SLICE_RECORDS;
 use crate::newest::{Found, Newest};
-use crate::plan::{Scan, Window};
-use crate::sources::Sources;
+use crate::scan::{Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use model::{Filter, Record, RecordPosition, TimeRange};
@@ -61,82 +59,36 @@ impl SearchAnswer {
 ///
 /// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn search(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) -> Result<SearchAnswer, QueryError> {
-    search_in_slices(snapshot, request, guard, SLICE_RECORDS)
-}
-
-pub(crate) fn search_in_slices(
-    snapshot: &Snapshot,
-    request: &SearchRequest,
-    guard: &QueryGuard,
-    slice_records: usize,
-) -> Result<SearchAnswer, QueryError> {
-    let question = Question::compile(&request.filter)?;
     let mut answer = SearchAnswer::default();
     if request.limit == 0 {
+        Question::compile(&request.filter)?;
         answer.cut_short = CutShort::first(snapshot.is_replaying(), false, None);
         return Ok(answer);
     }
-    let window = Window {
-        range: request.range.intersect(question.time_range()),
-        before: request.before,
-        after_sequence: request.after_sequence,
-    };
-    let sources = Sources::new(snapshot, &window, &question);
-    let mut scan = Scan::new(&sources, &question, window, slice_records);
+    let window = Window { range: request.range, before: request.before, after_sequence: request.after_sequence };
+    let scan = Scan::new(snapshot, &request.filter, window)?;
     let mut newest = Newest::new(request.limit);
-    let mut stopped = None;
-    if let Err(stop) = read(&question, &sources, &mut scan, &mut newest, &mut answer, guard) {
-        stopped = Some(stop.cut_short()?);
-    }
-    let frontier = if stopped.is_some() { scan.frontier() } else { None };
-    let may_follow = newest.has_left_out() || scan.is_unfinished();
+    let progress = scan.newest_first(&mut newest, guard);
+    answer.scanned = progress.scanned;
+    answer.matched = progress.matched;
+    let mut stopped = progress.stop.map(Stop::cut_short).transpose()?;
+    let frontier = progress.stopped_at();
+    let may_follow = newest.has_left_out() || progress.is_unfinished;
     let (found, found_memory) = newest.into_sorted(frontier);
     answer.next = match (found.last(), frontier) {
         (Some(last), _) if found.len() == request.limit => Some(last.position).filter(|_| may_follow),
         (_, Some(frontier)) => Some(just_behind(frontier)),
         (last, None) => last.map(|last| last.position).filter(|_| may_follow),
     };
-    if let Err(stop) = materialise(&sources, &found, &mut answer, guard) {
+    if let Err(stop) = materialise(&scan.sources, &found, &mut answer, guard) {
         stopped = Some(stop.cut_short()?);
         let reached = answer.records.last().map(|record| record.position);
         answer.next = reached.or_else(|| found.first().map(|first| just_behind(first.position)));
     }
     drop(found_memory);
-    answer.cut_short = CutShort::first(snapshot.is_replaying(), sources.has_damage(), stopped);
-    answer.work = sources.work();
+    answer.cut_short = scan.cut_short(stopped.map(Stop::CutShort))?;
+    answer.work = scan.sources.work();
     Ok(answer)
-}
-
-/// Reads slices until nothing newer than what was found is left.
-fn read(
-    question: &Question,
-    sources: &Sources,
-    scan: &mut Scan<'_>,
-    newest: &mut Newest,
-    answer: &mut SearchAnswer,
-    guard: &QueryGuard,
-) -> Result<(), Stop> {
-    while let Some(next) = scan.next_slice(newest.floor(), guard)? {
-        guard.look()?;
-        let matches = question.matches(next.slice(), next.candidates, guard)?;
-        if sources.is_damaged(next.source, &next.batch) {
-            scan.give_up(&next);
-            continue;
-        }
-        let first = next.slice().rows().start;
-        for row in matches.rows_backwards() {
-            let row = first + row;
-            let found = Found { position: next.batch.position(row), source: next.source, row };
-            let may_follow = newest.offer(found, guard)?;
-            if !may_follow && next.batch.is_sorted() {
-                break;
-            }
-        }
-        answer.scanned += next.candidates.count() as u64;
-        answer.matched += matches.count() as u64;
-        scan.pass(&next, newest.floor());
-    }
-    Ok(())
 }
 
 /// The first position that is not before another one.

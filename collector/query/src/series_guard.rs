@@ -1,6 +1,6 @@
 //! Questions about series run under the same limits as those about records: a deadline, memory, and a caller who waits.
 
-use crate::crew::{Crew, Hands, Piece};
+use crate::crew::{Crew, Piece, Workers};
 use crate::limits::WORK_PER_LOOK;
 use basics::{Clock, MemoryBudget, Reservation};
 use model::{QuestionWatch, SeriesError};
@@ -103,11 +103,11 @@ impl QuestionWatch for SeriesGuard {
 
 impl promql::Hands for SeriesGuard {
     fn together(&self, most: usize, work: &(dyn Fn() + Sync)) {
-        let hands = Hands::of(&*self.crew, most);
-        if hands.count() <= 1 {
+        let workers = Workers::of(&*self.crew, most);
+        if workers.count() <= 1 {
             return work();
         }
-        let pieces = (0..hands.count()).map(|_| -> Piece<'_> { Box::new(work) }).collect();
+        let pieces = (0..workers.count()).map(|_| -> Piece<'_> { Box::new(work) }).collect();
         self.crew.run(pieces);
     }
 }

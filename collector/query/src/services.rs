@@ -14,12 +14,10 @@ pub(crate) use peers::{NamedBy, peer_of};
 
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::{Mask, Slice};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
-use crate::pipeline::Held;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, scan_all};
 use crate::traces::UNNAMED_SERVICE;
-use crate::visit::{Visitor, visit};
 use crate::work::Work;
 use basics::Timestamp;
 use durations::Durations;
@@ -120,9 +118,9 @@ fn grouped(
     guard: &QueryGuard,
 ) -> Result<ServicesAnswer, QueryError> {
     let make = || Ok(Groups { by_operation, found: HashMap::new() });
-    let visited = visit(snapshot, &request.filter, request.range, guard, make)?;
+    let scan = scan_all(snapshot, &request.filter, request.range, guard, make)?;
     let mut all: HashMap<Key, Counted> = HashMap::new();
-    for (key, counted) in visited.kept.into_iter().flatten() {
+    for (key, counted) in scan.outputs.into_iter().flatten() {
         all.entry(key).or_default().absorb(&counted);
     }
     let mut groups: Vec<GroupFigures> = all
@@ -137,7 +135,7 @@ fn grouped(
         .collect();
     let name = |group: &GroupFigures| group.operation.as_ref().map(|of| (of.name.clone(), of.kind.number()));
     groups.sort_by_cached_key(|group| (group.service.clone(), name(group)));
-    Ok(ServicesAnswer { groups, scanned: visited.scanned, cut_short: visited.cut_short, work: visited.work })
+    Ok(ServicesAnswer { groups, scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
 }
 
 type Key = (Box<str>, Option<Operation>);
@@ -146,7 +144,7 @@ type Key = (Box<str>, Option<Operation>);
 /// there are spans.
 const SHOWN_BYTES: u64 = 1_536;
 
-/// What one hand has counted.
+/// What one worker has counted.
 struct Groups {
     by_operation: bool,
     found: HashMap<Key, Counted>,
@@ -197,13 +195,15 @@ impl Requests {
     }
 }
 
-impl Visitor for Groups {
-    type Kept = HashMap<Key, Counted>;
+impl ParallelAccumulator for Groups {
+    type Output = HashMap<Key, Counted>;
 
-    fn finish(self) -> Self::Kept {
+    fn finish(self) -> Self::Output {
         self.found
     }
+}
 
+impl Accumulator for Groups {
     fn touch(&self, columns: RecordColumns<'_>) {
         let batch = columns.batch();
         batch.times();
@@ -219,13 +219,13 @@ impl Visitor for Groups {
         }
     }
 
-    fn visit(&mut self, slice: Slice<'_>, matches: Mask, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let columns = slice.columns();
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let (batch, first) = (columns.batch(), slice.rows().start);
+        let batch = columns.batch();
         let (times, durations, streams) = (batch.times(), spans.durations(), batch.stream_indexes());
         guard.spend(matches.count() * 16)?;
-        for row in matches.rows().map(|row| first + row) {
+        for row in matches.rows() {
             let service = batch.streams()[streams[row] as usize].service().unwrap_or(UNNAMED_SERVICE);
             let kind = spans.kind(row);
             let operation = self.by_operation.then(|| Operation { name: columns.body().value(row).into(), kind });

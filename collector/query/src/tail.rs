@@ -7,13 +7,11 @@
 use crate::answer::AnswerMemory;
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::Question;
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::{FOUND_PER_RESERVATION, SLICE_RECORDS};
-use crate::plan::{Scan, Window};
-use crate::sources::Sources;
+use crate::limits::FOUND_PER_RESERVATION;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Sources, Window};
 use basics::Reservation;
-use model::{Filter, Record};
+use model::{Filter, Record, TimeRange};
 use signals::{RecordColumns, Snapshot};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -67,84 +65,75 @@ pub fn tail(snapshot: &Snapshot, request: &TailRequest, guard: &QueryGuard) -> R
     let mut answer = TailAnswer { next: request.after, ..TailAnswer::default() };
     let newest = newest_sequence(snapshot).filter(|newest| request.after.is_none_or(|after| *newest > after));
     let Some(newest) = newest else { return Ok(answer) };
-    let question = Question::compile(&request.filter)?;
-    let window = Window { range: question.time_range(), before: None, after_sequence: request.after };
-    let sources = Sources::new(snapshot, &window, &question);
+    let window = Window { after_sequence: request.after, ..Window::of(TimeRange::ALL) };
+    let scan = Scan::new(snapshot, &request.filter, window)?;
     answer.next = Some(newest);
-    let read = read(&question, &sources, window, request.backlog_max, guard).and_then(|arrived| {
-        answer.missed = arrived.missed;
-        materialise(&sources, arrived, request.records_max, &mut answer, guard)
+    let make = || Ok(Backlog { places: BinaryHeap::new(), places_max: request.backlog_max });
+    let (outputs, progress) = scan.in_any_order(guard, make)?;
+    let read = progress.result().and_then(|()| {
+        let mut places: Vec<Place> = outputs.into_iter().flatten().map(|Reverse(place)| place).collect();
+        places.sort_unstable();
+        let backlog = &places[places.len().saturating_sub(request.backlog_max)..];
+        answer.missed = progress.matched - backlog.len() as u64;
+        materialise(&scan.sources, backlog, request.records_max, &mut answer, guard)
     });
-    if let Err(stop) = read {
-        answer.cut_short = Some(stop.cut_short()?);
-    }
-    answer.has_damage = sources.has_damage();
+    answer.cut_short = read.err().map(Stop::cut_short).transpose()?;
+    answer.has_damage = scan.sources.has_damage();
     Ok(answer)
 }
 
 /// Where a record is, by its sequence.
 type Place = (u64, usize, usize);
 
-struct Arrived {
-    /// By rising sequence.
-    places: Vec<Place>,
-    missed: u64,
-    _memory: Reservation,
+/// The matches of one worker that arrived last. Older ones must be counted too, so no order of reading would save work.
+struct Backlog {
+    places: BinaryHeap<Reverse<Place>>,
+    places_max: usize,
 }
 
-fn read(
-    question: &Question,
-    sources: &Sources,
-    window: Window,
-    backlog_max: usize,
-    guard: &QueryGuard,
-) -> Result<Arrived, Stop> {
-    let mut memory = guard.reserve(0)?;
-    let mut places: BinaryHeap<Reverse<Place>> = BinaryHeap::new();
-    let mut missed = 0;
-    let mut scan = Scan::new(sources, question, window, SLICE_RECORDS).in_any_order();
-    while let Some(next) = scan.next_slice(None, guard)? {
-        guard.look()?;
-        let matches = question.matches(next.slice(), next.candidates, guard)?;
-        let (sequences, first) = (next.batch.sequences(), next.slice().rows().start);
-        if sources.is_damaged(next.source, &next.batch) {
-            scan.give_up(&next);
-            continue;
-        }
-        for row in matches.rows() {
-            if places.len() == places.capacity() && places.len() < backlog_max {
-                let wanted = places.len() + FOUND_PER_RESERVATION.max(places.len());
-                if !memory.try_grow_to((wanted * size_of::<Place>() * 2) as u64) {
-                    return Err(Stop::OUT_OF_MEMORY);
-                }
-                places.reserve_exact(wanted - places.len());
-            }
-            places.push(Reverse((sequences[first + row], next.source, first + row)));
-            if places.len() > backlog_max {
-                places.pop();
-                missed += 1;
-            }
-        }
-        scan.pass(&next, None);
+impl ParallelAccumulator for Backlog {
+    type Output = BinaryHeap<Reverse<Place>>;
+
+    fn finish(self) -> Self::Output {
+        self.places
     }
-    let mut places: Vec<Place> = places.into_iter().map(|Reverse(place)| place).collect();
-    places.sort_unstable();
-    Ok(Arrived { places, missed, _memory: memory })
+}
+
+impl Accumulator for Backlog {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.batch().sequences();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+        let sequences = matches.columns().batch().sequences();
+        for row in matches.rows() {
+            if self.places.len() == self.places.capacity() && self.places.len() < self.places_max {
+                let more = FOUND_PER_RESERVATION.max(self.places.len());
+                held.take((more * size_of::<Place>() * 2) as u64)?;
+                self.places.reserve_exact(more);
+            }
+            self.places.push(Reverse((sequences[row], matches.source, row)));
+            if self.places.len() > self.places_max {
+                self.places.pop();
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Makes the first records. One that there is no memory for comes with the next answer; when it is the only one, it is
 /// missed.
 fn materialise(
     sources: &Sources,
-    arrived: Arrived,
+    backlog: &[Place],
     records_max: usize,
     answer: &mut TailAnswer,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
     let mut memory = AnswerMemory::new(guard)?;
     let newest = answer.next;
-    answer.has_more = arrived.places.len() > records_max;
-    for (sequence, source, row) in arrived.places.into_iter().take(records_max) {
+    answer.has_more = backlog.len() > records_max;
+    for (sequence, source, row) in backlog.iter().copied().take(records_max) {
         let batch = sources.batch(source, guard)?;
         let columns = RecordColumns::of(&batch);
         match memory.expect(&columns, row, guard) {

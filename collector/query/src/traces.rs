@@ -14,8 +14,8 @@ use crate::cut_short::CutShort;
 use crate::error::QueryError;
 use crate::guard::QueryGuard;
 use crate::limits::PIPES_GRACE;
+use crate::scan::scan_all;
 use crate::search::{SearchRequest, search};
-use crate::visit::visit;
 use crate::work::Work;
 use basics::Reservation;
 use ids::{newest, slowest};
@@ -88,12 +88,12 @@ pub fn traces(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) 
     let of_any = Filter::Or(found.chosen.iter().filter_map(|chosen| of_trace(&chosen.trace_id)).collect());
     // Traces that were found in time are shown, also when it is up.
     let late_guard = guard.later(PIPES_GRACE);
-    let visited = visit(snapshot, &of_any, around, &late_guard, || Summaries::new(&request.filter))?;
+    let scan = scan_all(snapshot, &of_any, around, &late_guard, || Summaries::new(&request.filter))?;
     let mut all = Gathered::default();
-    visited.kept.into_iter().for_each(|drafts| all.absorb(drafts));
+    scan.outputs.into_iter().for_each(|drafts| all.absorb(drafts));
     answer.traces = found.chosen.iter().filter_map(|chosen| all.take(chosen.trace_id)).collect();
-    answer.cut_short = answer.cut_short.into_iter().chain(visited.cut_short).min();
-    answer.work = answer.work.and(visited.work);
+    answer.cut_short = answer.cut_short.into_iter().chain(scan.cut_short).min();
+    answer.work = answer.work.and(scan.work);
     Ok(answer)
 }
 

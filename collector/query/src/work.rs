@@ -12,8 +12,6 @@ pub struct Work {
     pub parts: u64,
     /// Parts passed over for their times or sequences.
     pub parts_outside: u64,
-    /// Parts passed over for lacking a word that each match has.
-    pub parts_without_words: u64,
     /// Row groups of the other parts.
     pub groups: u64,
     /// Row groups passed over for their times or sequences.
@@ -41,7 +39,6 @@ impl Work {
             batches: self.batches + other.batches,
             parts: self.parts + other.parts,
             parts_outside: self.parts_outside + other.parts_outside,
-            parts_without_words: self.parts_without_words + other.parts_without_words,
             groups: self.groups + other.groups,
             groups_outside: self.groups_outside + other.groups_outside,
             groups_without_words: self.groups_without_words + other.groups_without_words,

@@ -37,28 +37,12 @@ impl ValueTest for CompareNumber {
         Number::parse(text).is_some_and(|number| self.number(number))
     }
 
-    fn bool(&self, _flag: bool) -> bool {
-        false
-    }
-
     fn int(&self, number: i64) -> bool {
         self.number(Number::Int(number))
     }
 
     fn double(&self, number: f64) -> bool {
         self.number(Number::Double(number))
-    }
-
-    fn bytes(&self, _text_form: &str) -> bool {
-        false
-    }
-
-    fn structured(&self, _text_form: &str) -> bool {
-        false
-    }
-
-    fn empty(&self) -> bool {
-        false
     }
 
     fn id(&self, id: &[u8]) -> bool {
@@ -82,40 +66,12 @@ impl CompareAmount {
     }
 }
 
+/// Plain numbers never pass: their unit is unknown.
 impl ValueTest for CompareAmount {
     fn text(&self, text: &str) -> bool {
         let found = Amount::parse(text).filter(|found| found.kind == self.literal.kind);
         let ordering = found.and_then(|found| found.quantity.partial_cmp(&self.literal.quantity));
         ordering.is_some_and(|ordering| holds(self.comparison, ordering))
-    }
-
-    fn bool(&self, _flag: bool) -> bool {
-        false
-    }
-
-    /// A number without a unit may be of any.
-    fn int(&self, _number: i64) -> bool {
-        false
-    }
-
-    fn double(&self, _number: f64) -> bool {
-        false
-    }
-
-    fn bytes(&self, _text_form: &str) -> bool {
-        false
-    }
-
-    fn structured(&self, _text_form: &str) -> bool {
-        false
-    }
-
-    fn empty(&self) -> bool {
-        false
-    }
-
-    fn id(&self, _id: &[u8]) -> bool {
-        false
     }
 }
 
@@ -130,30 +86,6 @@ impl ValueTest for CompareText {
     /// UTF-8 sorts by its bytes as by its code points.
     fn text(&self, text: &str) -> bool {
         holds(self.comparison, text.cmp(&self.literal))
-    }
-
-    fn bool(&self, _flag: bool) -> bool {
-        false
-    }
-
-    fn int(&self, _number: i64) -> bool {
-        false
-    }
-
-    fn double(&self, _number: f64) -> bool {
-        false
-    }
-
-    fn bytes(&self, _text_form: &str) -> bool {
-        false
-    }
-
-    fn structured(&self, _text_form: &str) -> bool {
-        false
-    }
-
-    fn empty(&self) -> bool {
-        false
     }
 
     fn id(&self, id: &[u8]) -> bool {

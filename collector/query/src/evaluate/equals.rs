@@ -62,10 +62,6 @@ impl ValueTest for EqualsTest {
         *text_form == *self.text
     }
 
-    fn empty(&self) -> bool {
-        false
-    }
-
     fn id(&self, id: &[u8]) -> bool {
         self.id.as_deref() == Some(id)
     }

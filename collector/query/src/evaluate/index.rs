@@ -144,20 +144,13 @@ impl IndexTest {
     /// False when no message of a row group matches, as far as can be told without looking at their shapes.
     pub(crate) fn may_be_in_messages(&self, group: &StoredGroup) -> bool {
         group.has_other_messages()
-            || !self.knows_messages(group)
             || self.in_variables_only().all(|(_, needle)| may_be_in_variables(needle, group))
             || self.may_be_in_unshaped(group)
     }
 
     /// False when no string among the attributes of a row group matches.
     pub(crate) fn may_be_in_values(&self, group: &StoredGroup) -> bool {
-        let knows_values = !self.matcher.looks_behind_escapes() || group.knows_escapes_in_values();
-        !knows_values || self.may_be_in_ids(group) && group.may_hold_value_letters(&self.trigrams).unwrap_or(true)
-    }
-
-    /// False when messages of the row group may match of whose words the index does not know all.
-    fn knows_messages(&self, group: &StoredGroup) -> bool {
-        !self.matcher.looks_behind_escapes() || group.knows_escapes_in_messages()
+        self.may_be_in_ids(group) && group.may_hold_value_letters(&self.trigrams).unwrap_or(true)
     }
 
     /// False when no id of a row group matches.
@@ -217,10 +210,7 @@ impl IndexTest {
         {
             return known.clone();
         }
-        let (absent, in_unshaped) = match self.knows_messages(group) {
-            true => (self.absent_from_variables(group), self.may_be_in_unshaped(group)),
-            false => (0, group.has_unshaped()),
-        };
+        let (absent, in_unshaped) = (self.absent_from_variables(group), self.may_be_in_unshaped(group));
         let is_out = self.in_variables_only().any(|(number, _)| absent & 1 << number != 0) && !in_unshaped;
         let verdicts = if is_out { None } else { self.verdicts(group, guard) };
         let known = InGroup { absent, in_unshaped, is_out, verdicts };

@@ -93,33 +93,8 @@ macro_rules! strings_only {
                 self.is_in(text)
             }
 
-            fn bool(&self, _flag: bool) -> bool {
-                false
-            }
-
-            fn int(&self, _number: i64) -> bool {
-                false
-            }
-
-            fn double(&self, _number: f64) -> bool {
-                false
-            }
-
-            fn bytes(&self, _text_form: &str) -> bool {
-                false
-            }
-
             fn structured(&self, text_form: &str) -> bool {
                 any_string(text_form, |text| self.is_in(text))
-            }
-
-            fn empty(&self) -> bool {
-                false
-            }
-
-            /// Hexadecimal digits alone are no address.
-            fn id(&self, _id: &[u8]) -> bool {
-                false
             }
         }
     };

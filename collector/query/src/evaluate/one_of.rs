@@ -81,10 +81,6 @@ impl ValueTest for OneOfTest {
         self.texts.contains(text_form)
     }
 
-    fn empty(&self) -> bool {
-        false
-    }
-
     fn id(&self, id: &[u8]) -> bool {
         self.ids.contains(id)
     }

@@ -149,10 +149,6 @@ impl ValueTest for TextTest {
         any_string(text_form, |text| self.matcher.is_match(text))
     }
 
-    fn empty(&self) -> bool {
-        false
-    }
-
     fn id(&self, id: &[u8]) -> bool {
         self.matcher.is_match(&hexadecimal(id))
     }

@@ -10,25 +10,46 @@ use arrow_array::{Array, StringArray};
 use model::{Value, ValueKind};
 use parts::{StringColumn, Strings, Texts};
 
-/// An operator with its right-hand side. Absent fields are never put to it.
+/// An operator with its right-hand side. Absent fields are never put to it. A value fails unless the operator
+/// implements the method for its type.
 pub(crate) trait ValueTest {
     /// A string.
     fn text(&self, text: &str) -> bool;
+
     /// A bool.
-    fn bool(&self, flag: bool) -> bool;
+    fn bool(&self, _flag: bool) -> bool {
+        false
+    }
+
     /// An integer.
-    fn int(&self, number: i64) -> bool;
+    fn int(&self, _number: i64) -> bool {
+        false
+    }
+
     /// A double.
-    fn double(&self, number: f64) -> bool;
+    fn double(&self, _number: f64) -> bool {
+        false
+    }
+
     /// Bytes, in their text form.
-    fn bytes(&self, text_form: &str) -> bool;
+    fn bytes(&self, _text_form: &str) -> bool {
+        false
+    }
+
     /// An array or map, in its text form.
-    fn structured(&self, text_form: &str) -> bool;
+    fn structured(&self, _text_form: &str) -> bool {
+        false
+    }
+
     /// An attribute that was sent without a value.
-    fn empty(&self) -> bool;
+    fn empty(&self) -> bool {
+        false
+    }
 
     /// A trace or span id, which is a string of lower-case hexadecimal digits.
-    fn id(&self, id: &[u8]) -> bool;
+    fn id(&self, _id: &[u8]) -> bool {
+        false
+    }
 
     /// The bytes of the only id that passes; `None` when others may pass.
     fn only_id(&self) -> Option<&[u8]> {

@@ -21,17 +21,11 @@ fn exported(
     let mut rows = Vec::new();
     for _ in 0..3_000 {
         let mut taken = 0;
-        let answer = export_in_slices(
-            snapshot,
-            &request,
-            &guard(),
-            &mut |row| {
-                rows.push(row);
-                taken += 1;
-                if taken == at_once { ControlFlow::Break(ExportEnd::Enough) } else { ControlFlow::Continue(()) }
-            },
-            slice_records,
-        );
+        let answer = export(snapshot, &request, &guard().in_slices_of(slice_records), &mut |row| {
+            rows.push(row);
+            taken += 1;
+            if taken == at_once { ControlFlow::Break(ExportEnd::Enough) } else { ControlFlow::Continue(()) }
+        });
         let answer = answer.unwrap();
         assert_eq!(answer.records, taken as u64);
         assert!(answer.cut_short.is_none() || answer.next.is_some());

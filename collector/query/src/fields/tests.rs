@@ -22,7 +22,7 @@ proptest! {
         world in world(), filter in generate::filter(), range in range(), records_max in 1..40usize, slice_records in 1..12usize,
     ) {
         let request = FieldsRequest { filter: filter.clone(), range, records_max };
-        let answer = fields_in_slices(&world.snapshot, &request, &patient_guard(), slice_records).unwrap();
+        let answer = fields(&world.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
         let mut all = matching(&world, &filter);
         all.retain(|record| range.contains(record.position.time));
         let sample = &all[..all.len().min(records_max)];

@@ -12,8 +12,8 @@ use super::question::{equals, of_service, one_of};
 use super::releases::Release;
 use super::shared::{SAMPLE_RECORDS, Shared, shared};
 use crate::error::QueryError;
+use crate::scan::scan_all;
 use crate::services::{Figures, NodeKind};
-use crate::visit::visit;
 use basics::Timestamp;
 use model::{Amount, Filter, Record, Signal, SpanKind, TimeRange, TraceId};
 use signals::Snapshot;
@@ -162,18 +162,18 @@ pub(super) fn faults(
     releases: &[Release],
 ) -> Result<Vec<Fault>, QueryError> {
     let grid = inquiry.grid;
-    let visited = visit(spans, &Filter::All, inquiry.window(), inquiry.guard, || Ok(Operations::new(grid)))?;
-    if !inquiry.count(visited.scanned, visited.cut_short, visited.work) {
+    let scan = scan_all(spans, &Filter::All, inquiry.window(), inquiry.guard, || Ok(Operations::new(grid)))?;
+    if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
         return Ok(Vec::new());
     }
     let mut all: HashMap<Operation, Course> = HashMap::new();
-    for (operation, course) in visited.kept.into_iter().flatten() {
+    for (operation, course) in scan.outputs.into_iter().flatten() {
         all.entry(operation).or_default().absorb(course);
     }
     let candidates = candidates(&all, inquiry.range_from());
     let traces = read_traces(inquiry, spans, &candidates)?;
     let mut drafts = merged(candidates.iter().flat_map(|candidate| followed(candidate, &traces, &all)).collect());
-    drop((all, visited.memory));
+    drop((all, scan.memory));
     drafts.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     inquiry.limit(&mut drafts);
     let mut faults = Vec::new();
@@ -365,12 +365,12 @@ fn measured(
         end: grid.time_of(draft.episode.until).min(inquiry.request.range.end),
     };
     let measure = Measure { during, slow_nanos: draft.slow_nanos, is_about_failures: draft.has_failures };
-    let visited = visit(spans, &filter, window, inquiry.guard, || Ok(Measuring::new(measure)))?;
-    if !inquiry.count(visited.scanned, visited.cut_short, visited.work) {
+    let scan = scan_all(spans, &filter, window, inquiry.guard, || Ok(Measuring::new(measure)))?;
+    if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
         return Ok(None);
     }
     let mut measured = Measured::default();
-    visited.kept.iter().for_each(|kept| measured.absorb(kept));
+    scan.outputs.iter().for_each(|kept| measured.absorb(kept));
     // Traces of an episode may also lead to what is always so.
     let times = measured.first.zip(measured.last).filter(|_| is_clear(measured.within, measured.outside));
     // It may have ended in the range's first cell, and yet before the range.

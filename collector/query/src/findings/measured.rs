@@ -1,11 +1,9 @@
 //! Exact figures of some work before an episode and during it.
 
 use super::episodes::Cell;
-use crate::evaluate::{Mask, Slice};
 use crate::guard::{QueryGuard, Stop};
-use crate::pipeline::Held;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
 use crate::services::Requests;
-use crate::visit::Visitor;
 use basics::Timestamp;
 use model::{SpanStatus, TimeRange};
 use signals::RecordColumns;
@@ -66,13 +64,15 @@ impl Measured {
     }
 }
 
-impl Visitor for Measuring {
-    type Kept = Measured;
+impl ParallelAccumulator for Measuring {
+    type Output = Measured;
 
     fn finish(self) -> Measured {
         self.measured
     }
+}
 
+impl Accumulator for Measuring {
     fn touch(&self, columns: RecordColumns<'_>) {
         columns.batch().times();
         if let Some(spans) = columns.spans() {
@@ -81,13 +81,13 @@ impl Visitor for Measuring {
         }
     }
 
-    fn visit(&mut self, slice: Slice<'_>, matches: Mask, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let columns = slice.columns();
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let (times, start) = (columns.batch().times(), slice.rows().start);
+        let times = columns.batch().times();
         let Measure { during, slow_nanos, is_about_failures } = self.measure;
         guard.spend(matches.count() * 4)?;
-        for row in matches.rows().map(|row| start + row) {
+        for row in matches.rows() {
             let (time, nanos) = (times[row], spans.durations()[row]);
             let is_failed = spans.status(row) == SpanStatus::Error;
             let is_slow = slow_nanos.is_some_and(|slow| nanos >= slow);

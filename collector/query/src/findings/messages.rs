@@ -5,12 +5,10 @@ use super::episodes::{CELLS, Cell, Episode, Grid, episodes};
 use super::question::{of_service, of_shape};
 use super::shared::{SAMPLE_RECORDS, Shared, shared};
 use crate::error::QueryError;
-use crate::evaluate::{Mask, Slice};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
-use crate::pipeline::Held;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, scan_all};
 use crate::traces::UNNAMED_SERVICE;
-use crate::visit::{Visitor, visit};
 use basics::Timestamp;
 use model::{Filter, Record, Signal, TimeRange, ValueKind};
 use signals::{RecordColumns, Snapshot};
@@ -70,12 +68,12 @@ pub(super) fn new_patterns(
 ) -> Result<Vec<NewPattern>, QueryError> {
     let Some(trouble) = inquiry.parse(TROUBLE, Signal::Logs) else { return Ok(Vec::new()) };
     let grid = inquiry.grid;
-    let visited = visit(logs, &trouble, inquiry.window(), inquiry.guard, || Ok(Messages::new(grid)))?;
-    if !inquiry.count(visited.scanned, visited.cut_short, visited.work) {
+    let scan = scan_all(logs, &trouble, inquiry.window(), inquiry.guard, || Ok(Messages::new(grid)))?;
+    if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
         return Ok(Vec::new());
     }
     let mut all: HashMap<Key, Seen> = HashMap::new();
-    for (key, seen) in visited.kept.into_iter().flatten() {
+    for (key, seen) in scan.outputs.into_iter().flatten() {
         all.entry(key).or_default().absorb(&seen);
     }
     let mut fresh: Vec<(i64, Episode, Key, Seen)> = Vec::new();
@@ -238,7 +236,7 @@ impl Seen {
     }
 }
 
-/// What one hand has seen.
+/// What one worker has seen.
 struct Messages {
     grid: Grid,
     splitter: Splitter,
@@ -267,13 +265,15 @@ impl Messages {
     }
 }
 
-impl Visitor for Messages {
-    type Kept = Vec<(Key, Seen)>;
+impl ParallelAccumulator for Messages {
+    type Output = Vec<(Key, Seen)>;
 
-    fn finish(mut self) -> Self::Kept {
+    fn finish(mut self) -> Self::Output {
         self.places.into_iter().map(|(key, place)| (key, std::mem::take(&mut self.seen[place]))).collect()
     }
+}
 
+impl Accumulator for Messages {
     fn touch(&self, columns: RecordColumns<'_>) {
         let batch = columns.batch();
         batch.times();
@@ -283,11 +283,11 @@ impl Visitor for Messages {
         columns.body();
     }
 
-    fn visit(&mut self, slice: Slice<'_>, matches: Mask, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (columns, start) = (slice.columns(), slice.rows().start);
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
         let batch = columns.batch();
         let numbers = batch.group().zip(batch.shapes());
-        for row in matches.rows().map(|row| start + row) {
+        for row in matches.rows() {
             guard.spend(16)?;
             let time = batch.times()[row];
             let Some(cell) = self.grid.cell_of(time).filter(|_| columns.body_kind(row) != ValueKind::Empty) else {

@@ -3,12 +3,10 @@
 //! An operation is a service, a kind of span and a name.
 
 use super::episodes::{CELLS, Cell, Grid};
-use crate::evaluate::{Mask, Slice};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
-use crate::pipeline::Held;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
 use crate::traces::UNNAMED_SERVICE;
-use crate::visit::Visitor;
 use model::{SpanKind, SpanStatus};
 use signals::RecordColumns;
 use std::collections::{BTreeMap, HashMap};
@@ -22,7 +20,7 @@ pub(super) struct Operation {
     pub(super) name: Box<str>,
 }
 
-/// Operations that one hand tells apart. Names with an id in each are beyond counting; the work is then that of the service.
+/// Operations that one worker tells apart. Names with an id in each are beyond counting; the work is then that of the service.
 const OPERATIONS_MAX: usize = 4_096;
 /// Slower than usual is what takes so many times as long as nearly all of it does in calm times,
 const TIMES_SLOWER: i64 = 3;
@@ -138,7 +136,7 @@ fn rounded_up(nanos: i64) -> i64 {
     nanos.saturating_add(step - 1) / step * step
 }
 
-/// What one hand has seen.
+/// What one worker has seen.
 pub(super) struct Operations {
     grid: Grid,
     places: HashMap<Operation, usize>,
@@ -164,14 +162,16 @@ impl Operations {
     }
 }
 
-impl Visitor for Operations {
-    type Kept = Vec<(Operation, Course)>;
+impl ParallelAccumulator for Operations {
+    type Output = Vec<(Operation, Course)>;
 
-    fn finish(mut self) -> Self::Kept {
+    fn finish(mut self) -> Self::Output {
         let courses = &mut self.courses;
         self.places.into_iter().map(|(operation, place)| (operation, std::mem::take(&mut courses[place]))).collect()
     }
+}
 
+impl Accumulator for Operations {
     fn touch(&self, columns: RecordColumns<'_>) {
         let batch = columns.batch();
         batch.times();
@@ -185,15 +185,15 @@ impl Visitor for Operations {
         }
     }
 
-    fn visit(&mut self, slice: Slice<'_>, matches: Mask, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let columns = slice.columns();
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let (batch, start) = (columns.batch(), slice.rows().start);
+        let batch = columns.batch();
         let (times, durations, streams) = (batch.times(), spans.durations(), batch.stream_indexes());
         guard.spend(matches.count() * 32)?;
         // A slice has few operations, and each is looked up once by its whole name.
         let mut known: HashMap<(u32, u8, &str), usize> = HashMap::new();
-        for row in matches.rows().map(|row| start + row) {
+        for row in matches.rows() {
             let Some(cell) = self.grid.cell_of(times[row]) else { continue };
             let (stream, kind, name) = (streams[row], spans.kinds()[row], columns.body().value(row));
             let place = match known.get(&(stream, kind, name)) {

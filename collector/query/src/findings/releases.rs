@@ -5,11 +5,9 @@ use super::Inquiry;
 use super::episodes::{CELLS, Grid};
 use super::question::{equals, of_service};
 use crate::error::QueryError;
-use crate::evaluate::{Mask, Slice};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
-use crate::pipeline::Held;
-use crate::visit::{Visitor, visit};
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, scan_all};
 use basics::Timestamp;
 use model::{Filter, Value};
 use signals::{RecordColumns, Snapshot};
@@ -59,12 +57,12 @@ pub(super) fn course(inquiry: &mut Inquiry<'_>, logs: &Snapshot, spans: &Snapsho
 fn versions(inquiry: &mut Inquiry<'_>, snapshot: &Snapshot) -> Result<(First, [bool; CELLS]), QueryError> {
     let grid = inquiry.grid;
     let make = || Ok(Versions { grid, first: First::new(), heard: [false; CELLS] });
-    let visited = visit(snapshot, &Filter::All, inquiry.window(), inquiry.guard, make)?;
+    let scan = scan_all(snapshot, &Filter::All, inquiry.window(), inquiry.guard, make)?;
     let (mut all, mut heard) = (First::new(), [false; CELLS]);
-    if !inquiry.count(visited.scanned, visited.cut_short, visited.work) {
+    if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
         return Ok((all, heard));
     }
-    for versions in visited.kept {
+    for versions in scan.outputs {
         heard.iter_mut().zip(versions.heard).for_each(|(own, other)| *own |= other);
         for (key, time) in versions.first {
             all.entry(key).and_modify(|first| *first = time.min(*first)).or_insert(time);
@@ -99,25 +97,27 @@ struct Versions {
     heard: [bool; CELLS],
 }
 
-impl Visitor for Versions {
-    type Kept = Versions;
+impl ParallelAccumulator for Versions {
+    type Output = Versions;
 
     fn finish(self) -> Versions {
         self
     }
+}
 
+impl Accumulator for Versions {
     fn touch(&self, columns: RecordColumns<'_>) {
         columns.batch().times();
         columns.batch().stream_indexes();
     }
 
-    fn visit(&mut self, slice: Slice<'_>, matches: Mask, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (batch, start) = (slice.columns().batch(), slice.rows().start);
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let batch = matches.columns().batch();
         let (times, streams) = (batch.times(), batch.stream_indexes());
         guard.spend(matches.count())?;
         // Few streams have many records: names are looked up once for each.
         let mut firsts: HashMap<u32, i64> = HashMap::new();
-        for row in matches.rows().map(|row| start + row) {
+        for row in matches.rows() {
             if let Some(cell) = self.grid.cell_of(times[row]) {
                 self.heard[cell] = true;
             }

@@ -17,7 +17,7 @@ proptest! {
         prop_assume!(!range.is_empty());
         let bucket = TimeStep::utc(Duration::from_nanos(width));
         let request = PatternsRequest { filter: filter.clone(), range, count, bucket, now: NOW };
-        let answer = patterns_in_slices(&world.snapshot, &request, &patient_guard(), slice_records).unwrap();
+        let answer = patterns(&world.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
         let mut found = matching(&world, &filter);
         found.retain(|record| range.contains(record.position.time));
         prop_assert_eq!(answer.matched, found.len() as u64);

@@ -7,17 +7,13 @@
 //! the last before the upper one: for all other hits these are nearer. So one reading of the store finds all of them.
 
 use super::cell::Cell;
-use super::gather::Road;
-use super::held::Held;
-use super::view::{Row, View};
-use crate::error::QueryError;
-use crate::evaluate::Question;
+use super::gather::make_rows;
+use super::view::{Row, View, touch_position};
 use crate::guard::{QueryGuard, Stop};
 use crate::newest::Found;
-use crate::plan::{Scan, Window};
-use crate::sources::Sources;
-use model::{Field, Filter, RecordPosition, Stream, TimeRange, Value};
-use signals::Snapshot;
+use crate::scan::{Accumulator, Held, Matches, Scan};
+use model::{Field, RecordPosition, Stream, Value};
+use signals::RecordColumns;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 use std::sync::Arc;
@@ -29,16 +25,17 @@ pub(crate) struct Sides {
     pub(crate) after: usize,
 }
 
-/// Where the context is looked for.
+/// Collects the records around some hits.
 pub(crate) struct Surroundings {
-    question: Question,
-    window: Window,
-    /// Only records of the hit's own stream are around it.
-    is_of_stream: bool,
+    hits: Vec<Row>,
+    sides: Sides,
+    timelines: Vec<Timeline>,
+    /// For each stream of a source, its place in `timelines`.
+    places_by_source: HashMap<usize, Vec<Option<usize>>>,
 }
 
 /// The hits of one stream.
-struct Lane {
+struct Timeline {
     /// `None` where the stream does not matter.
     stream: Option<Arc<Stream>>,
     /// Oldest first.
@@ -56,69 +53,50 @@ struct Gap {
     before: BinaryHeap<Reverse<Found>>,
 }
 
-impl Surroundings {
-    pub(crate) fn new() -> Result<Surroundings, QueryError> {
-        Surroundings::within(TimeRange::ALL, true)
+impl Accumulator for Surroundings {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        touch_position(columns);
+        columns.batch().stream_indexes();
     }
 
-    /// The same in a range of times, and of all streams together where the stream does not matter.
-    pub(crate) fn within(range: TimeRange, is_of_stream: bool) -> Result<Surroundings, QueryError> {
-        let window = Window { range, before: None, after_sequence: None };
-        Ok(Surroundings { question: Question::compile(&Filter::All)?, window, is_of_stream })
-    }
-
-    pub(crate) fn sources(&self, snapshot: &Snapshot) -> Sources {
-        Sources::new(snapshot, &self.window, &self.question)
-    }
-
-    /// The hits and what is around them.
-    pub(crate) fn around(
-        &self,
-        sources: &Sources,
-        hits: Vec<Row>,
-        sides: Sides,
-        slice_records: usize,
-        held: &mut Held<'_>,
-        guard: &QueryGuard,
-    ) -> Result<Vec<Row>, Stop> {
-        let mut lanes = lanes_of(&hits, self.is_of_stream);
-        let mut scan = Scan::new(sources, &self.question, self.window, slice_records);
-        let mut lanes_by_source: HashMap<usize, Vec<Option<usize>>> = HashMap::new();
-        while let Some(next) = scan.next_slice(None, guard)? {
-            guard.look()?;
-            held.read_from(next.source);
-            let batch = &next.batch;
-            let (times, sequences, streams) = (batch.times(), batch.sequences(), batch.stream_indexes());
-            debug_assert_eq!(times.len(), sequences.len());
-            if sources.is_damaged(next.source, batch) {
-                scan.give_up(&next);
-                continue;
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let batch = matches.columns().batch();
+        let places = match self.places_by_source.get(&matches.source) {
+            Some(places) => places,
+            None => {
+                held.take((batch.streams().len() * 2 * size_of::<Option<usize>>()) as u64)?;
+                let places = batch.streams().iter().map(|stream| timeline_of(&self.timelines, stream)).collect();
+                self.places_by_source.entry(matches.source).or_insert(places)
             }
-            let known = match lanes_by_source.get(&next.source) {
-                Some(known) => known,
-                None => {
-                    held.take((batch.streams().len() * 2 * size_of::<Option<usize>>()) as u64)?;
-                    let found = batch.streams().iter().map(|stream| lane_of(&lanes, stream)).collect();
-                    lanes_by_source.entry(next.source).or_insert(found)
-                }
-            };
-            let first = next.slice().rows().start;
-            guard.spend(next.slice().len())?;
-            for row in next.candidates.rows() {
-                let row = first + row;
-                let Some(lane) = known[streams[row] as usize] else { continue };
-                let found = Found { position: batch.position(row), source: next.source, row };
-                lanes[lane].offer(found, sides, held)?;
-            }
-            scan.pass(&next, None);
-            if scan.frontier().is_some_and(|frontier| lanes.iter().all(|lane| lane.is_done(frontier, sides))) {
-                break;
-            }
+        };
+        guard.spend(matches.slice.len())?;
+        let streams = batch.stream_indexes();
+        for row in matches.rows() {
+            let Some(place) = places[streams[row] as usize] else { continue };
+            self.timelines[place].offer(matches.found(row), self.sides, held)?;
         }
-        let mut found: Vec<Found> = lanes.into_iter().flat_map(Lane::into_found).collect();
+        Ok(())
+    }
+
+    fn wants_more(&mut self, frontier: Option<RecordPosition>, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(frontier
+            .is_some_and(|frontier| self.timelines.iter().any(|timeline| !timeline.is_done(frontier, self.sides))))
+    }
+}
+
+impl Surroundings {
+    /// With `is_of_stream`, only records of a hit's own stream surround it.
+    pub(crate) fn new(hits: Vec<Row>, sides: Sides, is_of_stream: bool) -> Surroundings {
+        Surroundings { timelines: timelines_of(&hits, is_of_stream), hits, sides, places_by_source: HashMap::new() }
+    }
+
+    /// Returns the hits and the records of the scan around them.
+    pub(crate) fn read(mut self, scan: &Scan, held: &mut Held<'_>, guard: &QueryGuard) -> Result<Vec<Row>, Stop> {
+        let progress = scan.newest_first(&mut self, guard);
+        progress.result()?;
+        let mut found: Vec<Found> = self.timelines.into_iter().flat_map(Timeline::into_found).collect();
         found.sort_unstable_by_key(|found| Reverse(found.position));
         found.dedup();
-        let road = Road { question: &self.question, sources, steps: &[] };
         let is_hit = Arc::new(Field::Attribute("is_hit".into()));
         let mark = |rows: &mut Vec<Row>, flag: bool| {
             for row in rows {
@@ -127,9 +105,9 @@ impl Surroundings {
                 row.made = view.made;
             }
         };
-        let mut rows = road.make_rows(&found, held, guard)?;
+        let mut rows = make_rows(&scan.sources, &[], &found, held, guard)?;
         mark(&mut rows, false);
-        let mut hits = hits;
+        let mut hits = self.hits;
         mark(&mut hits, true);
         rows.append(&mut hits);
         rows.sort_by_key(|row| Reverse(row.position));
@@ -137,31 +115,31 @@ impl Surroundings {
     }
 }
 
-fn lanes_of(hits: &[Row], is_of_stream: bool) -> Vec<Lane> {
-    let mut lanes: Vec<Lane> = Vec::new();
+fn timelines_of(hits: &[Row], is_of_stream: bool) -> Vec<Timeline> {
+    let mut timelines: Vec<Timeline> = Vec::new();
     for row in hits {
         let Some(record) = &row.record else { continue };
-        let lane = match lane_of(&lanes, &record.stream) {
-            Some(lane) => lane,
+        let timeline = match timeline_of(&timelines, &record.stream) {
+            Some(timeline) => timeline,
             None => {
                 let stream = is_of_stream.then(|| record.stream.clone());
-                lanes.push(Lane { stream, hits: Vec::new(), gaps: Vec::new() });
-                lanes.len() - 1
+                timelines.push(Timeline { stream, hits: Vec::new(), gaps: Vec::new() });
+                timelines.len() - 1
             }
         };
-        lanes[lane].hits.push(record.position);
+        timelines[timeline].hits.push(record.position);
     }
-    for lane in &mut lanes {
-        lane.hits.sort_unstable();
-        lane.gaps.resize_with(lane.hits.len() + 1, Gap::default);
+    for timeline in &mut timelines {
+        timeline.hits.sort_unstable();
+        timeline.gaps.resize_with(timeline.hits.len() + 1, Gap::default);
     }
-    lanes
+    timelines
 }
 
-fn lane_of(lanes: &[Lane], stream: &Arc<Stream>) -> Option<usize> {
-    lanes
-        .iter()
-        .position(|lane| lane.stream.as_ref().is_none_or(|own| Arc::ptr_eq(own, stream) || is_same(own, stream)))
+fn timeline_of(timelines: &[Timeline], stream: &Arc<Stream>) -> Option<usize> {
+    timelines.iter().position(|timeline| {
+        timeline.stream.as_ref().is_none_or(|own| Arc::ptr_eq(own, stream) || is_same(own, stream))
+    })
 }
 
 /// A stream that holds NaN is not equal to itself; its text is.
@@ -170,7 +148,7 @@ fn is_same(left: &Stream, right: &Stream) -> bool {
     is_equal(left, right) || !is_equal(left, left) && format!("{left:?}") == format!("{right:?}")
 }
 
-impl Lane {
+impl Timeline {
     fn offer(&mut self, found: Found, sides: Sides, held: &mut Held<'_>) -> Result<(), Stop> {
         let upper = self.hits.partition_point(|hit| *hit < found.position);
         if self.hits.get(upper) == Some(&found.position) {

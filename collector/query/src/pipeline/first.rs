@@ -1,17 +1,20 @@
 //! `| sort by duration desc | limit 20`: the first rows of an order, without the others.
 //!
 //! Of a record only what it is sorted by is read; the others of its fields when it is known to be one of the first.
+//! Workers pool their candidates after each slice, so that each rules out as many records as a single worker would.
 
 use super::cell::Cell;
-use super::held::Held;
 use super::sort::{by_key, by_keys, bytes_of, ranked};
 use super::view::View;
 use crate::evaluate::Mask;
 use crate::guard::{QueryGuard, Stop};
 use crate::newest::Found;
+use crate::scan::Held;
+use basics::Reservation;
 use model::{Field, RecordField, SortKey};
 use signals::RecordColumns;
 use std::cmp::{Ordering, Reverse};
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// The first records so far, and some that stood before others until better ones came.
 #[derive(Debug)]
@@ -21,6 +24,16 @@ pub(crate) struct First {
     found: Vec<Ranked>,
     /// The last of those that are wanted, once there were so many: what is not before it is none of them.
     last: Option<Ranked>,
+    pool: Arc<Mutex<CandidatePool>>,
+}
+
+/// The candidates of all workers.
+#[derive(Debug, Default)]
+pub(crate) struct CandidatePool {
+    found: Vec<Ranked>,
+    /// The strictest [`First::last`] so far.
+    last: Option<Ranked>,
+    memory: Option<Reservation>,
 }
 
 type Ranked = (Vec<Cell>, Found);
@@ -29,8 +42,8 @@ type Ranked = (Vec<Cell>, Found);
 const SLACK: usize = 8;
 
 impl First {
-    pub(crate) fn new(keys: &[SortKey], wanted: usize) -> First {
-        First { keys: keys.to_vec(), wanted, found: Vec::new(), last: None }
+    pub(crate) fn new(keys: &[SortKey], wanted: usize, pool: Arc<Mutex<CandidatePool>>) -> First {
+        First { keys: keys.to_vec(), wanted, found: Vec::new(), last: None, pool }
     }
 
     pub(crate) fn fields(&self) -> Vec<Field> {
@@ -62,7 +75,7 @@ impl First {
         guard: &QueryGuard,
         held: &mut Held<'_>,
     ) -> Result<bool, Stop> {
-        if self.found.len() >= self.wanted.saturating_add(self.wanted / 2).saturating_add(SLACK) {
+        if self.found.len() >= self.found_max() {
             self.settle(held);
         }
         let Some((key, others)) = self.keys.split_first() else { return Ok(false) };
@@ -90,6 +103,40 @@ impl First {
         self.found.pop();
     }
 
+    /// Moves this worker's candidates to the pool, and learns from it which records are ruled out.
+    pub(crate) fn exchange(&mut self, held: &mut Held<'_>) {
+        let pool = self.pool.clone();
+        let mut pool = pool.lock().unwrap_or_else(PoisonError::into_inner);
+        if pool.found.len() + self.found.len() >= self.found_max() {
+            self.settle_with(&mut pool, held);
+        }
+        self.last =
+            self.last.take().into_iter().chain(pool.last.take()).min_by(|left, right| compare(&self.keys, left, right));
+        pool.last.clone_from(&self.last);
+        if self.found.is_empty() {
+            return;
+        }
+        let mut memory = held.split(self.found.iter().map(|(cells, _)| bytes_of::<Found>(cells)).sum());
+        if let Some(pooled) = pool.memory.take() {
+            memory.absorb(pooled);
+        }
+        pool.memory = Some(memory);
+        pool.found.append(&mut self.found);
+    }
+
+    fn found_max(&self) -> usize {
+        self.wanted.saturating_add(self.wanted / 2).saturating_add(SLACK)
+    }
+
+    /// Takes the candidates out of the pool, and keeps the first of them and of its own.
+    fn settle_with(&mut self, pool: &mut CandidatePool, held: &mut Held<'_>) {
+        self.found.append(&mut pool.found);
+        if let Some(memory) = pool.memory.take() {
+            held.absorb(memory);
+        }
+        self.settle(held);
+    }
+
     fn settle(&mut self, held: &mut Held<'_>) {
         self.found.sort_unstable_by(|left, right| compare(&self.keys, left, right));
         let behind = self.found.drain(self.wanted.min(self.found.len())..);
@@ -97,9 +144,10 @@ impl First {
         self.last = self.found.last().filter(|_| self.found.len() == self.wanted).cloned();
     }
 
-    /// The first records, in their order.
+    /// The first records of all workers, in their order.
     pub(crate) fn into_sorted(mut self, held: &mut Held<'_>) -> Vec<Found> {
-        self.settle(held);
+        let mut pool = std::mem::take(&mut *self.pool.lock().unwrap_or_else(PoisonError::into_inner));
+        self.settle_with(&mut pool, held);
         self.found.into_iter().map(|(_, found)| found).collect()
     }
 }

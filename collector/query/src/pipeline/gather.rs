@@ -1,28 +1,34 @@
-//! From the store to the first pipe that looks at more than one row.
+//! Scans the store into the first pipe that looks at more than one row.
+//!
+//! Pipes that group or sort take records in any order: each worker fills its own [`Target`], and these are merged. All
+//! other pipes want the newest records.
+//!
+//! Start at [`gather`].
 
-use super::first::First;
-use super::held::Held;
-use super::patterns::Patterns;
+use super::first::{CandidatePool, First};
+use super::groups::Groups;
 use super::sort::Sorter;
-use super::stats::Stats;
 use super::step::{Reads, Step, run_all};
-use super::top::Top;
+use super::tally::Tables;
 use super::view::{Row, View};
-use crate::evaluate::{Mask, Question};
+use super::{PipelineRequest, Plan, groups_of, rate_range};
+use crate::error::QueryError;
+use crate::evaluate::Mask;
 use crate::found_rows::FoundRows;
 use crate::guard::{QueryGuard, Stop};
+use crate::limits::{CONTEXT_HITS_MAX, PIPES_GRACE};
 use crate::newest::{Found, Newest};
-use crate::plan::Scan;
-use crate::sources::Sources;
-use model::{Field, RecordPosition, TimeStep};
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, Sources};
+use model::{Pipe, RecordPosition, TimeRange};
 use signals::RecordColumns;
 use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
 
-/// What becomes of the rows.
+/// The state of the pipe that the records go into.
 #[derive(Debug)]
-pub(crate) enum Sink {
+pub(super) enum Target {
     Groups(Groups),
-    /// All of them, sorted.
+    /// All records, sorted.
     Sort(Sorter),
     /// The first ones of an order.
     First(First),
@@ -30,271 +36,288 @@ pub(crate) enum Sink {
     Newest(Newest),
 }
 
-/// A pipe that makes one row of many.
-#[derive(Debug)]
-pub(crate) enum Groups {
-    Stats(Box<Stats>),
-    Top(Box<Top>),
-    Patterns(Box<Patterns>),
-}
-
-impl Groups {
-    pub(crate) fn fields(&self) -> Vec<Field> {
-        match self {
-            Groups::Stats(stats) => stats.fields(),
-            Groups::Top(top) => top.fields(),
-            Groups::Patterns(patterns) => patterns.fields(),
+/// Runs the scan and returns the targets, to be merged by [`merge`]. Only records that passed the steps count as matched.
+pub(super) fn gather(
+    scan: &mut Scan,
+    plan: &mut Plan,
+    request: &PipelineRequest,
+    guard: &QueryGuard,
+) -> Result<(Vec<Target>, Progress), QueryError> {
+    let template = TargetTemplate {
+        pipes: &plan.rest,
+        rows_max: request.rows_max.saturating_add(1),
+        rate_range: rate_range(scan.range(), request.now),
+        tables: Tables::default(),
+        candidates: Arc::default(),
+    };
+    let (mut targets, mut from_rollups) = (Vec::new(), Progress::default());
+    match template.target()? {
+        target @ Target::Newest(_) => {
+            let mut feed = Feed::new(std::mem::take(&mut plan.steps), target);
+            let progress = scan.newest_first(&mut feed, guard);
+            plan.steps = feed.steps;
+            return Ok((vec![feed.target], Progress { matched: feed.matched, ..progress }));
         }
-    }
-
-    /// What may be counted in advance: the fields that are read, and the buckets of time; `None` for what needs each record.
-    pub(crate) fn counted_by(&self) -> Option<(Vec<Field>, Vec<TimeStep>)> {
-        match self {
-            Groups::Stats(stats) if stats.counts_rows() => Some((stats.fields_beside_steps(), stats.steps().collect())),
-            Groups::Top(top) => Some((top.fields(), Vec::new())),
-            Groups::Stats(_) | Groups::Patterns(_) => None,
-        }
-    }
-
-    /// Adds a row that stands for many; only where they may be counted in advance.
-    pub(crate) fn add_alike(
-        &mut self,
-        view: &View<'_>,
-        rows: u64,
-        guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<(), Stop> {
-        match self {
-            Groups::Stats(stats) => stats.add(view, rows, guard, held),
-            Groups::Top(top) => top.add(view, rows, guard, held),
-            Groups::Patterns(_) => unreachable!("patterns need each record"),
-        }
-    }
-
-    /// Adds the rows of a rollup, each of which stands for so many records; only where they may be counted in advance.
-    pub(crate) fn add_counted(
-        &mut self,
-        columns: RecordColumns<'_>,
-        counts: &[u64],
-        guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<(), Stop> {
-        match self {
-            Groups::Stats(stats) => stats.add_counted(columns, counts, guard, held),
-            Groups::Top(top) => top.add_counted(columns, counts, guard, held),
-            Groups::Patterns(_) => unreachable!("patterns need each record"),
-        }
-    }
-
-    pub(crate) fn add(&mut self, view: &View<'_>, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        match self {
-            Groups::Stats(stats) => stats.add(view, 1, guard, held),
-            Groups::Top(top) => top.add(view, 1, guard, held),
-            Groups::Patterns(patterns) => patterns.add(view, guard, held),
-        }
-    }
-
-    /// Counts records that no pipe has changed, all at a time. False when they must be added one by one.
-    fn add_stored(
-        &mut self,
-        columns: RecordColumns<'_>,
-        first: usize,
-        records: Mask,
-        guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<bool, Stop> {
-        match self {
-            Groups::Top(top) => top.add_stored(columns, first, records, guard, held),
-            Groups::Stats(stats) => stats.add_stored(columns, first, records, guard, held),
-            Groups::Patterns(_) => Ok(false),
-        }
-    }
-
-    /// Counts what was only noted so far; what fails has lost some of it. A hand that another one is to absorb must do it.
-    pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        match self {
-            Groups::Top(top) => top.settle(guard, held),
-            Groups::Stats(_) | Groups::Patterns(_) => Ok(()),
-        }
-    }
-
-    /// Adds what another hand counted for the same pipe.
-    pub(crate) fn absorb(&mut self, other: Groups, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        match (self, other) {
-            (Groups::Stats(stats), Groups::Stats(other)) => stats.absorb(*other, guard, held),
-            (Groups::Top(top), Groups::Top(other)) => top.absorb(*other, guard, held),
-            (Groups::Patterns(patterns), Groups::Patterns(other)) => patterns.absorb(*other, guard, held),
-            (Groups::Stats(_) | Groups::Top(_) | Groups::Patterns(_), _) => {
-                unreachable!("all hands count for one pipe")
+        Target::Groups(mut groups) if plan.steps.is_empty() => {
+            from_rollups = groups.add_rollups(scan, &plan.filter, guard);
+            if !from_rollups.memory.is_empty() {
+                targets.push(Target::Groups(groups));
             }
         }
+        Target::Groups(_) | Target::Sort(_) | Target::First(_) => {}
+    }
+    // Steps have caches, so each worker compiles its own.
+    let (outputs, mut progress) =
+        scan.in_any_order(guard, || Ok(Feed::new(Plan::new(request)?.steps, template.target()?)))?;
+    scan.sources.close_all();
+    progress.matched = outputs.iter().map(|(_, matched)| matched).sum();
+    targets.extend(outputs.into_iter().map(|(target, _)| target));
+    Ok((targets, from_rollups.and(progress)))
+}
+
+/// Merges the targets and their memory as far as the guard allows. `None` when there was no memory to start with.
+pub(super) fn merge<'s>(
+    targets: Vec<Target>,
+    progress: &mut Progress,
+    sources: &'s Sources,
+    guard: &QueryGuard,
+) -> Option<(Target, Held<'s>)> {
+    let mut others = targets.into_iter().zip(std::mem::take(&mut progress.memory));
+    let (mut all, memory) = others.next()?;
+    let mut held = Held::of(sources, memory);
+    let merged = others.try_for_each(|(other, memory)| match (&mut all, other) {
+        (Target::Groups(groups), Target::Groups(other)) => groups.absorb(other, guard, &mut held),
+        (Target::Sort(sorter), Target::Sort(other)) => {
+            held.absorb(memory);
+            sorter.absorb(other);
+            Ok(())
+        }
+        // Its candidates are in the pool.
+        (Target::First(_), _) => Ok(()),
+        (Target::Groups(_) | Target::Sort(_) | Target::Newest(_), _) => unreachable!("all workers feed one pipe"),
+    });
+    progress.stop = progress.stop.or(merged.err());
+    Some((all, held))
+}
+
+/// Creates the target of each worker, and holds what they share.
+struct TargetTemplate<'a> {
+    /// The target's pipe, and those after it.
+    pipes: &'a [Pipe],
+    /// One more than is shown, which tells whether there are more.
+    rows_max: usize,
+    rate_range: Option<TimeRange>,
+    tables: Tables,
+    candidates: Arc<Mutex<CandidatePool>>,
+}
+
+impl TargetTemplate<'_> {
+    fn target(&self) -> Result<Target, QueryError> {
+        let newest = |count| Target::Newest(Newest::new(count));
+        let Some((pipe, behind)) = self.pipes.split_first() else { return Ok(newest(self.rows_max)) };
+        if let Some(groups) = groups_of(pipe, self.rate_range)? {
+            return Ok(Target::Groups(groups.counting_in(&self.tables)));
+        }
+        Ok(match pipe {
+            Pipe::Sort(keys) => match self.wanted(behind) {
+                Some(wanted) => Target::First(First::new(keys, wanted, self.candidates.clone())),
+                None => Target::Sort(Sorter::new(keys)),
+            },
+            Pipe::Limit(count) => {
+                let count = usize::try_from(*count).unwrap_or(usize::MAX);
+                newest(if behind.is_empty() { count.min(self.rows_max) } else { count })
+            }
+            Pipe::Context { .. } => newest(CONTEXT_HITS_MAX),
+            Pipe::Stats { .. }
+            | Pipe::Top { .. }
+            | Pipe::Patterns { .. }
+            | Pipe::Where(_)
+            | Pipe::Parse { .. }
+            | Pipe::Fields(_) => newest(self.rows_max),
+        })
     }
 
-    pub(crate) fn finish(self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
-        match self {
-            Groups::Stats(stats) => stats.finish(held),
-            Groups::Top(top) => top.finish(guard, held),
-            Groups::Patterns(patterns) => patterns.finish(held),
+    /// How many of the first rows the pipes after a sort ask for; `None` for all.
+    fn wanted(&self, behind: &[Pipe]) -> Option<usize> {
+        match behind.iter().find(|pipe| !matches!(pipe, Pipe::Parse { .. } | Pipe::Fields(_))) {
+            None => Some(self.rows_max),
+            Some(Pipe::Limit(count)) => usize::try_from(*count).ok(),
+            Some(_) => None,
         }
     }
 }
 
-/// How many records were looked at and found.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Counts {
-    pub(crate) scanned: u64,
-    pub(crate) matched: u64,
+/// Passes matches through the steps into a target.
+struct Feed {
+    steps: Vec<Step>,
+    reads: Reads,
+    target: Target,
+    /// How many records passed the steps.
+    matched: u64,
 }
 
-/// What is read, and through which steps it goes.
-#[derive(Debug)]
-pub(crate) struct Road<'a> {
-    pub(crate) question: &'a Question,
-    pub(crate) sources: &'a Sources,
-    pub(crate) steps: &'a [Step],
-}
-
-impl Road<'_> {
-    /// Reads to the end, or until nothing newer can follow.
-    pub(crate) fn gather(
-        &self,
-        scan: &mut Scan<'_>,
-        sink: &mut Sink,
-        counts: &mut Counts,
-        held: &mut Held<'_>,
-        guard: &QueryGuard,
-    ) -> Result<(), Stop> {
+impl Feed {
+    fn new(steps: Vec<Step>, target: Target) -> Feed {
         let mut reads = Reads::default();
-        self.steps.iter().for_each(|step| step.reads(&mut reads));
-        match sink {
-            Sink::Groups(groups) => {
+        steps.iter().for_each(|step| step.reads(&mut reads));
+        match &target {
+            Target::Groups(groups) => {
                 reads.add(groups.fields());
                 if let Groups::Patterns(_) = groups {
                     reads.add_position();
                 }
             }
-            Sink::Sort(sorter) => {
+            Target::Sort(sorter) => {
                 reads.add(sorter.fields());
                 reads.add_position();
             }
-            Sink::First(first) => reads.add(first.fields()),
-            Sink::Newest(_) => reads.add_position(),
+            Target::First(first) => reads.add(first.fields()),
+            Target::Newest(_) => reads.add_position(),
         }
-        'slices: while let Some(next) = scan.next_slice(floor(sink), guard)? {
-            guard.look()?;
-            held.read_from(next.source);
-            let matches = self.question.matches(next.slice(), next.candidates, guard)?;
-            let columns = next.slice().columns();
-            let first = next.slice().rows().start;
-            // Figures are added at once, so what is damaged must be known before: what cannot be read looks empty.
-            if matches!((&*sink, self.steps), (Sink::Groups(Groups::Stats(_)), [])) && !matches.is_empty() {
-                reads.touch(columns);
-            }
-            let is_counted = match (&mut *sink, self.steps) {
-                (Sink::Groups(groups), []) if !self.sources.is_damaged(next.source, &next.batch) => {
-                    groups.add_stored(columns, first, matches, guard, held)?
-                }
-                (Sink::Groups(_) | Sink::Sort(_) | Sink::First(_) | Sink::Newest(_), _) => false,
-            };
-            if !is_counted && !matches.is_empty() {
-                reads.touch(columns);
-            }
-            if self.sources.is_damaged(next.source, &next.batch) {
-                scan.give_up(&next);
+        Feed { steps, reads, target, matched: 0 }
+    }
+
+    /// Adds some of the matches one by one.
+    fn add_each(
+        &mut self,
+        matches: &Matches<'_>,
+        mask: Mask,
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
+        let (columns, start) = (matches.columns(), matches.slice.rows().start);
+        for row in mask.rows_backwards().map(|row| start + row) {
+            let mut view = View::stored(columns, row);
+            if !run_all(&self.steps, &mut view, guard)? {
                 continue;
             }
-            counts.scanned += next.candidates.count() as u64;
-            if is_counted {
-                counts.matched += matches.count() as u64;
-                scan.pass(&next, None);
-                continue;
+            match &mut self.target {
+                Target::Groups(groups) => groups.add(&view, guard, held)?,
+                Target::First(first) => {
+                    // Positions are read only for records that may be among the first.
+                    if first.offer(&view, || matches.found(row), guard, held)? && matches.is_damaged() {
+                        first.take_back();
+                        break;
+                    }
+                }
+                Target::Newest(newest) => {
+                    if !newest.offer(matches.found(row), guard)? && columns.batch().is_sorted() {
+                        self.matched += 1;
+                        break;
+                    }
+                }
+                Target::Sort(sorter) => {
+                    sorter.add(view, guard, held)?;
+                    if matches.is_damaged() {
+                        sorter.take_back();
+                        break;
+                    }
+                }
             }
-            let matches = match sink {
-                Sink::First(rows) if self.steps.is_empty() => {
-                    let left = rows.sift(columns, first, matches);
-                    counts.matched += (matches.count() - left.count()) as u64;
-                    left
-                }
-                Sink::First(_) | Sink::Groups(_) | Sink::Sort(_) | Sink::Newest(_) => matches,
-            };
-            for row in matches.rows_backwards() {
-                let mut view = View::stored(columns, first + row);
-                if !run_all(self.steps, &mut view, guard)? {
-                    continue;
-                }
-                let found = || {
-                    let position = next.batch.position(first + row);
-                    Found { position, source: next.source, row: first + row }
-                };
-                match sink {
-                    Sink::Groups(groups) => groups.add(&view, guard, held)?,
-                    Sink::First(rows) => {
-                        // Where it stands in the order of records is read only of those that may be among the first.
-                        if rows.offer(&view, found, guard, held)? && self.sources.is_damaged(next.source, &next.batch) {
-                            rows.take_back();
-                            scan.give_up(&next);
-                            continue 'slices;
-                        }
-                    }
-                    Sink::Newest(newest) => {
-                        if !newest.offer(found(), guard)? && next.batch.is_sorted() {
-                            counts.matched += 1;
-                            break;
-                        }
-                    }
-                    Sink::Sort(sorter) => {
-                        sorter.add(view, guard, held)?;
-                        if self.sources.is_damaged(next.source, &next.batch) {
-                            sorter.take_back();
-                            scan.give_up(&next);
-                            continue 'slices;
-                        }
-                    }
-                }
-                counts.matched += 1;
-            }
-            scan.pass(&next, floor(sink));
+            self.matched += 1;
         }
         Ok(())
     }
+}
 
-    /// The same where their order has nothing to do with where they lie: each row group is read once.
-    pub(crate) fn make_sorted_rows(
-        &self,
-        mut found: Vec<Found>,
-        held: &mut Held<'_>,
-        guard: &QueryGuard,
-    ) -> Result<Vec<Row>, Stop> {
-        let places = found.iter().enumerate().map(|(place, found)| (Some(found.position), place));
-        let places: HashMap<Option<RecordPosition>, usize> = places.collect();
-        found.sort_unstable_by_key(|found| (found.source, found.row));
-        let mut rows = self.make_rows(&found, held, guard)?;
-        rows.sort_unstable_by_key(|row| places.get(&row.position).copied());
-        Ok(rows)
-    }
+impl ParallelAccumulator for Feed {
+    type Output = (Target, u64);
 
-    /// Makes rows of the records that were found, in their order.
-    pub(crate) fn make_rows(&self, found: &[Found], held: &mut Held<'_>, guard: &QueryGuard) -> Result<Vec<Row>, Stop> {
-        held.take(size_of_val(found) as u64)?;
-        let mut rows = Vec::with_capacity(found.len());
-        let mut places = FoundRows::new(self.sources, found);
-        for found in found {
-            let (batch, row) = places.open(found, guard)?;
-            held.read_from(found.source);
-            let mut view = View::stored(RecordColumns::of(&batch), row);
-            let is_kept = run_all(self.steps, &mut view, guard)?;
-            let row = view.keep(held)?;
-            if is_kept && !self.sources.is_damaged(found.source, &batch) {
-                rows.push(row);
-            }
-        }
-        Ok(rows)
+    fn finish(self) -> (Target, u64) {
+        (self.target, self.matched)
     }
 }
 
-fn floor(sink: &Sink) -> Option<RecordPosition> {
-    match sink {
-        Sink::Newest(newest) => newest.floor(),
-        Sink::Groups(_) | Sink::Sort(_) | Sink::First(_) => None,
+impl Accumulator for Feed {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        if let (Target::Groups(Groups::Top(top)), []) = (&self.target, &self.steps[..]) {
+            top.touch_stored(columns);
+        } else {
+            self.reads.touch(columns);
+        }
     }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let (columns, start) = (matches.columns(), matches.slice.rows().start);
+        // Without steps, some targets work on whole columns and leave few or no records to add one by one.
+        let mut left = matches.mask;
+        match &mut self.target {
+            Target::Groups(groups) if self.steps.is_empty() => {
+                if groups.add_stored(columns, start, left, guard, held)? {
+                    left = Mask::EMPTY;
+                } else {
+                    self.reads.touch(columns);
+                }
+            }
+            Target::First(first) => {
+                first.exchange(held);
+                if self.steps.is_empty() {
+                    left = first.sift(columns, start, left);
+                }
+            }
+            Target::Groups(_) | Target::Sort(_) | Target::Newest(_) => {}
+        }
+        if matches.is_damaged() {
+            return Ok(());
+        }
+        self.matched += (matches.count() - left.count()) as u64;
+        self.add_each(matches, left, held, guard)
+    }
+
+    fn floor(&self) -> Option<RecordPosition> {
+        match &self.target {
+            Target::Newest(newest) => newest.floor(),
+            Target::Groups(_) | Target::Sort(_) | Target::First(_) => None,
+        }
+    }
+
+    fn flush(&mut self, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        match &mut self.target {
+            // Records read in time are counted, even if another worker has stopped this one.
+            Target::Groups(groups) => groups.settle(&guard.later(PIPES_GRACE), held)?,
+            Target::First(first) => first.exchange(held),
+            Target::Sort(_) | Target::Newest(_) => {}
+        }
+        Ok(())
+    }
+}
+
+/// Like [`make_rows`], for an order that jumps between row groups: each of them is read once.
+pub(crate) fn make_sorted_rows(
+    sources: &Sources,
+    steps: &[Step],
+    mut found: Vec<Found>,
+    held: &mut Held<'_>,
+    guard: &QueryGuard,
+) -> Result<Vec<Row>, Stop> {
+    let places = found.iter().enumerate().map(|(place, found)| (Some(found.position), place));
+    let places: HashMap<Option<RecordPosition>, usize> = places.collect();
+    found.sort_unstable_by_key(|found| (found.source, found.row));
+    let mut rows = make_rows(sources, steps, &found, held, guard)?;
+    rows.sort_unstable_by_key(|row| places.get(&row.position).copied());
+    Ok(rows)
+}
+
+/// Makes rows of the records that were found, in their order.
+pub(crate) fn make_rows(
+    sources: &Sources,
+    steps: &[Step],
+    found: &[Found],
+    held: &mut Held<'_>,
+    guard: &QueryGuard,
+) -> Result<Vec<Row>, Stop> {
+    held.take(size_of_val(found) as u64)?;
+    let mut rows = Vec::with_capacity(found.len());
+    let mut places = FoundRows::new(sources, found);
+    for found in found {
+        let (batch, row) = places.open(found, guard)?;
+        held.read_from(found.source);
+        let mut view = View::stored(RecordColumns::of(&batch), row);
+        let is_kept = run_all(steps, &mut view, guard)?;
+        let row = view.keep(held)?;
+        if is_kept && !sources.is_damaged(found.source, &batch) {
+            rows.push(row);
+        }
+    }
+    Ok(rows)
 }

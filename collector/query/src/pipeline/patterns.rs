@@ -4,10 +4,10 @@
 //! without a body has none.
 
 use super::cell::Cell;
-use super::held::Held;
 use super::view::{Made as MadeField, Row, View};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
+use crate::scan::Held;
 use model::{Field, RecordPosition, Value};
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -66,7 +66,7 @@ impl Patterns {
         Ok(())
     }
 
-    /// Adds what another hand counted.
+    /// Adds what another worker counted.
     pub(crate) fn absorb(&mut self, other: Patterns, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         let mut theirs: Vec<Option<Pattern>> = other.found.into_iter().map(Some).collect();
         for (shape, place) in other.places {

@@ -5,9 +5,9 @@
 //! newest first.
 
 use super::cell::Cell;
-use super::held::Held;
 use super::view::{Row, View};
 use crate::guard::{QueryGuard, Stop};
+use crate::scan::Held;
 use model::{Field, Level, SortKey, Value};
 use std::cmp::{Ordering, Reverse};
 
@@ -40,6 +40,11 @@ impl Sorter {
     /// Takes back the row that came last.
     pub(crate) fn take_back(&mut self) {
         self.rows.pop();
+    }
+
+    /// Adds the rows of another worker.
+    pub(crate) fn absorb(&mut self, other: Sorter) {
+        self.rows.extend(other.rows);
     }
 
     /// Records come in no order; equal ones stand newest first.

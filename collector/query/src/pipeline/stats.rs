@@ -11,12 +11,12 @@ mod measured;
 
 use super::alike::{Alike, place_in};
 use super::cell::Cell;
-use super::held::Held;
 use super::view::View;
 use crate::error::QueryError;
 use crate::evaluate::Mask;
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::{ENTRY_BYTES, SLICE_RECORDS};
+use crate::scan::Held;
 use basics::Timestamp;
 use measured::Measured;
 use model::{Field, GroupColumn, StatColumn, StatFunction, StatGroup, TimeRange, TimeStep};
@@ -223,7 +223,7 @@ impl Stats {
         Ok(place)
     }
 
-    /// Adds what another hand counted.
+    /// Adds what another worker counted.
     pub(crate) fn absorb(&mut self, other: Stats, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         let mut theirs: Vec<Option<Group>> = other.found.into_iter().map(Some).collect();
         for (key, place) in other.places {

@@ -3,20 +3,20 @@
 //! Few texts are counted in one [`table`]. A table of a million texts is larger than the caches of a processor, and each
 //! look at it would wait for memory. Where there are many, they are parted by the first bits of their hashes into
 //! [`BINS`], each with a table that fits; a text is first written behind those that wait for the same table ([`waiting`]),
-//! and when there are enough of them, they are counted one after the other. All hands of a query count in the same tables
+//! and when there are enough of them, they are counted one after the other. All workers of a query count in the same tables
 //! ([`Tables`]), so that no text is counted twice and nothing is left to be put together.
 //!
 //! Always true:
-//! - texts that wait take memory only where it is free, and for each hand about as much as the tables do; where a table
+//! - texts that wait take memory only where it is free, and for each worker about as much as the tables do; where a table
 //!   cannot grow, they are counted, and what they took is let go;
 //! - what was settled is either in a tally's own table, or in the common ones when there are any.
 
 mod table;
 mod waiting;
 
-use super::held::Held;
 use crate::evaluate::Mask;
 use crate::guard::{QueryGuard, Stop};
+use crate::scan::Held;
 use arrow_array::StringArray;
 use basics::Reservation;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -37,7 +37,7 @@ pub(crate) struct Tally {
     stays_whole: bool,
 }
 
-/// What the tallies of all hands count in together.
+/// What the tallies of all workers count in together.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Tables(Arc<Common>);
 
@@ -46,7 +46,7 @@ struct Common {
     hash: Hash,
     /// Made when the first of the tallies has too many texts for a table of its own.
     bins: OnceLock<Bins>,
-    /// Hands that brought to an end what waits.
+    /// Workers that brought to an end what waits.
     settling: AtomicUsize,
 }
 
@@ -74,7 +74,7 @@ impl Tables {
         let bytes = (BINS * size_of::<Mutex<Table>>()) as u64;
         held.take(bytes)?;
         let memory = held.split(bytes);
-        // Another hand may be first; what was taken for these then goes.
+        // Another worker may be first; what was taken for these then goes.
         self.0.bins.get_or_init(|| {
             let tables = std::iter::repeat_with(Mutex::default).take(BINS).collect();
             Bins { tables, _memory: memory }
@@ -83,7 +83,7 @@ impl Tables {
     }
 }
 
-/// A hand that panicked ends the query, whatever it left behind.
+/// A worker that panicked ends the query, whatever it left behind.
 fn locked(table: &Mutex<Table>) -> MutexGuard<'_, Table> {
     table.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -215,7 +215,7 @@ impl Tally {
     }
 
     fn settle_waiting(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        // Hands that end at the same time begin at different tables.
+        // Workers that end at the same time begin at different tables.
         let first = self.tables.0.settling.fetch_add(BINS / 4 + 1, Ordering::Relaxed);
         let mut settled = Ok(());
         // What is settled makes room for other tables: who found none at first may find it then.

@@ -3,7 +3,7 @@
 mod damage;
 mod page;
 
-use super::{Cell, PipelineAnswer, PipelineRequest, PipelineRows, pipeline_in_slices};
+use super::{Cell, PipelineAnswer, PipelineRequest, PipelineRows};
 use crate::limits::{CONTEXT_HITS_MAX, SLICE_RECORDS};
 use crate::tests::world::{
     NOW, World, exact, guard_of, patient_guard, record, record_with, sealed_snapshot_of, snapshot_of, text, world,
@@ -25,7 +25,7 @@ fn request(filter: Filter, pipes: Vec<Pipe>) -> PipelineRequest {
 }
 
 fn run(snapshot: &Snapshot, request: &PipelineRequest, slice_records: usize) -> PipelineAnswer {
-    let answer = pipeline_in_slices(snapshot, request, &patient_guard(), slice_records).unwrap();
+    let answer = pipeline(snapshot, request, &patient_guard().in_slices_of(slice_records)).unwrap();
     assert_eq!((answer.cut_short, answer.has_more), (None, false));
     answer
 }
@@ -289,7 +289,7 @@ proptest! {
     ) {
         let pipe = Pipe::Context { before: u32::try_from(before).unwrap(), after: u32::try_from(after).unwrap() };
         let request = request(filter.clone(), vec![pipe]);
-        let answer = pipeline_in_slices(&world.snapshot, &request, &patient_guard(), slice_records).unwrap();
+        let answer = pipeline(&world.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
         let all = matching(&world, &Filter::All);
         let hits = matching(&world, &filter);
         prop_assert_eq!((answer.cut_short, answer.has_more), (None, hits.len() > CONTEXT_HITS_MAX));

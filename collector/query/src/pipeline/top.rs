@@ -5,13 +5,13 @@
 //! are counted by their numbers first, and each of them is looked up in the table once for a row group.
 
 use super::cell::Cell;
-use super::held::Held;
 use super::tally::{Room, Tables, Tally};
 use super::view::{Made as MadeField, Row, View};
 use crate::error::QueryError;
 use crate::evaluate::Mask;
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
+use crate::scan::Held;
 use arrow_array::{Array, StringArray};
 use model::{Field, Value};
 use parts::{AttributeColumn, Strings};
@@ -70,7 +70,7 @@ impl Top {
         })
     }
 
-    /// The same, counting strings in the tables of all hands.
+    /// The same, counting strings in the tables of all workers.
     pub(crate) fn counting_in(self, tables: Tables) -> Top {
         Top { strings: Tally::in_tables(tables), ..self }
     }
@@ -95,6 +95,13 @@ impl Top {
             Cell::Missing => Ok(()),
             Cell::Value(Value::Str(text)) => self.strings.add(&text, rows, guard, held),
             cell @ (Cell::Value(_) | Cell::Time(_) | Cell::Duration(_)) => self.add_other(cell, rows, guard, held),
+        }
+    }
+
+    /// Reads the columns that [`Top::add_stored`] uses.
+    pub(crate) fn touch_stored(&self, columns: RecordColumns<'_>) {
+        if let Field::Attribute(key) = &self.field {
+            columns.batch().attribute_columns(key).for_each(drop);
         }
     }
 
@@ -209,7 +216,7 @@ impl Top {
         Ok(())
     }
 
-    /// Adds what another hand counted, and settled.
+    /// Adds what another worker counted, and settled.
     pub(crate) fn absorb(&mut self, other: Top, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         debug_assert!(other.counting.is_none(), "what is only noted is lost");
         self.strings.absorb(other.strings, guard, held)?;

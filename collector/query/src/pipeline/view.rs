@@ -3,11 +3,11 @@
 //! What was made answers before what was sent, whatever its name.
 
 use super::cell::Cell;
-use super::held::Held;
 use crate::answer;
 use crate::evaluate::{RowValues, own_values_at, value_at_path};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::ANSWER_COPIES;
+use crate::scan::Held;
 use basics::Timestamp;
 use model::{
     Amount, Field, Level, Record, RecordField, RecordPosition, Severity, Span, Stream, Value, ValueKind, path,

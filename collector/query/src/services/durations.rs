@@ -1,5 +1,5 @@
 //! How often which duration was seen, in buckets that grow with it: a quantile is within half a per cent of the exact one,
-//! and counts of several hands are added without any loss.
+//! and counts of several workers are added without any loss.
 
 use std::collections::BTreeMap;
 

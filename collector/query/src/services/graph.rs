@@ -9,12 +9,10 @@ use super::peers::PeerColumns;
 use super::{Figures, Requests, SHOWN_BYTES, ServicesRequest};
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::{Mask, Slice};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
-use crate::pipeline::Held;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, scan_all};
 use crate::traces::UNNAMED_SERVICE;
-use crate::visit::{Visitor, visit};
 use crate::work::Work;
 use model::{Peer, PeerKind, SpanKind, SpanStatus};
 use signals::{RecordColumns, Snapshot};
@@ -168,7 +166,7 @@ impl<T: Hash + Eq + Clone> Numbered<T> {
     }
 }
 
-/// What one hand has seen.
+/// What one worker has seen.
 #[derive(Debug, Default)]
 struct Seen {
     share: Share,
@@ -211,15 +209,15 @@ fn in_shares(
     let (mut graph, mut answer) = (Graph::default(), GraphAnswer::default());
     for number in 0..of {
         let make = || Ok(Seen { share: Share { number, of }, ..Seen::default() });
-        let visited = visit(snapshot, &request.filter, request.range, guard, make)?;
-        let is_stopped = matches!(visited.cut_short, Some(CutShort::Memory | CutShort::Deadline));
-        answer.scanned = answer.scanned.max(visited.scanned);
-        answer.cut_short = answer.cut_short.into_iter().chain(visited.cut_short).min();
-        answer.work = answer.work.and(visited.work);
+        let scan = scan_all(snapshot, &request.filter, request.range, guard, make)?;
+        let is_stopped = matches!(scan.cut_short, Some(CutShort::Memory | CutShort::Deadline));
+        answer.scanned = answer.scanned.max(scan.scanned);
+        answer.cut_short = answer.cut_short.into_iter().chain(scan.cut_short).min();
+        answer.work = answer.work.and(scan.work);
         // Calls of which the answers were not read would lead elsewhere: they count only where there is nothing better.
         if number == 0 || !is_stopped {
             let mut all = Seen::default();
-            visited.kept.into_iter().for_each(|seen| all.absorb(seen));
+            scan.outputs.into_iter().for_each(|seen| all.absorb(seen));
             graph.add(&all);
         }
         if is_stopped {
@@ -238,7 +236,7 @@ struct Graph {
 }
 
 impl Seen {
-    /// The spans of one hand are numbered anew; the first hand's stay as they are.
+    /// The spans of one worker are numbered anew; the first worker's stay as they are.
     fn absorb(&mut self, other: Seen) {
         if self.services.names.is_empty() {
             *self = other;
@@ -341,13 +339,15 @@ fn half_of(trace_id: &[u8]) -> Option<u64> {
     trace_id.last_chunk::<8>().map(|half| u64::from_le_bytes(*half))
 }
 
-impl Visitor for Seen {
-    type Kept = Seen;
+impl ParallelAccumulator for Seen {
+    type Output = Seen;
 
     fn finish(self) -> Seen {
         self
     }
+}
 
+impl Accumulator for Seen {
     fn touch(&self, columns: RecordColumns<'_>) {
         let batch = columns.batch();
         batch.stream_indexes();
@@ -363,13 +363,13 @@ impl Visitor for Seen {
         }
     }
 
-    fn visit(&mut self, slice: Slice<'_>, matches: Mask, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let columns = slice.columns();
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let (batch, first) = (columns.batch(), slice.rows().start);
+        let batch = columns.batch();
         let peers = PeerColumns::of(batch);
         guard.spend(matches.count() * 64)?;
-        for row in matches.rows().map(|row| first + row) {
+        for row in matches.rows() {
             let (kind, parent) = (spans.kind(row), spans.parent_span_ids().value(row));
             let is_request = kind.is_request() || parent.iter().all(|byte| *byte == 0);
             let trace_id = columns.trace_ids().value(row);

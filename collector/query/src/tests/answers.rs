@@ -1,5 +1,4 @@
 use super::world::{World, exact, guard_of, patient_guard, range, record, request_of, snapshot_of, world};
-use crate::search::search_in_slices;
 use crate::{CutShort, QueryGuard, SearchAnswer, SearchRequest, search};
 use basics::Timestamp;
 use model::{Filter, Record, RecordPosition, Term, TextTarget, TimeRange};
@@ -39,7 +38,7 @@ fn all_pages(
     let mut request = request.clone();
     let mut found = Vec::new();
     for _ in 0..2_000 {
-        let answer = search_in_slices(&world.snapshot, &request, &guard(), slice_records).unwrap();
+        let answer = search(&world.snapshot, &request, &guard().in_slices_of(slice_records)).unwrap();
         look_at(&answer);
         found.extend(answer.records);
         match answer.next {

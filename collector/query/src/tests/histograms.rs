@@ -1,5 +1,4 @@
 use super::world::{World, guard_of, patient_guard, range, record, snapshot_of, world};
-use crate::histogram::histogram_in_slices;
 use crate::{CutShort, HistogramAnswer, HistogramRequest, QueryError, histogram};
 use basics::Timestamp;
 use model::{Filter, Level, Severity, TimeRange};
@@ -39,7 +38,7 @@ proptest! {
         // All time has more buckets than a histogram.
         let range = range.intersect(TimeRange { start: Timestamp(-3), end: Timestamp(40) });
         let request = HistogramRequest { filter, range, bucket: model::TimeStep::utc(Duration::from_nanos(width.unsigned_abs())) };
-        let answer = histogram_in_slices(&world.snapshot, &request, &patient_guard(), slice_records).unwrap();
+        let answer = histogram(&world.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
         let want = naive_counts(&world, &request, width);
         prop_assert_eq!(counts(&answer), want.clone());
         prop_assert_eq!(answer.matched, want.values().sum::<u64>());

@@ -43,12 +43,12 @@ pub(crate) fn guard_of(looks: u64, memory_bytes: u64) -> QueryGuard {
     QueryGuard::new(Arc::new(clock), Duration::from_secs(looks), Arc::new(AtomicBool::new(false)), memory)
 }
 
-/// A guard that stops nothing, and whose query is shared among three hands wherever it can be.
+/// A guard that stops nothing, and whose query is shared among three workers wherever it can be.
 pub(crate) fn patient_guard() -> QueryGuard {
-    guard_of(u64::from(u32::MAX), 1 << 40).with_crew(Arc::new(ThreeHands))
+    guard_of(u64::from(u32::MAX), 1 << 40).with_crew(Arc::new(ThreeWorkers))
 }
 
-/// A guard whose clock stands, and whose query is shared among three hands: for what gives itself some seconds.
+/// A guard whose clock stands, and whose query is shared among three workers: for what gives itself some seconds.
 pub(crate) fn standing_guard() -> QueryGuard {
     struct Standing;
 
@@ -63,13 +63,13 @@ pub(crate) fn standing_guard() -> QueryGuard {
     }
 
     let memory = MemoryBudget::new(1 << 40);
-    QueryGuard::new(Arc::new(Standing), Duration::MAX, Arc::default(), memory).with_crew(Arc::new(ThreeHands))
+    QueryGuard::new(Arc::new(Standing), Duration::MAX, Arc::default(), memory).with_crew(Arc::new(ThreeWorkers))
 }
 
 #[derive(Debug)]
-struct ThreeHands;
+struct ThreeWorkers;
 
-impl Crew for ThreeHands {
+impl Crew for ThreeWorkers {
     fn free(&self, most: usize) -> usize {
         most.min(3)
     }

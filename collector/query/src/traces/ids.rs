@@ -3,13 +3,10 @@
 use super::{Chosen, TracesRequest};
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::evaluate::{Mask, Question, Slice};
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::{ENTRY_BYTES, SLICE_RECORDS};
-use crate::pipeline::Held;
-use crate::plan::{Scan, Window};
-use crate::sources::Sources;
-use crate::visit::{Visitor, visit};
+use crate::limits::ENTRY_BYTES;
+use crate::pipeline::touch_position;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window, scan_all};
 use crate::work::Work;
 use model::RecordPosition;
 use signals::{RecordColumns, Snapshot};
@@ -32,59 +29,15 @@ fn trace_id_of(columns: RecordColumns<'_>, row: usize) -> [u8; 16] {
 
 /// The traces with the newest matches. Reading stops when no newer one can follow.
 pub(super) fn newest(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) -> Result<Found, QueryError> {
-    let question = Question::compile(&request.filter)?;
-    let range = request.range.intersect(question.time_range());
-    let window = Window { range, before: None, after_sequence: None };
-    let sources = Sources::new(snapshot, &window, &question);
-    let mut scan = Scan::new(&sources, &question, window, SLICE_RECORDS);
+    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
     let mut newest = Newest { limit: request.limit, found: HashMap::new(), floor: None };
-    let mut scanned = 0;
-    let read = read_newest(&question, &sources, &mut scan, &mut newest, &mut scanned, guard);
-    let frontier = scan.frontier().filter(|_| read.is_err());
-    let stopped = read.err().map(Stop::cut_short).transpose()?;
+    let progress = scan.newest_first(&mut newest, guard);
     Ok(Found {
-        chosen: newest.into_chosen(frontier),
-        scanned,
-        cut_short: CutShort::first(snapshot.is_replaying(), sources.has_damage(), stopped),
-        work: sources.work(),
+        chosen: newest.into_chosen(progress.stopped_at()),
+        scanned: progress.scanned,
+        cut_short: scan.cut_short(progress.stop)?,
+        work: scan.sources.work(),
     })
-}
-
-fn read_newest(
-    question: &Question,
-    sources: &Sources,
-    scan: &mut Scan<'_>,
-    newest: &mut Newest,
-    scanned: &mut u64,
-    guard: &QueryGuard,
-) -> Result<(), Stop> {
-    let mut held = Held::new(sources, guard)?;
-    while let Some(next) = scan.next_slice(newest.floor, guard)? {
-        guard.look()?;
-        held.read_from(next.source);
-        let matches = question.matches(next.slice(), next.candidates, guard)?;
-        if !matches.is_empty() {
-            next.slice().columns().trace_ids();
-            next.batch.times();
-            next.batch.sequences();
-        }
-        if sources.is_damaged(next.source, &next.batch) {
-            scan.give_up(&next);
-            continue;
-        }
-        let first = next.slice().rows().start;
-        for row in matches.rows().map(|row| first + row) {
-            let trace_id = trace_id_of(next.slice().columns(), row);
-            newest.offer(trace_id, next.batch.position(row), &mut held)?;
-        }
-        // As soon as there are enough, older ones need not be read.
-        if newest.found.len() >= newest.limit {
-            newest.keep_newest();
-        }
-        *scanned += next.candidates.count() as u64;
-        scan.pass(&next, newest.floor);
-    }
-    Ok(())
 }
 
 /// The traces with the newest matches so far.
@@ -94,6 +47,29 @@ struct Newest {
     found: HashMap<[u8; 16], RecordPosition>,
     /// What a match must be newer than to bring a trace in.
     floor: Option<RecordPosition>,
+}
+
+impl Accumulator for Newest {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.trace_ids();
+        touch_position(columns);
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
+        for row in matches.rows() {
+            self.offer(trace_id_of(columns, row), columns.batch().position(row), held)?;
+        }
+        // As soon as there are enough, older ones need not be read.
+        if self.found.len() >= self.limit {
+            self.keep_newest();
+        }
+        Ok(())
+    }
+
+    fn floor(&self) -> Option<RecordPosition> {
+        self.floor
+    }
 }
 
 impl Newest {
@@ -138,13 +114,13 @@ impl Newest {
 /// The traces with the longest matches, of all in the range.
 pub(super) fn slowest(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) -> Result<Found, QueryError> {
     let make = || Ok(Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN });
-    let visited = visit(snapshot, &request.filter, request.range, guard, make)?;
+    let scan = scan_all(snapshot, &request.filter, request.range, guard, make)?;
     let mut all = Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN };
-    for (trace_id, longest) in visited.kept.into_iter().flatten() {
+    for (trace_id, longest) in scan.outputs.into_iter().flatten() {
         let known = all.found.entry(trace_id).or_insert(longest);
         *known = longest.max(*known);
     }
-    Ok(Found { chosen: all.into_chosen(), scanned: visited.scanned, cut_short: visited.cut_short, work: visited.work })
+    Ok(Found { chosen: all.into_chosen(), scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
 }
 
 /// How long a span took, and when it began: the later one first among equals.
@@ -185,13 +161,15 @@ impl Slowest {
     }
 }
 
-impl Visitor for Slowest {
-    type Kept = HashMap<[u8; 16], Longest>;
+impl ParallelAccumulator for Slowest {
+    type Output = HashMap<[u8; 16], Longest>;
 
-    fn finish(self) -> Self::Kept {
+    fn finish(self) -> Self::Output {
         self.found
     }
+}
 
+impl Accumulator for Slowest {
     fn touch(&self, columns: RecordColumns<'_>) {
         if let Some(spans) = columns.spans() {
             spans.durations();
@@ -200,12 +178,12 @@ impl Visitor for Slowest {
         columns.batch().times();
     }
 
-    fn visit(&mut self, slice: Slice<'_>, matches: Mask, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let columns = slice.columns();
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let (durations, times, first) = (spans.durations(), columns.batch().times(), slice.rows().start);
+        let (durations, times) = (spans.durations(), columns.batch().times());
         guard.spend(matches.count())?;
-        for row in matches.rows().map(|row| first + row) {
+        for row in matches.rows() {
             if durations[row] < self.floor {
                 continue;
             }

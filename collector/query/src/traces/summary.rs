@@ -1,11 +1,10 @@
 //! What a trace is in one line: where it began, how long it took, who took part, and what failed.
 
 use crate::error::QueryError;
-use crate::evaluate::{Mask, Question, Slice};
+use crate::evaluate::Question;
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
-use crate::pipeline::Held;
-use crate::visit::Visitor;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
 use basics::Timestamp;
 use model::{Filter, Record, SpanId, SpanStatus, TraceId};
 use signals::RecordColumns;
@@ -162,7 +161,7 @@ impl TraceSummary {
     }
 }
 
-/// What one hand has gathered of the wanted traces.
+/// What one worker has gathered of the wanted traces.
 pub(super) struct Summaries {
     question: Question,
     drafts: Drafts,
@@ -171,7 +170,7 @@ pub(super) struct Summaries {
 /// By the ids of their traces.
 pub(super) type Drafts = HashMap<[u8; 16], Draft>;
 
-/// What all hands have.
+/// What all workers have.
 #[derive(Debug, Default)]
 pub(super) struct Gathered(Drafts);
 
@@ -197,13 +196,15 @@ impl Gathered {
     }
 }
 
-impl Visitor for Summaries {
-    type Kept = Drafts;
+impl ParallelAccumulator for Summaries {
+    type Output = Drafts;
 
     fn finish(self) -> Drafts {
         self.drafts
     }
+}
 
+impl Accumulator for Summaries {
     fn touch(&self, columns: RecordColumns<'_>) {
         let batch = columns.batch();
         batch.times();
@@ -218,12 +219,15 @@ impl Visitor for Summaries {
         }
     }
 
-    fn visit(&mut self, slice: Slice<'_>, matches: Mask, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let columns = slice.columns();
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let asked = self.question.matches(slice, matches, guard)?;
-        let (batch, first) = (columns.batch(), slice.rows().start);
-        for place in matches.rows() {
+        let asked = self.question.matches(matches.slice, matches.mask, guard)?;
+        if matches.is_damaged() {
+            return Ok(());
+        }
+        let (batch, first) = (columns.batch(), matches.slice.rows().start);
+        for place in matches.mask.rows() {
             let row = first + place;
             let trace_id: [u8; 16] = columns.trace_ids().value(row).try_into().expect("the column is that wide");
             if !self.drafts.contains_key(&trace_id) {

@@ -1,11 +1,11 @@
 //! One figure of one group. All are exact; what is remembered for them is charged.
 
 use super::super::cell::Cell;
-use super::super::held::Held;
 use super::exact_sum::ExactSum;
 use crate::evaluate::Number;
 use crate::guard::Stop;
 use crate::limits::ENTRY_BYTES;
+use crate::scan::Held;
 use model::{StatFunction, Value};
 use std::cmp::Ordering;
 use std::collections::HashSet;
@@ -96,7 +96,7 @@ impl Figure {
         Ok(())
     }
 
-    /// Adds what another hand counted for the same figure.
+    /// Adds what another worker counted for the same figure.
     pub(super) fn absorb(&mut self, other: Figure, held: &mut Held<'_>) -> Result<(), Stop> {
         match (self, other) {
             (Figure::Count(count), Figure::Count(more)) | (Figure::Rate(count), Figure::Rate(more)) => *count += more,

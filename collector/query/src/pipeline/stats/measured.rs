@@ -4,10 +4,10 @@
 //! the numbers do, then the durations. Figures that count take whatever is there.
 
 use super::super::cell::Cell;
-use super::super::held::Held;
 use super::figure::Figure;
 use crate::evaluate::Number;
 use crate::guard::Stop;
+use crate::scan::Held;
 use model::{Amount, AmountKind, StatFunction, Value};
 
 /// A figure so far.
@@ -68,7 +68,7 @@ impl Measured {
         Ok(())
     }
 
-    /// Adds what another hand counted for the same figure.
+    /// Adds what another worker counted for the same figure.
     pub(super) fn absorb(&mut self, other: Measured, held: &mut Held<'_>) -> Result<(), Stop> {
         self.plain.absorb(other.plain, held)?;
         self.numbers += other.numbers;

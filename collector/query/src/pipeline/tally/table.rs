@@ -4,7 +4,7 @@
 //! looked at and two words are compared. Of a longer one the key has the hash and where it begins.
 
 use crate::guard::Stop;
-use crate::pipeline::held::Held;
+use crate::scan::Held;
 use basics::{Reservation, TextHash};
 use std::hint::black_box;
 

@@ -1,9 +1,9 @@
-//! The texts of one hand whose hashes begin alike, and that wait to be counted.
+//! The texts of one worker whose hashes begin alike, and that wait to be counted.
 
 use super::BINS;
 use super::table::{Hash, Hashed, Key, Table};
 use crate::guard::Stop;
-use crate::pipeline::held::Held;
+use crate::scan::Held;
 
 /// Texts that will be counted in one table, one after the other.
 #[derive(Debug, Default)]

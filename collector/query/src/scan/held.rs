@@ -1,8 +1,8 @@
-//! The memory that a running pipeline holds.
+//! The memory that a running question holds.
 
+use super::sources::Sources;
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::HELD_STEP_BYTES;
-use crate::sources::Sources;
 use basics::Reservation;
 
 /// What is held, reserved in steps from the memory of queries. Row groups that are open take of the same memory; they
@@ -73,6 +73,12 @@ impl<'s> Held<'s> {
         debug_assert!(bytes <= self.used, "it was taken before");
         self.used -= bytes;
         self.reservation.split_off(bytes)
+    }
+
+    /// Takes over memory that was reserved elsewhere, such as by another worker.
+    pub(crate) fn absorb(&mut self, memory: Reservation) {
+        self.used += memory.bytes();
+        self.reservation.absorb(memory);
     }
 
     /// What stays reserved as long as the answer is held.

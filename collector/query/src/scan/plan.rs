@@ -1,16 +1,16 @@
 //! What is read, and in which order: always the newest unread slice of any batch.
 //!
 //! Batches overlap in time, since senders are late and clocks differ. Reading whichever slice holds the newest unread
-//! record keeps one line between what is read and what is not ([`Scan::frontier`]): everything newer has been seen.
+//! record keeps one line between what is read and what is not ([`ReadPlan::frontier`]): everything newer has been seen.
 //! That line makes early stops exact, and makes what was found before an early end an answer without gaps.
 //!
 //! A row group of a part is not in order within itself. Until it is opened it counts as unread up to its newest moment;
 //! then each of its slices up to the newest record in it.
 
+use super::sources::Sources;
 use crate::evaluate::{Mask, Question, Slice};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::WORK_PER_GROUP;
-use crate::sources::Sources;
 use model::{RecordPosition, TimeRange};
 use parts::Batch;
 use signals::RecordColumns;
@@ -28,9 +28,9 @@ pub(crate) struct Window {
     pub(crate) after_sequence: Option<u64>,
 }
 
-/// The reading of a snapshot.
+/// The slices that one worker has yet to read.
 #[derive(Debug)]
-pub(crate) struct Scan<'s> {
+pub(super) struct ReadPlan<'s> {
     sources: &'s Sources,
     question: &'s Question,
     window: Window,
@@ -57,7 +57,7 @@ struct Unread {
 
 /// The next slice to read.
 #[derive(Debug, Clone)]
-pub(crate) struct NextSlice {
+pub(super) struct NextSlice {
     pub(crate) source: usize,
     pub(crate) batch: Arc<Batch>,
     start: usize,
@@ -73,6 +73,11 @@ impl NextSlice {
 }
 
 impl Window {
+    /// All records of a range.
+    pub(crate) fn of(range: TimeRange) -> Window {
+        Window { range, before: None, after_sequence: None }
+    }
+
     /// The records of a sorted batch that may be inside, sequences aside.
     fn rows_of(&self, batch: &Batch) -> Range<usize> {
         if !self.may_hold_sequences(batch.sequence_range()) {
@@ -135,8 +140,13 @@ fn first_row_from(batch: &Batch, position: RecordPosition) -> usize {
     start + sequences[start..end].partition_point(|sequence| *sequence < position.sequence)
 }
 
-impl<'s> Scan<'s> {
-    pub(crate) fn new(sources: &'s Sources, question: &'s Question, window: Window, slice_records: usize) -> Scan<'s> {
+impl<'s> ReadPlan<'s> {
+    pub(crate) fn new(
+        sources: &'s Sources,
+        question: &'s Question,
+        window: Window,
+        slice_records: usize,
+    ) -> ReadPlan<'s> {
         let in_memory = sources.in_memory().filter_map(|(source, batch)| {
             let rows = window.rows_of(batch);
             let last = rows.end.checked_sub(1).filter(|_| !rows.is_empty())?;
@@ -148,11 +158,11 @@ impl<'s> Scan<'s> {
         });
         let unread = in_memory.chain(stored).collect();
         let is_rare = !question.required_keys().is_empty();
-        Scan { sources, question, window, slice_records, unread, has_passed_over: false, is_ordered: true, is_rare }
+        ReadPlan { sources, question, window, slice_records, unread, has_passed_over: false, is_ordered: true, is_rare }
     }
 
     /// The same for a question about all records, however they come: row groups need not be put in order.
-    pub(crate) fn in_any_order(mut self) -> Scan<'s> {
+    pub(crate) fn in_any_order(mut self) -> ReadPlan<'s> {
         self.is_ordered = false;
         self.sources.read_one_by_one();
         self

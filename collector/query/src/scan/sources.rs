@@ -3,10 +3,9 @@
 //! A row group takes memory from the query's budget as long as it is open. A few are open at a time, since parts overlap in
 //! time; the one that was not asked for longest is closed for another one.
 
-use crate::evaluate::Question;
+use super::plan::Window;
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::{GROUP_RECORD_BYTES, GROUPS_PER_HAND, HANDS_MAX, OPEN_GROUPS_MAX, PICKED_BYTES, PICKED_SHARE};
-use crate::plan::Window;
+use crate::limits::{GROUP_RECORD_BYTES, GROUPS_PER_WORKER, OPEN_GROUPS_MAX, PICKED_BYTES, PICKED_SHARE, WORKERS_MAX};
 use crate::work::Work;
 use basics::Reservation;
 use model::TimeRange;
@@ -15,28 +14,38 @@ use parts::{Batch, BytesRead, HiddenSequences, LivePart, Part, RollupPiece, Stor
 use signals::{RecordColumns, Snapshot};
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 /// The sources that may hold records of a window.
 #[derive(Debug)]
 pub(crate) struct Sources {
-    in_memory: Vec<Arc<Batch>>,
-    stored: Vec<Stored>,
-    hidden: Arc<HiddenSequences>,
+    list: Arc<SourceList>,
+    /// This worker scans the sources whose number is `worker` modulo `worker_count`.
+    worker: usize,
+    worker_count: usize,
     /// The row groups that are open, the one asked for last at the end.
     opened: RefCell<Vec<Opened>>,
     opened_max: Cell<usize>,
-    has_damage: Cell<bool>,
     work: Cell<Work>,
     /// What this thread had read before.
-    read_before: BytesRead,
+    read_before: Cell<BytesRead>,
+}
+
+/// The state that all workers of a scan share. A source's number is its place here, batches first.
+#[derive(Debug, Default)]
+struct SourceList {
+    in_memory: Vec<Arc<Batch>>,
+    stored: Vec<Stored>,
+    hidden: Arc<HiddenSequences>,
+    has_damage: AtomicBool,
 }
 
 #[derive(Debug)]
 struct Stored {
     group: StoredGroup,
     part: Arc<LivePart>,
-    was_opened: Cell<bool>,
-    had_texts: Cell<bool>,
+    was_opened: AtomicBool,
+    had_texts: AtomicBool,
 }
 
 /// A row group that is open.
@@ -50,14 +59,13 @@ struct Opened {
 impl Default for Sources {
     fn default() -> Self {
         Sources {
-            in_memory: Vec::new(),
-            stored: Vec::new(),
-            hidden: Arc::default(),
+            list: Arc::default(),
+            worker: 0,
+            worker_count: 1,
             opened: RefCell::default(),
             opened_max: Cell::new(OPEN_GROUPS_MAX),
-            has_damage: Cell::new(false),
             work: Cell::default(),
-            read_before: BytesRead::of_this_thread(),
+            read_before: Cell::new(BytesRead::of_this_thread()),
         }
     }
 }
@@ -104,82 +112,78 @@ impl Picked {
 }
 
 impl Sources {
-    /// What may hold records of the window that match. A part that cannot be opened is left out, and its damage noted.
-    pub(crate) fn new(snapshot: &Snapshot, window: &Window, question: &Question) -> Sources {
-        let keys = question.required_keys();
+    /// What may hold records of the window. A part that cannot be opened is left out, and its damage noted.
+    pub(crate) fn new(snapshot: &Snapshot, window: &Window) -> Sources {
         let is_missing = |part: &Arc<PartEntry>| {
             window.may_hold_times(part.time_range()) && window.may_hold_sequences(part.sequence_range())
         };
-        let has_damage = Cell::new(snapshot.quarantined().iter().any(is_missing));
+        let has_damage = AtomicBool::new(snapshot.quarantined().iter().any(is_missing));
         let (in_memory, hidden) = (snapshot.batches().to_vec(), snapshot.hidden().clone());
-        let mut sources = Sources { in_memory, hidden, has_damage, ..Sources::default() };
-        let mut work = Work { batches: sources.in_memory.len() as u64, ..Work::default() };
+        let mut list = SourceList { in_memory, stored: Vec::new(), hidden, has_damage };
+        // Created first, so that it counts the index bytes read below.
+        let empty = Sources::default();
+        let mut work = Work { batches: list.in_memory.len() as u64, ..Work::default() };
         for part in snapshot.parts() {
             work.parts += 1;
             if !window.may_hold_times(part.time_range()) || !window.may_hold_sequences(part.sequence_range()) {
                 work.parts_outside += 1;
                 continue;
             }
-            // An index that cannot be read says nothing; reading the records will tell whether they are whole.
-            if !keys.is_empty() && !part.part().may_hold_words(&keys).unwrap_or(true) {
-                work.parts_without_words += 1;
-                continue;
-            }
             match part.part().groups() {
                 Ok(groups) => {
                     work.groups += groups.len() as u64;
-                    let known = sources.stored.len();
+                    let known = list.stored.len();
                     let listed = groups.len();
                     let asked = groups.into_iter().filter(|group| {
                         window.may_hold_times(group.time_range()) && window.may_hold_sequences(group.sequence_range())
                     });
-                    sources.stored.extend(asked.map(|group| Stored {
+                    list.stored.extend(asked.map(|group| Stored {
                         group,
                         part: part.clone(),
-                        was_opened: Cell::new(false),
-                        had_texts: Cell::new(false),
+                        was_opened: AtomicBool::new(false),
+                        had_texts: AtomicBool::new(false),
                     }));
-                    work.groups_outside += (listed + known - sources.stored.len()) as u64;
+                    work.groups_outside += (listed + known - list.stored.len()) as u64;
                 }
                 Err(error) => {
                     part.report_damage(&error);
-                    sources.has_damage.set(true);
+                    list.has_damage.store(true, Relaxed);
                 }
             }
         }
-        sources.work.set(work);
-        sources
+        Sources { list: Arc::new(list), work: Cell::new(work), ..empty }
     }
 
-    /// Counts what is read from here on by the calling thread: each hand has a thread of its own.
-    pub(crate) fn begin_on_this_thread(&mut self) {
-        self.read_before = BytesRead::of_this_thread();
+    /// Counts what is read from here on by the calling thread: each worker has a thread of its own.
+    pub(crate) fn begin_on_this_thread(&self) {
+        self.read_before.set(BytesRead::of_this_thread());
     }
 
     /// The records that were deleted: they belong into no answer.
     pub(crate) fn hidden(&self) -> &HiddenSequences {
-        &self.hidden
+        &self.list.hidden
     }
 
-    /// The batches in memory, each with its number.
+    /// This worker's batches in memory, each with its number.
     pub(crate) fn in_memory(&self) -> impl Iterator<Item = (usize, &Arc<Batch>)> {
-        self.in_memory.iter().enumerate()
+        self.list.in_memory.iter().enumerate().filter(|(source, _)| source % self.worker_count == self.worker)
     }
 
-    /// The row groups, each with its number.
+    /// This worker's row groups, each with its number.
     pub(crate) fn stored(&self) -> impl Iterator<Item = (usize, &StoredGroup)> {
-        (self.in_memory.len()..).zip(self.stored.iter().map(|stored| &stored.group))
+        let all = (self.list.in_memory.len()..).zip(self.list.stored.iter().map(|stored| &stored.group));
+        all.filter(|(source, _)| source % self.worker_count == self.worker)
     }
 
     /// The row group that a source is.
     pub(crate) fn group(&self, source: usize) -> Option<&StoredGroup> {
-        let stored = self.stored.get(source.checked_sub(self.in_memory.len())?)?;
+        let stored = self.list.stored.get(source.checked_sub(self.list.in_memory.len())?)?;
         Some(&stored.group)
     }
 
     /// A source's batch.
     pub(crate) fn batch(&self, source: usize, guard: &QueryGuard) -> Result<Arc<Batch>, Stop> {
-        if let Some(batch) = self.in_memory.get(source) {
+        if let Some(batch) = self.list.in_memory.get(source) {
             return Ok(batch.clone());
         }
         let mut opened = self.opened.borrow_mut();
@@ -192,7 +196,7 @@ impl Sources {
         if opened.len() >= self.opened_max.get() {
             self.close(opened.remove(0));
         }
-        let stored = &self.stored[source - self.in_memory.len()];
+        let stored = &self.list.stored[source - self.list.in_memory.len()];
         let group = &stored.group;
         let bytes = group.text_bytes() + group.records() as u64 * GROUP_RECORD_BYTES;
         let memory = loop {
@@ -203,7 +207,7 @@ impl Sources {
             }
         };
         let batch = Arc::new(group.clone().open());
-        stored.was_opened.set(true);
+        stored.was_opened.store(true, Relaxed);
         opened.push(Opened { source, batch: batch.clone(), _memory: memory });
         Ok(batch)
     }
@@ -211,10 +215,10 @@ impl Sources {
     /// The batch that holds these records of a source, whose numbers rise, and where the first of them is in it: in memory
     /// all of the batch, of a row group these records alone.
     pub(crate) fn picked(&self, source: usize, rows: &[usize], guard: &QueryGuard) -> Result<Picked, Stop> {
-        if let Some(batch) = self.in_memory.get(source) {
+        if let Some(batch) = self.list.in_memory.get(source) {
             return Ok(Picked { batch: batch.clone(), is_whole: true, _memory: None });
         }
-        let group = &self.stored[source - self.in_memory.len()].group;
+        let group = &self.list.stored[source - self.list.in_memory.len()].group;
         let share = rows.len() as u64 * PICKED_SHARE;
         let texts = (group.text_bytes() / group.records().max(1) as u64 * share).min(group.text_bytes());
         let whole = group.text_bytes() + group.records() as u64 * GROUP_RECORD_BYTES;
@@ -228,38 +232,35 @@ impl Sources {
 
     /// Shows the row groups of each part, and takes out those whose numbers come back, which rise.
     pub(crate) fn take_groups(&mut self, mut choose: impl FnMut(&Part, ListedGroups<'_>) -> Vec<usize>) {
-        let mut is_taken = Vec::with_capacity(self.stored.len());
-        for groups in self.stored.chunk_by(|one, next| Arc::ptr_eq(&one.part, &next.part)) {
-            let taken = choose(groups[0].part.part(), ListedGroups { groups, hidden: &self.hidden });
+        let list = Arc::get_mut(&mut self.list).expect("no worker is running");
+        let mut is_taken = Vec::with_capacity(list.stored.len());
+        for groups in list.stored.chunk_by(|one, next| Arc::ptr_eq(&one.part, &next.part)) {
+            let taken = choose(groups[0].part.part(), ListedGroups { groups, hidden: &list.hidden });
             is_taken.extend(groups.iter().map(|stored| taken.binary_search(&stored.group.number()).is_ok()));
         }
         let mut is_taken = is_taken.into_iter();
-        let all = self.stored.len();
-        self.stored.retain(|_| is_taken.next() == Some(false));
+        let all = list.stored.len();
+        list.stored.retain(|_| is_taken.next() == Some(false));
         let work = self.work.get();
-        self.work.set(Work { groups_counted: work.groups_counted + (all - self.stored.len()) as u64, ..work });
+        self.work.set(Work { groups_counted: work.groups_counted + (all - list.stored.len()) as u64, ..work });
     }
 
-    /// How many hands reading all of it is worth.
-    pub(crate) fn hands_wanted(&self) -> usize {
-        (self.stored.len() / GROUPS_PER_HAND).clamp(1, HANDS_MAX)
+    /// How many workers the row groups justify.
+    pub(super) fn workers_wanted(&self) -> usize {
+        (self.list.stored.len() / GROUPS_PER_WORKER).clamp(1, WORKERS_MAX)
     }
 
-    /// Deals the sources out to so many hands, neighbours to different ones.
-    pub(crate) fn deal_out(self, hands: usize) -> Vec<Sources> {
-        let empty = || Sources {
-            hidden: self.hidden.clone(),
-            has_damage: Cell::new(self.has_damage.get()),
-            ..Sources::default()
-        };
-        let mut dealt: Vec<Sources> = std::iter::repeat_with(empty).take(hands).collect();
-        for (number, batch) in self.in_memory.into_iter().enumerate() {
-            dealt[number % hands].in_memory.push(batch);
-        }
-        for (number, stored) in self.stored.into_iter().enumerate() {
-            dealt[number % hands].stored.push(stored);
-        }
-        dealt
+    /// Divides the sources among workers, neighbours to different ones. [`Sources::join`] must follow.
+    pub(super) fn split(&self, worker_count: usize) -> Vec<Sources> {
+        self.work.set(self.own_work());
+        let share = |worker| Sources { list: self.list.clone(), worker, worker_count, ..Sources::default() };
+        (0..worker_count).map(share).collect()
+    }
+
+    /// Adds the work of the workers. This thread may have been one of them, so its count of bytes starts again.
+    pub(super) fn join(&self, workers: impl Iterator<Item = Work>) {
+        self.work.set(workers.fold(self.work.get(), Work::and));
+        self.begin_on_this_thread();
     }
 
     /// Keeps one row group open at a time: they are read one after the other.
@@ -285,10 +286,11 @@ impl Sources {
     }
 
     fn note_texts(&self, opened: &Opened) {
-        if let Some(stored) = opened.source.checked_sub(self.in_memory.len()).and_then(|at| self.stored.get(at))
+        if let Some(stored) =
+            opened.source.checked_sub(self.list.in_memory.len()).and_then(|at| self.list.stored.get(at))
             && RecordColumns::of(&opened.batch).has_read_body()
         {
-            stored.had_texts.set(true);
+            stored.had_texts.store(true, Relaxed);
         }
     }
 
@@ -301,29 +303,34 @@ impl Sources {
     /// What the reading took so far.
     pub(crate) fn work(&self) -> Work {
         self.opened.borrow().iter().for_each(|opened| self.note_texts(opened));
-        let read = BytesRead::of_this_thread().since(self.read_before);
-        let count = |is_so: fn(&Stored) -> bool| self.stored.iter().filter(|stored| is_so(stored)).count() as u64;
+        let count = |is_so: fn(&Stored) -> bool| self.list.stored.iter().filter(|stored| is_so(stored)).count() as u64;
         Work {
-            groups_opened: count(|stored| stored.was_opened.get()),
-            groups_with_texts: count(|stored| stored.had_texts.get()),
-            index_bytes_read: read.index,
-            record_bytes_read: read.records,
-            ..self.work.get()
+            groups_opened: count(|stored| stored.was_opened.load(Relaxed)),
+            groups_with_texts: count(|stored| stored.had_texts.load(Relaxed)),
+            ..self.own_work()
         }
+    }
+
+    /// The work without the figures that workers record in the shared list.
+    pub(super) fn own_work(&self) -> Work {
+        let read = BytesRead::of_this_thread().since(self.read_before.get());
+        self.work.get().and(Work { index_bytes_read: read.index, record_bytes_read: read.records, ..Work::default() })
     }
 
     /// True when the source's batch has told of damage; it is noted then.
     pub(crate) fn is_damaged(&self, source: usize, batch: &Batch) -> bool {
         let Some(damage) = batch.damage() else { return false };
-        if let Some(stored) = source.checked_sub(self.in_memory.len()).and_then(|stored| self.stored.get(stored)) {
+        if let Some(stored) =
+            source.checked_sub(self.list.in_memory.len()).and_then(|stored| self.list.stored.get(stored))
+        {
             stored.part.report_damage(damage);
         }
-        self.has_damage.set(true);
+        self.list.has_damage.store(true, Relaxed);
         true
     }
 
     /// True when some source could not be read.
     pub(crate) fn has_damage(&self) -> bool {
-        self.has_damage.get()
+        self.list.has_damage.load(Relaxed)
     }
 }
