@@ -4,6 +4,7 @@
 //! - no more than `total_max` connections have a place, and no address has more than its share;
 //! - at a ceiling the connection that has kept us waiting for longest is told to end, and the newcomer gets its place. A
 //!   newcomer is refused only when the process works for all others;
+//! - a flood of silent connections evicts its own, and not the idle connections in the pools of clients;
 //! - a connection that the process works for is never told to end.
 //!
 //! A listener of any protocol uses it like this: [`Connections::take_soon`] for each accepted socket, [`Place::note`] whenever
@@ -45,6 +46,7 @@ struct Standing {
     began: Instant,
     /// What it does, and since when.
     activity: AtomicU64,
+    has_worked: AtomicBool,
     is_evicted: AtomicBool,
     eviction: Notify,
 }
@@ -105,6 +107,7 @@ impl Connections {
         let standing = Arc::new(Standing {
             began: self.began,
             activity: AtomicU64::new(0),
+            has_worked: AtomicBool::new(false),
             is_evicted: AtomicBool::new(false),
             eviction: Notify::new(),
         });
@@ -195,7 +198,10 @@ impl Open {
             if is_beside || best.as_ref().is_some_and(|best| best.of_peer > places.len()) {
                 continue;
             }
-            let waiting = places.iter().filter_map(|(id, standing)| Some((standing.waits_since(now)?, *id)));
+            // A few that have asked nothing yet are newcomers. A majority is a flood.
+            let is_flooded = places.values().filter(|standing| standing.is_unused()).count() * 2 > places.len();
+            let candidates = places.iter().filter(|(_, standing)| !is_flooded || standing.is_unused());
+            let waiting = candidates.filter_map(|(id, standing)| Some((standing.waits_since(now)?, *id)));
             let Some((waits_since, id)) = waiting.min() else { continue };
             let is_better =
                 best.as_ref().is_none_or(|best| best.of_peer < places.len() || waits_since < best.waits_since);
@@ -234,6 +240,13 @@ impl Standing {
         };
         let since = u64::try_from(self.began.elapsed().as_nanos()).unwrap_or(u64::MAX >> 2);
         self.activity.store((since << 2) | kind, Ordering::Relaxed);
+        if activity != Activity::Resting {
+            self.has_worked.store(true, Ordering::Relaxed);
+        }
+    }
+
+    fn is_unused(&self) -> bool {
+        !self.has_worked.load(Ordering::Relaxed)
     }
 
     /// Since when it has kept us waiting; `None` when it may not be told to end.

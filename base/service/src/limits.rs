@@ -36,6 +36,8 @@ pub const BACKGROUND_THREADS_MAX: usize = 512;
 
 /// HTTP/2 streams at once per connection (hyper's default is 200).
 pub const STREAMS_PER_CONNECTION_MAX: u32 = 100;
+/// Where memory is short there are fewer, down to 16: each stream holds its header block and a task, which are not charged.
+pub(crate) const WINDOW_BYTES_PER_STREAM: u32 = 2 * 1024;
 /// Header block of a request. hyper's default for HTTP/2.
 pub const HEADER_BYTES_MAX: u32 = 16 * 1024;
 /// Header lines of an HTTP/1.1 request.

@@ -82,6 +82,7 @@ fn a_request_that_has_just_paused_is_spared() {
     let standing = Standing {
         began: Instant::now(),
         activity: AtomicU64::new(0),
+        has_worked: AtomicBool::new(false),
         is_evicted: AtomicBool::new(false),
         eviction: Notify::new(),
     };
@@ -125,4 +126,14 @@ fn an_ipv6_network_counts_as_one_peer() {
     assert_ne!(one, other);
     let [mapped, plain] = ["::ffff:127.0.0.1", "127.0.0.1"].map(|ip| counted_address(ip.parse().unwrap()));
     assert_eq!(mapped, plain, "mapped loopback is loopback");
+}
+
+#[test]
+fn a_flood_of_silent_connections_spares_the_idle_one_of_a_client() {
+    let (connections, address) = (Connections::new(8, 8), SocketAddr::from(([127, 0, 0, 1], 9)));
+    let pooled = connections.take(address).unwrap();
+    pooled.note(Activity::Working);
+    pooled.note(Activity::Resting);
+    let silent: Vec<Place> = (0..12).map(|_| connections.take(address).unwrap()).collect();
+    assert!(silent[0].is_evicted() && !pooled.is_evicted());
 }

@@ -20,6 +20,7 @@ use tracing::Instrument;
 use super::body::{Body, BoxError, ResponseBody};
 use super::watch::Watch;
 use super::{ConnectionInfo, Server};
+use crate::caller::Proof;
 use crate::cors;
 use crate::front::Front;
 use crate::limits::PIECE_BYTES;
@@ -70,7 +71,10 @@ where
     async fn respond(self, mut parts: Parts, incoming: hyper::body::Incoming) -> Response<ResponseBody> {
         let caller = match self.front.admit(&mut parts, &self.info).await {
             Ok(caller) => {
-                self.watch.note_admitted();
+                // Open routes admit callers without a credential.
+                if caller.proof != Proof::None {
+                    self.watch.note_logged_in();
+                }
                 caller
             }
             Err(refusal) => {

@@ -119,7 +119,11 @@ where
             self.server.note_timeout(reason, &watch);
         }
         let patience = if retired.is_some() { settings.retired.max(settings.drain) } else { settings.drain };
-        self.server.take_leave(connection, &watch, age_max, patience, &self.shutdown).await;
+        tokio::select! {
+            () = self.server.take_leave(connection, &watch, age_max, patience, &self.shutdown) => {}
+            // Evicted connections that linger keep newcomers out.
+            () = place.evicted() => {}
+        }
     }
 }
 
@@ -183,7 +187,7 @@ fn http_builder(settings: &ServerSettings) -> auto::Builder<TokioExecutor> {
         .timer(TokioTimer::new())
         .keep_alive_interval(settings.ping_interval)
         .keep_alive_timeout(settings.ping_timeout)
-        .max_concurrent_streams(limits::STREAMS_PER_CONNECTION_MAX)
+        .max_concurrent_streams(settings.streams_max())
         .max_header_list_size(limits::HEADER_BYTES_MAX)
         .initial_stream_window_size(settings.window_bytes / 2)
         .initial_connection_window_size(settings.window_bytes)

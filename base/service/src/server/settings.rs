@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use super::body::Pace;
-use crate::limits::{CONNECTION_WINDOW_BYTES, CONNECTION_WINDOW_BYTES_MIN, CONNECTIONS_PER_PORT_MAX, HTTP_PORTS};
+use crate::limits::{
+    CONNECTION_WINDOW_BYTES, CONNECTION_WINDOW_BYTES_MIN, CONNECTIONS_PER_PORT_MAX, HTTP_PORTS,
+    STREAMS_PER_CONNECTION_MAX, WINDOW_BYTES_PER_STREAM,
+};
 
 /// How patient a server is, and how much it takes on.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,6 +84,11 @@ impl ServerSettings {
     /// What an HTTP/1.1 connection reads ahead; its header fits in always.
     pub(crate) fn http1_buffer_bytes(&self) -> usize {
         usize::try_from(self.window_bytes / 2).unwrap_or(usize::MAX)
+    }
+
+    /// HTTP/2 streams at once on a connection. Clients queue further requests, or open another connection.
+    pub(crate) fn streams_max(&self) -> u32 {
+        (self.window_bytes / WINDOW_BYTES_PER_STREAM).clamp(1, STREAMS_PER_CONNECTION_MAX)
     }
 
     pub(crate) fn pace(&self) -> Pace {

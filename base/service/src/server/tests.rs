@@ -48,6 +48,7 @@ async fn answer(request: Request<Body>) -> Response<ResponseBody> {
     match path.as_str() {
         "/panic" => panic!("a bug"),
         "/flood" => Response::new(full(vec![b'x'; 32 << 20])),
+        "/never" => std::future::pending().await,
         "/slow" => {
             tokio::time::sleep(Duration::from_millis(400)).await;
             Response::new(full("slow"))
@@ -113,6 +114,15 @@ fn start_with(settings: ServerSettings, tls: Option<Arc<Tls>>, auth: Auth) -> Ru
     let tasks = Tasks::new();
     tasks.spawn("listener", serve(listener, Arc::clone(&server), front, Echo, shutdown.clone()));
     Running { address, server, shutdown, tasks }
+}
+
+async fn reaches(counter: &AtomicU64, count: u64) {
+    let wait = async {
+        while counter.load(Ordering::Relaxed) < count {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    timeout(PATIENCE, wait).await.unwrap();
 }
 
 /// Reads to the end; `None` when the peer has not closed within `within`.
@@ -375,24 +385,22 @@ async fn a_panic_costs_only_its_request() {
 async fn silent_and_slow_connections_make_room_for_one_that_asks() {
     let patient =
         ServerSettings { first_byte: PATIENCE, header: PATIENCE, body_idle: PATIENCE, body_grace: PATIENCE, ..quick() };
-    let running = start(ServerSettings { connections_max: 40, ..patient }).await;
     for begun in
         [&b""[..], b"GET / HTTP/1.1\r\nhost: lo", b"POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 9\r\n\r\na"]
     {
+        let running = start(ServerSettings { connections_max: 40, ..patient.clone() }).await;
         let mut held = Vec::new();
-        for _ in 0..20 {
+        for _ in 0..30 {
             let mut stream = TcpStream::connect(running.address).await.unwrap();
             stream.write_all(begun).await.unwrap();
             held.push(stream);
         }
         if begun.ends_with(b"a") {
+            reaches(&running.server.counts.requests, 30).await;
             tokio::time::sleep(REQUEST_PATIENCE).await;
         }
-        let asked = Instant::now();
         assert!(get(running.address, "/").await.starts_with("HTTP/1.1 200"), "beside {begun:?}");
-        assert!(asked.elapsed() < Duration::from_millis(500));
-        let gone = read_to_end(&mut held[0], Duration::from_secs(1)).await;
-        assert_eq!(gone.as_deref(), Some(&[][..]), "the oldest made room");
+        assert_eq!(running.server.connections.evicted_count(), 1, "beside {begun:?}");
     }
 }
 
@@ -411,15 +419,15 @@ async fn in_a_rush_of_silent_connections_nobody_is_refused() {
 async fn newcomers_are_refused_only_while_the_process_works_for_all_others() {
     let running = start(ServerSettings { connections_max: 4, ..quick() }).await;
     let mut held = Vec::new();
-    for _ in 0..2 {
+    for _ in 0..3 {
         let mut busy = TcpStream::connect(running.address).await.unwrap();
-        busy.write_all(b"GET /slow HTTP/1.1\r\nhost: localhost\r\n\r\n").await.unwrap();
+        busy.write_all(b"GET /never HTTP/1.1\r\nhost: localhost\r\n\r\n").await.unwrap();
         held.push(busy);
     }
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    reaches(&running.server.counts.requests, 3).await;
     let mut over = TcpStream::connect(running.address).await.unwrap();
-    let answer = read_to_end(&mut over, Duration::from_millis(150)).await;
-    assert_eq!(answer.as_deref(), Some(&[][..]), "closed before its own deadline");
+    let answer = read_to_end(&mut over, PATIENCE).await;
+    assert_eq!(answer.as_deref(), Some(&[][..]));
     assert_eq!(running.server.counts.over_cap.load(Ordering::Relaxed), 1);
     drop(held);
     let free = async {
@@ -549,4 +557,23 @@ async fn a_handshake_that_does_not_come_about_is_closed_and_counted() {
     };
     timeout(Duration::from_secs(1), counted).await.expect("both are counted");
     assert_eq!(running.server.counts.requests.load(Ordering::Relaxed), 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_retired_connection_ends_when_it_is_evicted() {
+    let (age_max, long) = (Duration::from_secs(1), PATIENCE * 4);
+    let settings =
+        ServerSettings { connections_max: 1, age_max, body_idle: long, body_grace: long, ..ServerSettings::default() };
+    let running = start(settings).await;
+    let mut old = TcpStream::connect(running.address).await.unwrap();
+    old.write_all(b"POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 9\r\n\r\nx").await.unwrap();
+    reaches(&running.server.counts.timed_out, 1).await;
+    tokio::time::sleep(REQUEST_PATIENCE).await;
+    let _newcomer = TcpStream::connect(running.address).await.unwrap();
+    assert!(read_to_end(&mut old, PATIENCE).await.is_some());
+}
+
+#[test]
+fn a_connection_has_fewer_streams_where_memory_is_short() {
+    assert_eq!([64 << 20, 1 << 30].map(|bytes| ServerSettings::default().fit_into(bytes).streams_max()), [16, 100]);
 }

@@ -77,15 +77,17 @@ pub(crate) fn verdict(notes: &Notes, settings: &ServerSettings, age_max: Duratio
     if !notes.has_bytes && notes.age >= settings.first_byte {
         return Verdict::Abort("silent");
     }
+    if notes.is_stranger && notes.age >= settings.header {
+        // An answer under way, such as a file of the page, gets some time to end.
+        let is_overdue = notes.age >= settings.header * 2;
+        return if is_overdue { Verdict::Abort("stranger") } else { Verdict::Retire("stranger") };
+    }
     // Bytes that the peer has not taken are work, even when the answer they belong to is done for us.
     if notes.in_flight > 0 || notes.write_blocked.is_some() {
         return if notes.must_close || notes.age >= age_max { Verdict::Retire("old") } else { Verdict::Stay };
     }
     if notes.must_close {
         return Verdict::Retire("slow_body");
-    }
-    if notes.is_stranger && notes.age >= settings.header {
-        return Verdict::Retire("stranger");
     }
     // Before its first request, HTTP/2 owes the preface; afterwards bytes may be pings and window updates.
     let owes_header = !(notes.is_http2 && notes.has_preface);
@@ -191,6 +193,8 @@ impl Watch {
         let held_up = answers.saturating_add(self.awaited_bodies.load(Ordering::Relaxed));
         self.place.note(match in_flight {
             0 => Activity::Resting,
+            // Otherwise requests with wrong credentials, whose answers are delayed, would hold every place.
+            _ if self.is_stranger.load(Ordering::Relaxed) => Activity::Resting,
             _ if held_up >= in_flight => Activity::Stalled,
             _ => Activity::Working,
         });
@@ -232,9 +236,11 @@ impl Watch {
         self.must_close.store(true, Ordering::Relaxed);
     }
 
-    /// Notes that a request was let in.
-    pub(crate) fn note_admitted(&self) {
-        self.is_stranger.store(false, Ordering::Relaxed);
+    /// Notes that a request came with a known credential.
+    pub(crate) fn note_logged_in(&self) {
+        if self.is_stranger.swap(false, Ordering::Relaxed) {
+            self.note_activity(&self.unsent());
+        }
     }
 
     /// Notes that this process itself is the other end.

@@ -118,6 +118,18 @@ fn a_caller_that_shows_no_known_credential_goes_after_ten_seconds() {
     check(stranger, Verdict::Stay);
     check(Notes { age: seconds(10), ..stranger }, Verdict::Retire("stranger"));
     check(Notes { age: seconds(10), is_stranger: false, ..stranger }, Verdict::Stay);
+    check(Notes { age: seconds(10), in_flight: 1, ..stranger }, Verdict::Retire("stranger"));
+    check(Notes { age: seconds(20), in_flight: 1, ..stranger }, Verdict::Abort("stranger"));
+}
+
+#[test]
+fn requests_without_a_known_credential_hold_no_place() {
+    let place = place();
+    let watch = Watch::new(place.notes(), true);
+    watch.note_request();
+    assert_eq!(place.activity(), Activity::Resting);
+    watch.note_logged_in();
+    assert_eq!(place.activity(), Activity::Working);
 }
 
 #[test]
