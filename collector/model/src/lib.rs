@@ -17,6 +17,7 @@ pub mod limits;
 mod peer;
 mod pipe;
 mod record;
+mod regex_cost;
 mod series;
 mod severity;
 mod signal;
@@ -43,6 +44,7 @@ pub use ids::{IdError, SpanId, TraceId};
 pub use peer::{PEER_KEYS, Peer, PeerKind};
 pub use pipe::{ChosenField, GroupColumn, ParseSyntax, Pipe, SortKey, StatColumn, StatFunction, StatGroup};
 pub use record::{Record, RecordPosition};
+pub use regex_cost::regex_cost;
 pub use series::{
     FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, STALE, Samples, SeriesError,
     SeriesNumber, SeriesSelection, SeriesSink, SeriesSource, is_stale,

@@ -8,6 +8,8 @@ pub const VALUE_DEPTH_MAX: usize = 128;
 pub const REGEX_BYTES_MAX: usize = 1024;
 /// Largest compiled regular expression, in bytes. `\w{50}` is refused, `\w+` takes a twentieth of it.
 pub const REGEX_PROGRAM_BYTES_MAX: usize = 1024 * 1024;
+/// Highest [`regex_cost`](crate::regex_cost) that is compiled without a pause: some hundredths of a second. More is refused.
+pub const REGEX_COST_MAX: u64 = 10_000_000;
 /// Most regular expressions of a filter: each may take its program and a cache of the same size.
 pub const REGEXES_MAX: usize = 16;
 

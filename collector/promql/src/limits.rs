@@ -33,12 +33,19 @@ pub(crate) const SHARED_SAMPLES_MAX: usize = 4_000_000;
 /// Longest name and longest value of a label that a function makes, in bytes: as for those that are sent.
 pub(crate) const LABEL_BYTES_MAX: usize = 2 * 1024;
 
+/// Matchers of one selector: each is tried on each series, partly under a lock that writers want.
+pub(crate) const MATCHERS_MAX: usize = 128;
+
 /// Largest program that one regular expression may become, and all of a query together. Beyond, the query is refused.
 pub(crate) const PATTERN_BYTES_MAX: usize = 1024 * 1024;
-/// The same for one that says where its groups are, which takes longer the larger it is.
-pub(crate) const CAPTURE_BYTES_MAX: usize = 128 * 1024;
+/// Added to the ceiling of an expression for each byte of its text: a dashboard's list of all pods is large, but quick to match.
+pub(crate) const PATTERN_BYTES_PER_BYTE: usize = 96;
+/// The ceiling for one that says where its groups are, which takes longer the larger it is.
+pub(crate) const CAPTURE_BYTES_MAX: usize = 512 * 1024;
 /// See [`PATTERN_BYTES_MAX`].
 pub(crate) const PATTERNS_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Capturing groups of an expression: matching takes 32 bytes for each group in each state of the program.
+pub(crate) const GROUPS_MAX: usize = 32;
 /// What an expression is taken to need at first: most do not become larger.
 pub(crate) const PATTERN_BYTES_USUAL: usize = 32 * 1024;
 

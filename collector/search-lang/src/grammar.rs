@@ -264,7 +264,7 @@ impl<'a> Parser<'a> {
             let message = format!("a query has at most {REGEXES_MAX} regular expressions");
             return Err(SearchLangError::new(slashed.span, message));
         }
-        regex::check(&slashed)?;
+        regex::check(&slashed, &mut self.scanner.regex_cost)?;
         Ok(Filter::Regex { target, regex: slashed.text.into() })
     }
 

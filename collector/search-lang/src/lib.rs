@@ -33,6 +33,7 @@ pub use field::{name_of as field_name, parse_field, parse_fields};
 pub use render::render;
 pub use time::parse_time;
 
+use grammar::HasPipes;
 use model::{Filter, Pipe, Present};
 
 /// Compiles a query. White space alone is the filter that matches every record.
@@ -47,6 +48,15 @@ pub fn parse(text: &str, present: impl Into<Present>) -> Result<Filter, SearchLa
 /// The filter is read as [`parse`] reads it, but that a `|` at the beginning of a word begins a pipe.
 pub fn parse_pipeline(text: &str, present: impl Into<Present>) -> Result<(Filter, Vec<Pipe>), SearchLangError> {
     pipes::parse_pipeline(text, present.into())
+}
+
+/// Estimates the memory that the regular expressions of a query take while it runs. The query may have pipes.
+pub fn regex_bytes(text: &str, present: Present) -> usize {
+    if !text.contains('/') {
+        return 0;
+    }
+    // The two readings differ in what a `|` means.
+    pipes::regex_bytes(text, present, HasPipes::Yes).max(pipes::regex_bytes(text, present, HasPipes::No))
 }
 
 #[cfg(test)]

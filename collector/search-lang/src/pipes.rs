@@ -26,7 +26,17 @@ use model::{Filter, Pipe, Present};
 
 /// Reads a filter and the pipes behind it.
 pub(crate) fn parse_pipeline(text: &str, present: Present) -> Result<(Filter, Vec<Pipe>), SearchLangError> {
-    let mut parser = Parser::new(text, present, HasPipes::Yes)?;
+    pipeline(&mut Parser::new(text, present, HasPipes::Yes)?)
+}
+
+/// The memory of the regular expressions in a text, up to its first mistake.
+pub(crate) fn regex_bytes(text: &str, present: Present, has_pipes: HasPipes) -> usize {
+    let Ok(mut parser) = Parser::new(text, present, has_pipes) else { return 0 };
+    basics::carry_on(pipeline(&mut parser), "a query with a mistake does not run");
+    parser.scanner.regex_cost.bytes
+}
+
+fn pipeline(parser: &mut Parser<'_>) -> Result<(Filter, Vec<Pipe>), SearchLangError> {
     let filter = parser.filter()?;
     let mut pipes = Vec::new();
     loop {
@@ -38,7 +48,7 @@ pub(crate) fn parse_pipeline(text: &str, present: Present) -> Result<(Filter, Ve
             let message = format!("a query has at most {PIPES_MAX} pipes");
             return Err(SearchLangError::new(parser.scanner.span_here(), message));
         }
-        pipes.push(pipe(&mut parser)?);
+        pipes.push(pipe(parser)?);
     }
     parser.end()?;
     Ok((filter, pipes))

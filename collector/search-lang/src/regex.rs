@@ -5,18 +5,33 @@
 
 use crate::error::SearchLangError;
 use crate::scanner::{Slashed, quote};
-use model::limits::{REGEX_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX};
+use model::limits::{REGEX_BYTES_MAX, REGEX_COST_MAX, REGEX_PROGRAM_BYTES_MAX};
 use regex_syntax::hir::{Class, Hir, HirKind};
 use regex_syntax::utf8::Utf8Sequences;
 
-/// Checks an expression; its named groups in order.
-pub(crate) fn check(slashed: &Slashed) -> Result<Vec<Box<str>>, SearchLangError> {
+/// What the regular expressions of a query take.
+#[derive(Debug, Default)]
+pub(crate) struct Cost {
+    /// See [`model::regex_cost`].
+    work: u64,
+    /// Memory while they run, estimated.
+    pub(crate) bytes: usize,
+}
+
+/// Checks an expression and adds it to the `cost` of its query. Returns its named groups in order.
+pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>, SearchLangError> {
     let refused = |message: String| {
         let text = quote(&format!("/{}/", slashed.text));
         SearchLangError::new(slashed.span.clone(), message).suggest(text)
     };
     if slashed.text.len() > REGEX_BYTES_MAX {
         let message = format!("a regular expression is at most {REGEX_BYTES_MAX} bytes long; in quotes it is text");
+        return Err(SearchLangError::new(slashed.span.clone(), message));
+    }
+    cost.work += model::regex_cost(&slashed.text);
+    if cost.work > REGEX_COST_MAX {
+        let message =
+            "the regular expressions of this query have too many large classes; use smaller ones, or leave out (?i)";
         return Err(SearchLangError::new(slashed.span.clone(), message));
     }
     let parsed = regex_syntax::ParserBuilder::new().nest_limit(NESTING_MAX).build().parse(&slashed.text);
@@ -32,11 +47,14 @@ pub(crate) fn check(slashed: &Slashed) -> Result<Vec<Box<str>>, SearchLangError>
         }
         Err(other) => return Err(refused(said(&other))),
     };
-    if program_bytes(&hir) > REGEX_PROGRAM_BYTES_MAX {
+    let program = program_bytes(&hir);
+    if program > REGEX_PROGRAM_BYTES_MAX {
         let message = "this regular expression becomes too large; repeat less, or a smaller class: [0-9] rather than \\d, \
                        [a-z] rather than \\w";
         return Err(SearchLangError::new(slashed.span.clone(), message));
     }
+    // A program for each direction, and a table with a place for each group in each state.
+    cost.bytes += CACHE_BYTES + program * (2 + hir.properties().explicit_captures_len() / 8);
     let mut names = Vec::new();
     named_groups(&hir, &mut names);
     Ok(names)
@@ -73,6 +91,8 @@ fn program_bytes(hir: &Hir) -> usize {
     }
 }
 
+/// What an expression is taken to cache while it reads texts.
+const CACHE_BYTES: usize = 256 * 1024;
 const STATE_BYTES: usize = 64;
 /// For each sequence of ranges of bytes that a class falls into. Measured: 65 to 100.
 const SEQUENCE_BYTES: usize = 100;

@@ -5,6 +5,7 @@
 //! begins, so that `don't` needs none either.
 
 use crate::error::SearchLangError;
+use crate::regex::Cost;
 use model::{Comparison, Signal};
 use std::ops::Range;
 
@@ -14,6 +15,8 @@ pub(crate) struct Scanner<'a> {
     at: usize,
     /// Whose fields a name may mean.
     pub(crate) signal: Signal,
+    /// Of the regular expressions so far.
+    pub(crate) regex_cost: Cost,
 }
 
 /// A word or a quoted text, without its quotes and the stars at its ends.
@@ -107,7 +110,7 @@ pub(crate) enum Keyword {
 
 impl<'a> Scanner<'a> {
     pub(crate) fn new(text: &'a str, signal: Signal) -> Scanner<'a> {
-        Scanner { text, at: 0, signal }
+        Scanner { text, at: 0, signal, regex_cost: Cost::default() }
     }
 
     pub(crate) fn at(&self) -> usize {

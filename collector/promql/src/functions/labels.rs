@@ -14,11 +14,14 @@ use std::sync::Arc;
 pub(crate) fn replace(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) -> Result<Vec<Row>, PromqlError> {
     let target = label_name(arguments, 1, "destination", "label_replace")?;
     let [replacement, source, pattern] = [text(arguments, 2)?, text(arguments, 3)?, text(arguments, 4)?];
-    let pattern = compile_pattern(pattern, CAPTURE_BYTES_MAX)
-        .map_err(|problem| PromqlError::Evaluation(format!("{problem} in label_replace()")))?;
     // The longest text that it may become is made before it is refused, so neither it nor what it is made of may be long.
     check_value(target, replacement.len())?;
-    changed(evaluator, &arguments[0], grid, target, |labels| {
+    // The argument comes first, so that nested calls hold one compiled expression at a time.
+    let rows = evaluator.rows(&arguments[0], grid)?;
+    evaluator.meter.worked(0)?;
+    let pattern = compile_pattern(pattern, CAPTURE_BYTES_MAX)
+        .map_err(|problem| PromqlError::Evaluation(format!("{problem} in label_replace()")))?;
+    changed(evaluator, rows, target, |labels| {
         let from = labels.get(source);
         // An expression may look at a text once for each of its states: nobody knows how long that takes.
         evaluator.meter.worked(0)?;
@@ -35,7 +38,7 @@ pub(crate) fn join(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) ->
     let separator = text(arguments, 2)?;
     let sources = (3..arguments.len()).map(|index| label_name(arguments, index, "source", "label_join"));
     let sources = sources.collect::<Result<Vec<&str>, _>>()?;
-    changed(evaluator, &arguments[0], grid, target, |labels| {
+    changed(evaluator, evaluator.rows(&arguments[0], grid)?, target, |labels| {
         evaluator.meter.worked(sources.len())?;
         let values: Vec<&str> = sources.iter().map(|source| labels.get(source)).collect();
         let separators = separator.len() * sources.len().saturating_sub(1);
@@ -46,12 +49,10 @@ pub(crate) fn join(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) ->
 
 fn changed(
     evaluator: &Evaluator<'_>,
-    argument: &Node,
-    grid: Grid,
+    mut rows: Vec<Row>,
     target: &str,
     value: impl Fn(&LabelSet) -> Result<Option<String>, PromqlError>,
 ) -> Result<Vec<Row>, PromqlError> {
-    let mut rows = evaluator.rows(argument, grid)?;
     let name: Arc<str> = target.into();
     for row in &mut rows {
         evaluator.meter.worked(size_of_labels(&row.labels) / 8)?;

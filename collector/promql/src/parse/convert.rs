@@ -3,7 +3,7 @@
 use super::pattern::{self, PatternError, Patterns};
 use super::tokens::{Kind as TokenKind, Token, at};
 use crate::functions::Function;
-use crate::limits::{LEVELS_MAX, TIME_MS_MAX};
+use crate::limits::{LEVELS_MAX, MATCHERS_MAX, TIME_MS_MAX};
 use crate::plan::{
     Aggregate, AggregateOperator, Arithmetic, At, Binary, BinaryOperator, Comparison, Kind, LabelChoice, Many,
     Matching, Moment, Node, Range, Selector, Subquery, ValueKind,
@@ -203,6 +203,9 @@ impl<'q> Converter<'q, '_> {
             matchers.push(LabelMatcher { name: NAME_LABEL.into(), test, is_negated: false });
         }
         for matcher in &tree.matchers.matchers {
+            if matchers.len() == MATCHERS_MAX {
+                return Err(self.mistake(place, format!("a selector has at most {MATCHERS_MAX} matchers")));
+            }
             matchers.push(self.matcher(matcher)?);
         }
         if self.peek().is_some_and(|token| token.is_sign("{")) {

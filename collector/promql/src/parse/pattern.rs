@@ -4,8 +4,9 @@
 //! class, `\Q..\E` quotes, `\07` is octal, and a brace that counts nothing stands for itself. Repeating a repetition is a mistake.
 //! The dot matches a line's end too, and the whole text has to match.
 
-use crate::limits::{PATTERN_BYTES_MAX, PATTERN_BYTES_USUAL, PATTERNS_BYTES_MAX};
-use model::{QuestionWatch, SeriesError};
+use crate::limits::{GROUPS_MAX, PATTERN_BYTES_MAX, PATTERN_BYTES_PER_BYTE, PATTERN_BYTES_USUAL, PATTERNS_BYTES_MAX};
+use model::limits::REGEX_COST_MAX;
+use model::{QuestionWatch, SeriesError, regex_cost};
 use regex::{Regex, RegexBuilder};
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -17,18 +18,23 @@ const REPEATS_MAX: u32 = 1_000;
 
 /// Compiles an expression that becomes no larger than that; what is wrong with it is said in words.
 pub(crate) fn compile(pattern: &str, bytes_max: usize) -> Result<Regex, String> {
-    build(pattern, &rewrite(pattern)?, bytes_max)
+    build(pattern, &rewrite(pattern, Groups::Capture)?, bytes_max)
 }
 
 fn build(pattern: &str, rewritten: &str, bytes_max: usize) -> Result<Regex, String> {
     // What it remembers while it reads texts is limited alike.
-    let built = RegexBuilder::new(rewritten).size_limit(bytes_max).dfa_size_limit(bytes_max).build();
-    built.map_err(|error| match error {
+    let built =
+        RegexBuilder::new(rewritten).size_limit(bytes_max).dfa_size_limit(bytes_max.min(PATTERN_BYTES_MAX)).build();
+    let regex = built.map_err(|error| match error {
         regex::Error::CompiledTooBig(_) => {
             format!("regular expression `{}` is too large: repeat less, or a smaller class", shortened(pattern))
         }
         _ => format!("invalid regular expression `{}`", shortened(pattern)),
-    })
+    })?;
+    if regex.captures_len() > GROUPS_MAX + 1 {
+        return Err(format!("regular expression `{}` has more than {GROUPS_MAX} groups", shortened(pattern)));
+    }
+    Ok(regex)
 }
 
 fn shortened(pattern: &str) -> Cow<'_, str> {
@@ -40,7 +46,8 @@ fn shortened(pattern: &str) -> Cow<'_, str> {
 
 /// The expressions of a query's selectors: equal ones are compiled once, and all together have a ceiling.
 pub(crate) struct Patterns<'w> {
-    known: HashMap<String, Regex>,
+    /// Each with the size that it was compiled within.
+    known: HashMap<String, (Regex, usize)>,
     /// What they may still take, in bytes.
     left: usize,
     watch: &'w dyn QuestionWatch,
@@ -56,11 +63,14 @@ impl<'w> Patterns<'w> {
 
     /// Compiles an expression. What it takes is held as long as the watch is there.
     pub(crate) fn compile(&mut self, pattern: &str) -> Result<Regex, PatternError> {
-        if let Some(known) = self.known.get(pattern) {
+        if let Some((known, bytes)) = self.known.get(pattern) {
+            // A clone shares the program and has a cache of its own.
+            self.watch.holds(isize::try_from(*bytes).unwrap_or(isize::MAX))?;
             return Ok(known.clone());
         }
-        let rewritten = rewrite(pattern)?;
-        let mut bytes_max = PATTERN_BYTES_USUAL;
+        let rewritten = rewrite(pattern, Groups::Ignore)?;
+        let for_text = pattern.len() * PATTERN_BYTES_PER_BYTE;
+        let (mut bytes_max, ceiling) = (PATTERN_BYTES_USUAL.max(for_text), PATTERN_BYTES_MAX + for_text);
         loop {
             self.watch.worked(0)?;
             if bytes_max > self.left {
@@ -74,14 +84,14 @@ impl<'w> Patterns<'w> {
             match build(pattern, &rewritten, bytes_max) {
                 Ok(regex) => {
                     self.left -= bytes_max;
-                    self.known.insert(pattern.to_owned(), regex.clone());
+                    self.known.insert(pattern.to_owned(), (regex.clone(), bytes_max));
                     return Ok(regex);
                 }
-                Err(problem) if bytes_max >= PATTERN_BYTES_MAX => return Err(problem.into()),
+                Err(problem) if bytes_max >= ceiling => return Err(problem.into()),
                 // A mistake is found again, and told, with the next try.
                 Err(_) => self.watch.holds(-held)?,
             }
-            bytes_max = (bytes_max * 8).min(PATTERN_BYTES_MAX);
+            bytes_max = (bytes_max * 8).min(ceiling);
         }
     }
 }
@@ -112,11 +122,15 @@ pub(crate) fn literal(pattern: &str) -> Option<&str> {
     is_plain.then_some(pattern)
 }
 
-fn rewrite(pattern: &str) -> Result<String, String> {
-    let mut writer = Writer { rest: pattern.chars().peekable(), out: String::with_capacity(pattern.len() + 8) };
+fn rewrite(pattern: &str, groups: Groups) -> Result<String, String> {
+    let mut writer = Writer { rest: pattern.chars().peekable(), out: String::with_capacity(pattern.len() + 8), groups };
     let written = writer.rewrite();
     written.map_err(|problem| format!("{problem} in regular expression `{}`", shortened(pattern)))?;
-    Ok(format!("^(?s:{})$", writer.out))
+    let rewritten = format!("^(?s:{})$", writer.out);
+    if regex_cost(&rewritten) > REGEX_COST_MAX {
+        return Err(format!("regular expression `{}` has too many large classes", shortened(pattern)));
+    }
+    Ok(rewritten)
 }
 
 /// What an escape stands for.
@@ -130,7 +144,15 @@ enum Escaped {
     Same(String),
 }
 
+/// Whether groups without a name note what they match. A selector has no use for that.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Groups {
+    Capture,
+    Ignore,
+}
+
 struct Writer<'p> {
+    groups: Groups,
     rest: Peekable<Chars<'p>>,
     out: String,
 }
@@ -194,6 +216,9 @@ impl Writer<'_> {
     fn opens_group(&mut self) -> Result<bool, String> {
         self.out.push('(');
         if self.rest.next_if_eq(&'?').is_none() {
+            if self.groups == Groups::Ignore {
+                self.out.push_str("?:");
+            }
             return Ok(true);
         }
         self.out.push('?');

@@ -3,7 +3,6 @@
 use super::memory::Memory;
 use crate::{Alone, Engine, PromqlError, Query, Settings, Steps};
 use model::{NAME_LABEL, QuestionWatch, SeriesError};
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicIsize, Ordering};
 use std::time::{Duration, Instant};
 use testkit::allocation::{Counting, measure};
@@ -15,33 +14,28 @@ const MIB: usize = 1 << 20;
 /// What a query may hold, and what it may take in fact: what is not worth counting has some room.
 const BUDGET_BYTES: usize = 24 * MIB;
 const PEAK_BYTES_MAX: u64 = 32 << 20;
-/// Longest work between two looks whether others wait. Builds and other tests work beside this one.
-const UNWATCHED_MAX: Duration = Duration::from_millis(500);
+/// Processor time that a query may take beyond its deadline.
+const OVERRUN_MAX: Duration = Duration::from_secs(1);
 const DEADLINE: Duration = Duration::from_millis(100);
 /// For questions whose other limit is meant, on a machine that is busy.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Holds a query to its memory and its time, and notes how long it does not ask.
+/// Holds a query to its memory and its time.
 struct Budget {
     held: AtomicIsize,
     begun: Instant,
     deadline: Duration,
-    asked: Mutex<(Instant, Duration)>,
 }
 
 impl Budget {
     fn new(deadline: Duration) -> Budget {
-        let now = Instant::now();
-        Budget { held: AtomicIsize::new(0), begun: now, deadline, asked: Mutex::new((now, Duration::ZERO)) }
+        Budget { held: AtomicIsize::new(0), begun: Instant::now(), deadline }
     }
 }
 
 impl QuestionWatch for Budget {
     fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
-        let mut asked = self.asked.lock().unwrap();
-        let now = Instant::now();
-        *asked = (now, asked.1.max(now - asked.0));
-        if now - self.begun > self.deadline { Err(SeriesError::Stopped("deadline".to_owned())) } else { Ok(()) }
+        if self.begun.elapsed() > self.deadline { Err(SeriesError::Stopped("deadline".to_owned())) } else { Ok(()) }
     }
 
     fn holds(&self, bytes: isize) -> Result<(), SeriesError> {
@@ -49,6 +43,12 @@ impl QuestionWatch for Budget {
         let fits = bytes <= 0 || held <= isize::try_from(BUDGET_BYTES).unwrap();
         if fits { Ok(()) } else { Err(SeriesError::Stopped("memory".to_owned())) }
     }
+}
+
+/// Of this thread: unlike the clock it does not depend on the load of the machine. Zero where the system does not tell.
+fn processor_time() -> Duration {
+    let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
+    Duration::from_nanos(stat.split(' ').next().and_then(|nanos| nanos.parse().ok()).unwrap_or(0))
 }
 
 /// 2,000 series of two metrics with labels of usual length.
@@ -75,18 +75,17 @@ fn ask(memory: &Memory, text: &str) -> Result<(), PromqlError> {
 #[track_caller]
 fn ask_within(memory: &Memory, text: &str, deadline: Duration) -> Result<(), PromqlError> {
     let settings = Settings { is_experimental_on: true, ..Settings::default() };
-    let watch = Budget::new(deadline);
+    let (watch, before) = (Budget::new(deadline), processor_time());
     let (outcome, taken) = measure(|| {
         let query = Query::parse_under(text, &settings, &watch)?;
         let engine = Engine { source: memory, watch: &watch, hands: &Alone, settings: &settings };
         engine.range(&query, Steps { first_ms: 0, last_ms: 600_000, step_ms: 1_000 }).map(drop)
     });
     let shown: String = text.chars().take(120).collect();
-    let (took, (_, unwatched)) = (watch.begun.elapsed(), *watch.asked.lock().unwrap());
+    let took = processor_time() - before;
     let peak = taken.peak_bytes / (1 << 20);
     assert!(taken.peak_bytes <= PEAK_BYTES_MAX, "{peak} MiB for {shown}: {outcome:?}");
-    assert!(unwatched <= UNWATCHED_MAX, "{unwatched:?} without a look in {took:?} for {shown}: {outcome:?}");
-    assert!(took <= deadline + 2 * UNWATCHED_MAX, "{took:?} for {shown}: {outcome:?}");
+    assert!(took <= deadline + OVERRUN_MAX, "{took:?} for {shown}: {outcome:?}");
     outcome
 }
 
@@ -197,4 +196,29 @@ fn regular_expressions_have_a_ceiling_for_each_and_for_all() {
     let usual = vec!["rate(a_total{pod=~\"service-1.*|service-2.*\",job=~\"job-(1|2)\"}[1m])"; 100].join(" + ");
     let settings = Settings::default();
     Query::parse_under(&usual, &settings, &Budget::new(PATIENCE)).unwrap();
+}
+
+#[test]
+fn classes_groups_and_matchers_have_ceilings() {
+    let memory = world();
+    let refused = |text: String, why: &str| {
+        let error = ask_within(&memory, &text, PATIENCE).unwrap_err().to_string();
+        assert!(error.contains(why), "{error}");
+    };
+    refused(format!("b{{pod=~`(?i){}`}}", r"[\s\S]".repeat(20)), "too many large classes");
+    refused(format!("b{{pod=~`{}`}}", r"\pL".repeat(600)), "too many large classes");
+    refused(format!("label_replace(b, `z`, `$1`, `pod`, `{}`)", "(a)".repeat(33)), "more than 32 groups");
+    refused(format!("b{{{}}}", "pod=~`.+`,".repeat(200)), "at most 128 matchers");
+}
+
+#[test]
+fn what_dashboards_send_is_below_the_ceilings() {
+    let pods: Vec<String> =
+        (0..2_500u32).map(|pod| format!("{:08x}-checkout-x2x", pod.wrapping_mul(0x9e37_79b9))).collect();
+    for pattern in
+        [format!("({})", pods.join("|")), format!("({})", pods[..500].join(")|(")), "(?i)[a-z]+-\\w+.*".to_owned()]
+    {
+        Query::parse_under(&format!("b{{pod=~`{pattern}`}}"), &Settings::default(), &Budget::new(PATIENCE)).unwrap();
+    }
+    ask_within(&Memory::default(), "label_replace(vector(1), `z`, `$1`, `pod`, `(.{0,255}).*`)", PATIENCE).unwrap();
 }

@@ -39,7 +39,7 @@ fn regex_with_names(scanner: &mut Scanner<'_>) -> Result<ParseSyntax, SearchLang
             r"a regular expression stands between slashes, as in /user=(?P<user>\w+)/",
         ));
     };
-    if regex::check(&slashed)?.is_empty() {
+    if regex::check(&slashed, &mut scanner.regex_cost)?.is_empty() {
         let message = r"no group of this regular expression has a name, as in /user=(?P<user>\w+)/";
         return Err(SearchLangError::new(slashed.span, message));
     }

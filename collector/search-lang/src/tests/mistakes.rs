@@ -204,3 +204,11 @@ fn a_mistake_reads_as_one_sentence() {
     let want = "no level is called so; the levels are trace, debug, info, warn, error, fatal; did you mean `warn`?";
     assert_eq!(mistake.to_string(), want);
 }
+
+#[test]
+fn large_classes_that_ignore_case_have_a_ceiling_for_the_whole_query() {
+    let parse = |text: &str| crate::parse(text, basics::Timestamp(0));
+    assert!(parse(&r"/(?i)[\w.]+@[\w.]+\.[a-z]+/ ".repeat(16)).is_ok());
+    let mistake = parse(&r"/(?i)a[\s\S]b/ ".repeat(16)).unwrap_err();
+    assert!(mistake.message.contains("too many large classes"), "{}", mistake.message);
+}
