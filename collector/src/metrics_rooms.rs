@@ -32,6 +32,8 @@ const KEPT_SHARE_OF_SEAL: u64 = 2;
 const SEAL_AGE: Duration = Duration::from_secs(600);
 /// Or when samples take this part of the memory budget.
 const HEAD_SHARE_OF_BUDGET: u64 = 16;
+/// The cache of the indexes of parts is at most this part of the memory for telemetry.
+const INDEX_SHARE_OF_BUDGET: u64 = 6;
 /// What a sample takes in memory, packed.
 const SAMPLE_BYTES: u64 = 4;
 /// How often is looked whether one is due.
@@ -90,7 +92,9 @@ pub(crate) fn open_kept(
     budget: &MemoryBudget,
     salt_seed: u64,
 ) -> Result<Kept, CollectorError> {
-    let history = MetricStore::open(disk.clone(), &data_dir.join(STORE_DIR), MetricStoreSettings::default(), budget)?;
+    let mut sizes = MetricStoreSettings::default();
+    sizes.kept_bytes = sizes.kept_bytes.min(budget.limit_bytes() / INDEX_SHARE_OF_BUDGET);
+    let history = MetricStore::open(disk.clone(), &data_dir.join(STORE_DIR), sizes, budget)?;
     let fleet = FleetMetrics::new(settings, budget.clone(), salt_seed);
     if let Some(newest) = history.read_newest()? {
         fleet.restore(&newest).map_err(CollectorError::NewestMetrics)?;

@@ -10,6 +10,26 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+/// The part of a budget that large holders leave to small ones.
+const SPARED_SHARE: u64 = 8;
+
+/// The rule of [`MemoryBudget::fair_share`] for memory that is counted and not reserved by each holder.
+#[derive(Debug, Clone, Copy)]
+pub struct SharedBytes {
+    /// The ceiling of all holders together.
+    pub limit: u64,
+    /// What they hold.
+    pub used: u64,
+}
+
+impl SharedBytes {
+    /// How much more the holder of `held` bytes may take.
+    pub fn room_for(self, held: u64) -> u64 {
+        let free = self.limit.saturating_sub(self.used);
+        free.saturating_sub(self.limit / SPARED_SHARE).max(free.saturating_sub(held) / 2)
+    }
+}
+
 /// A ceiling in bytes that reservations are taken from. Clones share the same ceiling.
 #[derive(Clone)]
 pub struct MemoryBudget {
@@ -19,8 +39,9 @@ pub struct MemoryBudget {
 struct Shared {
     limit_bytes: u64,
     used_bytes: AtomicU64,
+    refused_bytes: AtomicU64,
     parent: Option<MemoryBudget>,
-    /// So much of the parent is left to holders that have less.
+    /// So much of every budget above is left to holders that have less.
     leaves_bytes: u64,
     on_release: Box<dyn Fn() + Send + Sync>,
 }
@@ -43,6 +64,7 @@ impl MemoryBudget {
         let shared = Shared {
             limit_bytes,
             used_bytes: AtomicU64::new(0),
+            refused_bytes: AtomicU64::new(0),
             parent: None,
             leaves_bytes: 0,
             on_release: Box::new(on_release),
@@ -55,6 +77,7 @@ impl MemoryBudget {
         let shared = Shared {
             limit_bytes: limit_bytes.min(self.shared.limit_bytes),
             used_bytes: AtomicU64::new(0),
+            refused_bytes: AtomicU64::new(0),
             parent: Some(self.clone()),
             leaves_bytes: 0,
             on_release: Box::new(|| ()),
@@ -63,13 +86,14 @@ impl MemoryBudget {
     }
 
     /// A share for one of many that use this budget: of its last eighth each may take only as much as it leaves. So there is always room
-    /// for the little that a holder of nothing wants.
+    /// for the little that a holder of nothing wants, also in the budgets that this one is a share of.
     pub fn fair_share(&self) -> MemoryBudget {
         let shared = Shared {
             limit_bytes: self.shared.limit_bytes,
             used_bytes: AtomicU64::new(0),
+            refused_bytes: AtomicU64::new(0),
             parent: Some(self.clone()),
-            leaves_bytes: self.shared.limit_bytes / 8,
+            leaves_bytes: self.shared.limit_bytes / SPARED_SHARE,
             on_release: Box::new(|| ()),
         };
         MemoryBudget { shared: Arc::new(shared) }
@@ -90,8 +114,17 @@ impl MemoryBudget {
         self.shared.used_bytes.load(Ordering::Acquire)
     }
 
+    /// The most that this budget would have held had a refused reservation been granted; 0 when none was refused.
+    pub fn refused_bytes(&self) -> u64 {
+        self.shared.refused_bytes.load(Ordering::Relaxed)
+    }
+
     fn take(&self, bytes: u64) -> bool {
-        self.take_for(bytes, 0, 0)
+        let is_taken = bytes == 0 || self.take_for(bytes, 0, 0);
+        if !is_taken {
+            self.shared.refused_bytes.fetch_max(self.used_bytes().saturating_add(bytes), Ordering::Relaxed);
+        }
+        is_taken
     }
 
     /// Takes bytes for a share that then holds `held` of this budget, and leaves the last `leaves` of it to those that hold less.
@@ -102,11 +135,11 @@ impl MemoryBudget {
             (limit - sum >= leaves.min(held)).then_some(sum)
         });
         let Ok(before) = taken else { return false };
-        let fits_above = self
-            .shared
-            .parent
-            .as_ref()
-            .is_none_or(|parent| parent.take_for(bytes, before + bytes, self.shared.leaves_bytes));
+        let (held, leaves) = match self.shared.leaves_bytes {
+            0 => (held, leaves),
+            own => (before + bytes, own),
+        };
+        let fits_above = self.shared.parent.as_ref().is_none_or(|parent| parent.take_for(bytes, held, leaves));
         if !fits_above {
             self.shared.used_bytes.fetch_sub(bytes, Ordering::AcqRel);
         }
@@ -165,6 +198,15 @@ impl Reservation {
         let moved = bytes.min(self.bytes);
         self.bytes -= moved;
         Reservation { budget: self.budget.clone(), bytes: moved }
+    }
+
+    /// Moves the bytes out of their share: from here on they count only against the budget that it is a share of.
+    pub fn out_of_share(mut self) -> Reservation {
+        if let Some(parent) = self.budget.shared.parent.clone() {
+            self.budget.shared.used_bytes.fetch_sub(self.bytes, Ordering::AcqRel);
+            self.budget = parent;
+        }
+        self
     }
 
     /// Takes over what `other` holds. Both must come from the same budget.

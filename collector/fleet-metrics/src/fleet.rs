@@ -2,11 +2,11 @@
 
 use crate::exposition::{Format, Scrape, lock};
 use crate::history::SeriesExemplars;
-use crate::limits::{RESERVE_BYTES, SERIES_MAX};
+use crate::limits::{RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
 use crate::snapshot::{self, Content};
 use crate::table::{Family, Table};
-use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
-use model::{DecodedMetrics, DecodedRecords, SeriesSink};
+use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp};
+use model::{DecodedMetrics, DecodedRecords, QuestionWatch, SeriesError, SeriesSink};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -102,7 +102,7 @@ impl FleetMetrics {
         batch: DecodedMetrics,
         sink: Option<&mut dyn SeriesSink>,
     ) {
-        self.change(&self.table(tenant), |table, may_grow| table.take(batch, received, may_grow, sink));
+        self.change(&self.table(tenant), |table| table.take(batch, received, sink));
     }
 
     /// Does `work` for the request at `position`: whoever freezes has all of it or nothing.
@@ -114,14 +114,14 @@ impl FleetMetrics {
 
     /// Counts spans that came in now, to rates, errors and durations of their services.
     pub fn count_spans(&self, tenant: TenantId, received: Timestamp, batch: &DecodedRecords) {
-        self.change(&self.table(tenant), |table, may_grow| table.count_spans(batch, received, may_grow));
+        self.change(&self.table(tenant), |table| table.count_spans(batch, received));
     }
 
     /// Hands on what is counted here from spans, and what is known of sources: to be called every quarter of a minute or so.
     pub fn record_own(&self, now: Timestamp, mut sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
         self.still(|| {
             for (tenant, table) in self.tables() {
-                sink_of(tenant, &mut |sink| self.change(&table, |table, _| table.record_own(now, sink)));
+                sink_of(tenant, &mut |sink| self.change(&table, |table| table.record_own(now, sink)));
             }
         });
     }
@@ -148,18 +148,27 @@ impl FleetMetrics {
         families
     }
 
-    /// The newest examples of what was measured, in a range of milliseconds. Which of them are wanted is for the caller to say: writers
+    /// The newest examples in a range of milliseconds, of the metrics whose name `is_meant`. The caller matches their labels: writers
     /// wait for the lock that this takes.
-    pub fn exemplars(&self, tenant: TenantId, range_ms: RangeInclusive<i64>) -> Vec<SeriesExemplars> {
-        lock(&self.table(tenant)).exemplars(&range_ms)
+    ///
+    /// # Errors
+    /// When `watch` has no memory for them.
+    pub fn exemplars(
+        &self,
+        tenant: TenantId,
+        range_ms: RangeInclusive<i64>,
+        is_meant: &dyn Fn(&str) -> bool,
+        watch: &dyn QuestionWatch,
+    ) -> Result<Vec<SeriesExemplars>, SeriesError> {
+        lock(&self.table(tenant)).exemplars(&range_ms, is_meant, watch)
     }
 
     /// Forgets what nobody has sent for long, and returns who has reached the ceiling since the last time.
     pub fn tend(&self, now: Timestamp) -> Vec<LimitReached> {
         let mut reached = Vec::new();
         for (tenant, table) in self.tables() {
-            self.change(&table, |table, may_grow| {
-                table.end_waiting(now, may_grow);
+            self.change(&table, |table| {
+                table.end_waiting(now);
                 table.sweep(now);
                 let culprit = table.find_culprit().cloned();
                 reached.extend(culprit.map(|culprit| LimitReached {
@@ -229,12 +238,13 @@ impl FleetMetrics {
         lock(&self.tables).iter().map(|(tenant, table)| (*tenant, table.clone())).collect()
     }
 
-    /// Changes a table, and tells it whether there is memory for new series.
-    fn change(&self, table: &Mutex<Table>, change: impl FnOnce(&mut Table, bool)) {
-        let may_grow = self.may_grow();
+    /// Changes a table, and tells it how much memory there is for new series.
+    fn change(&self, table: &Mutex<Table>, change: impl FnOnce(&mut Table)) {
+        let limit = if self.may_grow() { self.budget.limit_bytes() / SHARE_OF_BUDGET } else { 0 };
         let mut table = lock(table);
         let before = table.bytes;
-        change(&mut table, may_grow);
+        table.bytes_max = before + SharedBytes { limit, used: self.bytes.load(Ordering::Relaxed) }.room_for(before);
+        change(&mut table);
         if table.bytes >= before {
             self.bytes.fetch_add(table.bytes - before, Ordering::Relaxed);
         } else {

@@ -7,6 +7,10 @@ use std::time::Duration;
 /// have most of them are named.
 pub const SERIES_MAX: u32 = 200_000;
 
+/// The series of all tenants take this part of the memory for telemetry at most, and one tenant leaves room for others. Beyond it
+/// the same happens as at [`SERIES_MAX`]. Series stay for an hour, and without this ceiling would take the memory of requests.
+pub const SHARE_OF_BUDGET: u64 = 3;
+
 /// A series that its sender repeats, as most do every minute, is left out of scrapes when it has not for this long: as long as
 /// Prometheus looks back itself.
 pub const STALE_AFTER: Duration = Duration::from_secs(300);

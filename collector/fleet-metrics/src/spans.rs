@@ -71,7 +71,7 @@ struct Measured {
 
 impl Table {
     /// Counts spans that came in now.
-    pub(crate) fn count_spans(&mut self, batch: &DecodedRecords, received: Timestamp, may_grow: bool) {
+    pub(crate) fn count_spans(&mut self, batch: &DecodedRecords, received: Timestamp) {
         let service_of = |stream: &Stream| cut(stream.service().unwrap_or(UNNAMED), LABEL_BYTES_MAX).into();
         let services: Vec<Arc<str>> = batch.streams.iter().map(service_of).collect();
         let service_hashes: Vec<u64> =
@@ -105,7 +105,7 @@ impl Table {
             let hash = xxh3_128_with_seed(&form, self.seed);
             let known = self.counted.operations.get(&hash).copied();
             let operation = known.or_else(|| {
-                let made = self.operation(service, name, kind, status, received, may_grow)?;
+                let made = self.operation(service, name, kind, status, received)?;
                 self.counted.operations.insert(hash, made);
                 Some(made)
             });
@@ -129,19 +129,19 @@ impl Table {
                 }
                 let met = self.counted.calls.meet(&batch.trace_id[row], &own, side, received);
                 if let Some((call, answer)) = met {
-                    self.count_call(call, Some(answer), &measured, may_grow);
+                    self.count_call(call, Some(answer), &measured);
                 }
             }
         }
-        self.end_waiting(received, may_grow);
+        self.end_waiting(received);
     }
 
     /// Counts calls of which only one side has come in time.
-    pub(crate) fn end_waiting(&mut self, now: Timestamp, may_grow: bool) {
+    pub(crate) fn end_waiting(&mut self, now: Timestamp) {
         for (call, answer) in self.counted.calls.ended(now) {
             let exemplar = PointExemplar { time_unix_nano: 0, value: 0.0, trace_id: [0; 16], span_id: [0; 8] };
             let measured = Measured { seconds: call.seconds, exemplar, received: now };
-            self.count_call(call, answer, &measured, may_grow);
+            self.count_call(call, answer, &measured);
         }
     }
 
@@ -152,7 +152,6 @@ impl Table {
         kind: SpanKind,
         status: u8,
         received: Timestamp,
-        may_grow: bool,
     ) -> Option<Operation> {
         let kind = match kind {
             SpanKind::Unspecified => "SPAN_KIND_UNSPECIFIED",
@@ -172,15 +171,15 @@ impl Table {
             family("traces_spanmetrics_calls_total", FamilyKind::Counter, "Spans by service, name, kind and status.");
         let latency = family("traces_spanmetrics_latency", FamilyKind::Histogram, "Duration of spans in seconds.");
         Some(Operation {
-            calls: self.counted_series(calls, &labels, received, may_grow)?,
-            latency: self.counted_series(latency, &labels, received, may_grow)?,
+            calls: self.counted_series(calls, &labels, received)?,
+            latency: self.counted_series(latency, &labels, received)?,
         })
     }
 
-    fn count_call(&mut self, call: Side, answer: Option<Side>, measured: &Measured, may_grow: bool) {
+    fn count_call(&mut self, call: Side, answer: Option<Side>, measured: &Measured) {
         let Some(edge) = Edge::of(&call, answer.as_ref()) else { return };
         let known = self.counted.edges.get(&edge).copied();
-        let Some(places) = known.or_else(|| self.edge(&edge, measured.received, may_grow)) else { return };
+        let Some(places) = known.or_else(|| self.edge(&edge, measured.received)) else { return };
         self.counted.edges.insert(edge, places);
         self.count(places.requests, measured);
         if call.is_error || answer.as_ref().is_some_and(|answer| answer.is_error) {
@@ -191,11 +190,10 @@ impl Table {
         self.observe(places.server, &Measured { seconds, ..*measured });
     }
 
-    fn edge(&mut self, edge: &Edge, received: Timestamp, may_grow: bool) -> Option<EdgePlaces> {
+    fn edge(&mut self, edge: &Edge, received: Timestamp) -> Option<EdgePlaces> {
         let labels = [("client", &*edge.client), ("connection_type", edge.connection), ("server", &*edge.server)];
-        let mut series = |name: &str, kind: FamilyKind, help: &str| {
-            self.counted_series(family(name, kind, help), &labels, received, may_grow)
-        };
+        let mut series =
+            |name: &str, kind: FamilyKind, help: &str| self.counted_series(family(name, kind, help), &labels, received);
         Some(EdgePlaces {
             requests: series("traces_service_graph_request_total", FamilyKind::Counter, "Calls between services.")?,
             failed: series("traces_service_graph_request_failed_total", FamilyKind::Counter, "Calls that failed.")?,
@@ -213,13 +211,7 @@ impl Table {
     }
 
     /// A series of ours at 0.
-    fn counted_series(
-        &mut self,
-        family: Family,
-        labels: &[(&str, &str)],
-        received: Timestamp,
-        may_grow: bool,
-    ) -> Option<u32> {
+    fn counted_series(&mut self, family: Family, labels: &[(&str, &str)], received: Timestamp) -> Option<u32> {
         let source = self.counted.source.unwrap_or_else(|| self.nobody(received));
         self.counted.source = Some(source);
         let mut text = String::new();
@@ -228,7 +220,7 @@ impl Table {
             .filter(|(_, value)| !value.is_empty())
             .for_each(|(name, value)| push_label(&mut text, name, value));
         let kind = family.kind;
-        let place = self.series_of(family, source, text.into(), may_grow)?;
+        let place = self.series_of(family, source, text.into())?;
         let bounds = self.bounds.shared(&SECONDS);
         let born = self.shown(received);
         let series = self.series.get_mut(place)?;

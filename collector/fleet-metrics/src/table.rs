@@ -46,6 +46,8 @@ pub(crate) struct Table {
     pub(crate) bounds: BoundsTable,
     /// Estimate of the memory that it takes.
     pub(crate) bytes: u64,
+    /// From here on it takes no new series.
+    pub(crate) bytes_max: u64,
     pub(crate) left_out: LeftOut,
     /// What takes the room, while there is none for new series.
     pub(crate) culprit: Option<Culprit>,
@@ -182,6 +184,7 @@ impl Table {
             stream_bytes: 0,
             bounds: BoundsTable::default(),
             bytes: 0,
+            bytes_max: u64::MAX,
             left_out: LeftOut::default(),
             culprit: None,
             looked_at: 0,
@@ -193,15 +196,9 @@ impl Table {
         }
     }
 
-    /// Takes points in. Without `may_grow` there is no memory for new series.
-    pub(crate) fn take(
-        &mut self,
-        batch: DecodedMetrics,
-        received: Timestamp,
-        may_grow: bool,
-        mut sink: Option<&mut dyn SeriesSink>,
-    ) {
-        let streams: Vec<Stream> = batch.streams.iter().map(|stream| self.stream(stream, received, may_grow)).collect();
+    /// Takes points in.
+    pub(crate) fn take(&mut self, batch: DecodedMetrics, received: Timestamp, mut sink: Option<&mut dyn SeriesSink>) {
+        let streams: Vec<Stream> = batch.streams.iter().map(|stream| self.stream(stream, received)).collect();
         let heads: Vec<u128> =
             batch.metrics.iter().map(|head| self.head_hash(head, streams[head.stream as usize].hash)).collect();
         let keys: Vec<u64> = batch.attributes.keys.iter().map(|key| self.text_hash(key)).collect();
@@ -229,7 +226,7 @@ impl Table {
                     let stream = &streams[head.stream as usize];
                     let mut labels = Labels::default();
                     labels.add_entries(rows, row);
-                    self.place(head, stream, labels, may_grow).inspect(|place| {
+                    self.place(head, stream, labels).inspect(|place| {
                         self.places.insert(hash, *place);
                     })
                 }
@@ -277,7 +274,7 @@ impl Table {
     }
 
     /// The series that a point of a form never seen before belongs to.
-    fn place(&mut self, head: &MetricHead, stream: &Stream, mut labels: Labels, may_grow: bool) -> Option<u32> {
+    fn place(&mut self, head: &MetricHead, stream: &Stream, mut labels: Labels) -> Option<u32> {
         let (kind, ending) = match head.kind {
             MetricKind::Gauge => (FamilyKind::Gauge, Ending::Ratio),
             MetricKind::UpDownCounter(_) => (FamilyKind::Gauge, Ending::Unit),
@@ -303,11 +300,11 @@ impl Table {
             is_counted: false,
             series: Vec::new(),
         };
-        self.series_of(family, number, labels, may_grow)
+        self.series_of(family, number, labels)
     }
 
     /// The place of the series with these labels, which is made when there is none and there is room.
-    pub(crate) fn series_of(&mut self, family: Family, source: u32, labels: Box<str>, may_grow: bool) -> Option<u32> {
+    pub(crate) fn series_of(&mut self, family: Family, source: u32, labels: Box<str>) -> Option<u32> {
         let known = self.sample_names.get(&family.name).copied();
         let is_other = |number: u32| {
             self.families.get(number).is_none_or(|known| known.name != family.name || known.kind != family.kind)
@@ -323,7 +320,7 @@ impl Table {
                 return Some(*place);
             }
         }
-        if !may_grow || !self.has_room() {
+        if !self.has_room() {
             self.left_out.over_limit += 1;
             return None;
         }
@@ -362,9 +359,9 @@ impl Table {
         number
     }
 
-    /// True below the ceiling of series.
+    /// True below the ceilings of series and of memory.
     pub(crate) fn has_room(&self) -> bool {
-        self.series.len() < self.series_max as usize
+        self.series.len() < self.series_max as usize && self.bytes < self.bytes_max
     }
 
     /// Adds a series that is not there yet.
@@ -455,7 +452,7 @@ impl Table {
     }
 
     /// The resource and scope of a batch, which is known from an earlier one as a rule.
-    fn stream(&mut self, stream: &model::Stream, received: Timestamp, may_grow: bool) -> Stream {
+    fn stream(&mut self, stream: &model::Stream, received: Timestamp) -> Stream {
         let form = source::form(stream);
         let hash = xxh3_128_with_seed(&form, self.seed);
         if let Some(known) = self.streams.get(&hash)
@@ -474,7 +471,9 @@ impl Table {
                 Some(*number)
             }
             // A source without a series is of no use, so there are never more of them.
-            None if may_grow && self.sources.len() < self.series_max as usize => Some(self.add_source(new)),
+            None if self.bytes < self.bytes_max && self.sources.len() < self.series_max as usize => {
+                Some(self.add_source(new))
+            }
             None => None,
         };
         let found = Stream { hash, source, scope: source::scope_labels(stream).into() };

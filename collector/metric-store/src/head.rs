@@ -11,9 +11,9 @@
 //!
 //! Start at [`HeadWriter`].
 
-use crate::limits::{CHARGE_BYTES, IDLE_SEALS_MAX, SERIES_AT_ONCE};
+use crate::limits::{CHARGE_BYTES, IDLE_SEALS_MAX, SERIES_AT_ONCE, SERIES_SHARE_OF_BUDGET};
 use crate::open_samples::OpenSamples;
-use basics::{MemoryBudget, Reservation, TenantId, TextHash};
+use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, TextHash};
 use hashbrown::HashTable;
 use model::{LabelSet, NAME_LABEL, SeriesNumber, SeriesSink};
 use parts::series::LabelHash;
@@ -63,6 +63,8 @@ struct Table {
     writes: u32,
     by_hash: HashTable<u32>,
     tenants: BTreeMap<TenantId, ByName>,
+    /// The sum of [`unshared_bytes`] for each tenant.
+    tenant_bytes: BTreeMap<TenantId, u64>,
     /// Names and values of labels, each held once.
     texts: HashSet<Arc<str>, TextHash>,
     text_bytes: usize,
@@ -110,6 +112,7 @@ impl Head {
             writes: 0,
             by_hash: HashTable::new(),
             tenants: BTreeMap::new(),
+            tenant_bytes: BTreeMap::new(),
             texts: HashSet::default(),
             text_bytes: 0,
             label_bytes: 0,
@@ -162,6 +165,7 @@ impl Head {
             writes: 0,
             by_hash: table.by_hash.clone(),
             tenants: table.tenants.clone(),
+            tenant_bytes: std::mem::take(&mut table.tenant_bytes),
             text_bytes: texts.iter().map(|text| text_bytes_of(text)).sum(),
             texts,
             label_bytes,
@@ -291,9 +295,12 @@ impl Table {
     }
 
     fn add(&mut self, tenant: TenantId, labels: &LabelSet, hash: u64) -> Option<SeriesNumber> {
-        if !self.charge() {
+        let used = (self.by_hash.len() * size_of::<Slot>() + self.text_bytes + self.label_bytes) as u64;
+        let all = SharedBytes { limit: self.budget.limit_bytes() / SERIES_SHARE_OF_BUDGET, used };
+        if all.room_for(self.tenant_bytes.get(&tenant).copied().unwrap_or(0)) == 0 || !self.charge() {
             return None;
         }
+        *self.tenant_bytes.entry(tenant).or_default() += unshared_bytes(labels);
         let pairs = labels.iter().map(|(name, value)| (self.text(name), self.text(value))).collect();
         let labels = LabelSet::new(pairs);
         let birth = self.births;
@@ -368,6 +375,7 @@ impl Table {
             }
             let place = u32::try_from(place).expect("a slot's number has 32 bits");
             self.label_bytes -= label_bytes(&slot.labels);
+            self.tenant_bytes.entry(slot.tenant).and_modify(|bytes| *bytes -= unshared_bytes(&slot.labels));
             slot.is_free = true;
             slot.labels = LabelSet::default();
             if let Ok(found) = self.by_hash.find_entry(placed(slot.tenant, slot.hash), |other| *other == place) {
@@ -392,6 +400,12 @@ impl Table {
 /// With its place among all of them.
 fn text_bytes_of(text: &str) -> usize {
     text.len() + ARC_BYTES * 2
+}
+
+/// What a series would take if it shared no text with another.
+fn unshared_bytes(labels: &LabelSet) -> u64 {
+    let texts: usize = labels.iter().map(|(name, value)| text_bytes_of(name) + text_bytes_of(value)).sum();
+    (size_of::<Slot>() + label_bytes(labels) + texts) as u64
 }
 
 fn label_bytes(labels: &LabelSet) -> usize {

@@ -29,7 +29,7 @@ mod store;
 
 pub use error::MetricStoreError;
 pub use head::HeadStats;
-pub use snapshot::SeriesSnapshot;
+pub use snapshot::{SeriesSnapshot, metric_of};
 pub use store::{MetricStore, MetricStoreCheck, MetricStoreSettings};
 
 #[cfg(test)]

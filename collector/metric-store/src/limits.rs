@@ -14,6 +14,9 @@ pub const CLOSED_DAY_PARTS_MAX: usize = 6;
 pub const OPEN_DAY_PARTS_MAX: usize = 24;
 /// Most samples of a merge: at some 20 nanoseconds each it takes a minute and a half.
 pub const MERGED_SAMPLES_MAX: u64 = 1 << 32;
+/// Series without their samples take this part of the memory for telemetry at most, and one tenant leaves room for others. Further
+/// ones are refused and counted: no seal frees them.
+pub(crate) const SERIES_SHARE_OF_BUDGET: u64 = 4;
 /// Questions look at so many series of the head at a time: whoever appends waits no longer than for these.
 pub(crate) const SERIES_AT_ONCE: usize = 1_024;
 /// The memory budget is asked for so much at a time.

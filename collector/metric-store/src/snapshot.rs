@@ -22,7 +22,7 @@ use parts::manifest::PartEntry;
 use parts::series::RowReader;
 use series_table::SeriesTable;
 use std::cmp::Ordering;
-use std::collections::HashMap;
+use std::collections::hash_map::{Entry, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 /// See the module.
@@ -55,8 +55,15 @@ type Known = HashMap<usize, (Arc<str>, bool), TextHash>;
 /// What one series takes until a question is answered, its samples aside, about.
 const FOUND_BYTES: isize = 160;
 
+/// An entry of [`Known`], with the free room of its table.
+const KNOWN_BYTES: usize = 64;
+
+fn signed(bytes: usize) -> isize {
+    isize::try_from(bytes).unwrap_or(isize::MAX)
+}
+
 fn hold(watch: &dyn QuestionWatch, series: usize) -> Result<(), SeriesError> {
-    watch.holds(isize::try_from(series).unwrap_or(isize::MAX).saturating_mul(FOUND_BYTES))
+    watch.holds(signed(series).saturating_mul(FOUND_BYTES))
 }
 
 impl SeriesSnapshot {
@@ -125,6 +132,7 @@ impl SeriesSnapshot {
             }
             Ok(())
         })?;
+        watch.holds(signed(texts.len() * KNOWN_BYTES))?;
         for (place, text) in texts {
             watch.worked(text.len())?;
             let fits = matcher.matches(&text);
@@ -160,7 +168,7 @@ impl SeriesSnapshot {
                 }
             })?;
         }
-        Ok(())
+        watch.holds(-signed(known.iter().map(HashMap::len).sum::<usize>() * KNOWN_BYTES))
     }
 }
 
@@ -197,7 +205,13 @@ impl SeriesSource for SeriesSnapshot {
             }
         }
         self.each_open(selection, watch, &mut |head, place, slot, open| {
-            let taken = lock(&self.taken).entry((head, place)).or_insert_with(|| Arc::new(open.clone())).clone();
+            let taken = match lock(&self.taken).entry((head, place)) {
+                Entry::Occupied(taken) => taken.get().clone(),
+                Entry::Vacant(free) => {
+                    watch.holds(signed(size_of::<OpenSamples>() + open.heap_bytes()))?;
+                    free.insert(Arc::new(open.clone())).clone()
+                }
+            };
             let known = table.find(slot.hash, &|labels| *labels == slot.labels);
             let series = match known {
                 Some(series) => series,
@@ -285,7 +299,7 @@ fn compare(one: &LabelSet, other: &LabelSet) -> Ordering {
 }
 
 /// The one metric that a matcher lets through, where it is such a one.
-fn metric_of(matcher: &LabelMatcher) -> Option<&str> {
+pub fn metric_of(matcher: &LabelMatcher) -> Option<&str> {
     match &matcher.test {
         LabelTest::Equal(name) if *matcher.name == *NAME_LABEL && !matcher.is_negated => Some(name),
         LabelTest::Equal(_) | LabelTest::Pattern(_) => None,

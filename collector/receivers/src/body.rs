@@ -3,16 +3,36 @@
 //! Always true: what a body holds of the budget before it is whole is at most twice what has come of it. A length that
 //! is only claimed takes nothing from others.
 
-use crate::limits::{INLINE_BYTES_MAX, PIECE_BYTES, STEP_BYTES, SWELLING_BYTES, SWELLING_MAX};
-use basics::{ErrorClass, Reservation};
+use crate::limits::{
+    INFLATERS_PER_TENANT_MIN, INLINE_BYTES_MAX, PIECE_BYTES, STEP_BYTES, SWELLING_BYTES, SWELLING_MAX,
+};
+use basics::{ErrorClass, MemoryBudget, Reservation};
 use bytes::{Bytes, BytesMut};
 use http_body::{Body, Frame, SizeHint};
 use service::server::{BodyLimits, CollectError, Pieces, collect, next_data};
 use std::fmt::Display;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
+use tokio::sync::Semaphore;
 use wire::WireError;
 use wire::inflate::{Coding, Inflater, Step, snappy_bytes, unsnap};
+
+/// What the bodies of one tenant may take. Clones share it.
+#[derive(Debug, Clone)]
+pub(crate) struct Allowance {
+    pub(crate) body: BodyLimits,
+    /// Long decompressions at once. Each has a thread and, for zstd, a window of up to 8 MiB that is not charged.
+    inflaters: Arc<Semaphore>,
+}
+
+impl Allowance {
+    pub(crate) fn new(budget: MemoryBudget, bytes_max: u64) -> Allowance {
+        let workers = tokio::runtime::Handle::try_current().map_or(0, |runtime| runtime.metrics().num_workers());
+        let inflaters = Arc::new(Semaphore::new(workers.max(INFLATERS_PER_TENANT_MIN)));
+        Allowance { body: BodyLimits { budget, bytes_max }, inflaters }
+    }
+}
 
 /// A body as it came, and decompressed; both are paid for.
 pub(crate) struct PaidBody {
@@ -87,14 +107,14 @@ pub(crate) async fn read<B>(
     body: B,
     claimed_bytes: Option<u64>,
     coding: Coding,
-    limits: &BodyLimits,
+    allowance: &Allowance,
 ) -> Result<PaidBody, BodyError>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
 {
-    let (raw, reservation) = collect(body, claimed_bytes, limits).await?;
-    inflate(raw, coding, limits, reservation).await
+    let (raw, reservation) = collect(body, claimed_bytes, &allowance.body).await?;
+    inflate(raw, coding, allowance, reservation).await
 }
 
 /// Reads a gRPC body: exactly one length-prefixed message (gRPC over HTTP/2, "Length-Prefixed-Message").
@@ -102,13 +122,14 @@ where
 pub(crate) async fn read_grpc_message<B>(
     mut body: B,
     coding: Option<Coding>,
-    limits: &BodyLimits,
+    allowance: &Allowance,
 ) -> Result<(PaidBody, Coding), BodyError>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
 {
     const PREFIX_BYTES: usize = 5;
+    let limits = &allowance.body;
     let mut start = BytesMut::new();
     while start.len() < PREFIX_BYTES {
         match next_data(&mut body).await? {
@@ -133,7 +154,7 @@ where
     let message = Prefixed { first: Some(start.freeze()), rest: body, left_bytes: declared_bytes };
     let raw = message.collect(&mut reservation, limits).await?;
     reservation.shrink_to(raw.len() as u64);
-    Ok((inflate(raw, coding, limits, reservation).await?, coding))
+    Ok((inflate(raw, coding, allowance, reservation).await?, coding))
 }
 
 /// A gRPC message of which some bytes were read along with its prefix.
@@ -176,13 +197,13 @@ where
 async fn inflate(
     raw: Bytes,
     coding: Coding,
-    limits: &BodyLimits,
+    allowance: &Allowance,
     mut reservation: Reservation,
 ) -> Result<PaidBody, BodyError> {
     if coding == Coding::Identity {
         return Ok(PaidBody { raw: vec![raw.clone()], plain: raw, reservation });
     }
-    let raw_bytes = raw.len() as u64;
+    let (limits, raw_bytes) = (&allowance.body, raw.len() as u64);
     if coding == Coding::Snappy {
         let bytes = snappy_bytes(&raw, limits.bytes_max)?;
         limits.grow(&mut reservation, raw_bytes + bytes as u64).await?;
@@ -196,7 +217,11 @@ async fn inflate(
         input: &raw,
         is_measured: false,
     };
+    let mut permit = None;
     loop {
+        if work.is_long() && permit.is_none() {
+            permit = allowance.inflaters.acquire().await.ok();
+        }
         // What came out tells how long it takes, however little went in.
         let stop = off_the_loop(raw.len().max(work.plain.len()), || work.run(&mut reservation))?;
         match stop {
@@ -257,13 +282,13 @@ impl Inflating<'_> {
             if self.inflater.step(&mut self.input, self.plain.space())? == Step::NeedsInput {
                 return Ok(Stop::End);
             }
+            if self.is_long() && !was_long {
+                return Ok(Stop::Long);
+            }
             let used_bytes = self.raw.len() - self.input.len();
             let plain_bytes = self.plain.len();
             if !self.is_measured && plain_bytes > SWELLING_BYTES && plain_bytes > SWELLING_MAX * used_bytes {
                 return Ok(Stop::Swelling);
-            }
-            if self.is_long() && !was_long {
-                return Ok(Stop::Long);
             }
         }
     }

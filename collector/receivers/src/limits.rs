@@ -19,6 +19,11 @@ pub(crate) const SWELLING_BYTES: usize = 256 * 1024;
 /// Bodies beyond this, compressed or decompressed, are inflated and surveyed off the event loop: they take over half a
 /// millisecond.
 pub(crate) const INLINE_BYTES_MAX: usize = 256 * 1024;
+const _: () = assert!(INLINE_BYTES_MAX <= SWELLING_BYTES);
+/// A tenant has as many long decompressions at once as the event loop has workers, and at least these. Further ones wait.
+pub(crate) const INFLATERS_PER_TENANT_MIN: usize = 2;
+/// Longest request for a mark, which is parsed on the event loop. A longer one is refused.
+pub(crate) const MARK_BYTES_MAX: u64 = 64 * 1024;
 /// Retry hints are between these, spread so that refused senders do not return together.
 pub(crate) const RETRY_SECONDS_MIN: u64 = 1;
 /// See [`RETRY_SECONDS_MIN`]. SDKs give up after ten seconds in all.

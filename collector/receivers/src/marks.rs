@@ -2,6 +2,7 @@
 //! and forgotten like any other, and drawn on every chart.
 
 use crate::body::{self, PaidBody};
+use crate::limits::MARK_BYTES_MAX;
 use crate::otlp_face::{Refusal, ReplyBody, Shared};
 use crate::refused_requests::{because, telling};
 use basics::{ErrorClass, Timestamp};
@@ -55,8 +56,10 @@ where
         Ok(sender) => sender,
         Err(refusal) => return refused(shared, &refusal),
     };
+    let mut allowance = shared.allowance(tenant);
+    allowance.body.bytes_max = allowance.body.bytes_max.min(MARK_BYTES_MAX);
     let PaidBody { plain, reservation, .. } =
-        match body::read(request.into_body(), None, Coding::Identity, &shared.limits).await {
+        match body::read(request.into_body(), None, Coding::Identity, &allowance).await {
             Ok(body) => body,
             Err(error) => return refused(shared, &Refusal::Body(error)),
         };

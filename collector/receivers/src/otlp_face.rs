@@ -3,7 +3,7 @@
 //! The three `Export` calls are answered on hyper's HTTP/2 by hand (see `otlp_grpc`), because a general gRPC server
 //! refuses an over-long message before any code of ours runs, with a status that OTLP calls retryable.
 
-use crate::body::{BodyError, PaidBody};
+use crate::body::{Allowance, BodyError, PaidBody};
 use crate::limits::{STORE_LOOK_INTERVAL, STORE_WAIT};
 use crate::new_tenants::NewTenants;
 use crate::refused_requests::{Sender, reason_of};
@@ -18,10 +18,11 @@ use http_body_util::combinators::UnsyncBoxBody;
 use ingest::{
     Format, Ingest, IngestError, IngestRequest, Receipt, RefuseReason, RefusedRequest, Telemetry, TenantDirectoryError,
 };
-use service::{BodyLimits, Caller, Scope};
+use service::{Caller, Scope};
+use std::collections::HashMap;
 use std::convert::Infallible;
 use std::fmt::Display;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use wire::inflate::Coding;
 
@@ -38,7 +39,7 @@ pub(crate) struct Shared {
     logs: Arc<Ingest>,
     spans: Arc<Ingest>,
     metrics: Arc<Ingest>,
-    pub(crate) limits: BodyLimits,
+    allowances: Mutex<HashMap<TenantId, Allowance>>,
     pub(crate) hints: RetryHints,
     pub(crate) new_tenants: NewTenants,
 }
@@ -46,9 +47,9 @@ pub(crate) struct Shared {
 impl OtlpFace {
     /// A face in front of the ways in of logs, spans and metrics.
     pub fn new(logs: Arc<Ingest>, spans: Arc<Ingest>, metrics: Arc<Ingest>) -> OtlpFace {
-        let limits = BodyLimits { budget: logs.budget().clone(), bytes_max: logs.request_bytes_max() };
+        let allowances = Mutex::default();
         let (hints, new_tenants) = (RetryHints::default(), NewTenants::new());
-        OtlpFace { shared: Arc::new(Shared { logs, spans, metrics, limits, hints, new_tenants }) }
+        OtlpFace { shared: Arc::new(Shared { logs, spans, metrics, allowances, hints, new_tenants }) }
     }
 
     /// Answers one request; never fails, since every failure has an answer in its protocol.
@@ -175,6 +176,12 @@ impl Refusal {
 }
 
 impl Shared {
+    /// What the bodies of a tenant may take: those that it never finishes leave room for the bodies of others.
+    pub(crate) fn allowance(&self, tenant: TenantId) -> Allowance {
+        let new = || Allowance::new(self.logs.budget().fair_share(), self.logs.request_bytes_max());
+        self.allowances.lock().unwrap_or_else(PoisonError::into_inner).entry(tenant).or_insert_with(new).clone()
+    }
+
     /// The way in of a signal.
     fn ingest(&self, signal: Telemetry) -> &Arc<Ingest> {
         match signal {
@@ -220,9 +227,9 @@ impl Shared {
     /// it still writes sees a broken connection instead of the answer.
     async fn wait_for_store(&self, signal: Telemetry, tenant: TenantId, bytes: u64) -> Result<(), Refusal> {
         let ingest = self.ingest(signal);
-        let turn = ingest.turn_of(bytes).min(STORE_WAIT);
+        let Some(turn) = ingest.turn_of(tenant, bytes) else { return Ok(()) };
         if !turn.is_zero() {
-            tokio::time::sleep(turn).await;
+            tokio::time::sleep(turn.min(STORE_WAIT)).await;
         }
         if !ingest.is_store_behind() {
             return Ok(());
@@ -255,7 +262,7 @@ impl Shared {
         let PaidBody { raw, plain, reservation } = body;
         let (done, answer) = tokio::sync::oneshot::channel();
         let bytes = plain.len();
-        let request = IngestRequest { tenant, format, coding, raw, plain, reservation };
+        let request = IngestRequest { tenant, format, coding, raw, plain, reservation: reservation.out_of_share() };
         crate::body::off_the_loop(bytes, || {
             self.ingest(signal).admit(request, move |verdict| {
                 basics::carry_on(done.send(verdict).map_err(|_| "gone"), "the sender went away; its records stay");

@@ -116,7 +116,7 @@ where
         }
     };
     let mut unread = Counted::new(request.into_body());
-    let (body, coding) = match body::read_grpc_message(&mut unread, coding, &shared.limits).await {
+    let (body, coding) = match body::read_grpc_message(&mut unread, coding, &shared.allowance(tenant)).await {
         Ok(message) => message,
         Err(error) => {
             shared.count_unread(signal, tenant, unread.read_bytes(), &error);

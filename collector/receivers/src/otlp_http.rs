@@ -114,7 +114,7 @@ where
     };
     let claimed_bytes = content_length(request.headers());
     let mut unread = Counted::new(request.into_body());
-    let body = match body::read(&mut unread, claimed_bytes, coding, &shared.limits).await {
+    let body = match body::read(&mut unread, claimed_bytes, coding, &shared.allowance(tenant)).await {
         Ok(body) => body,
         Err(error) => {
             shared.count_unread(signal, tenant, unread.read_bytes(), &error);

@@ -48,7 +48,7 @@ where
     };
     let claimed_bytes = request.headers().get(CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
     let mut unread = Counted::new(request.into_body());
-    let body = match body::read(&mut unread, claimed_bytes, coding, &shared.limits).await {
+    let body = match body::read(&mut unread, claimed_bytes, coding, &shared.allowance(tenant)).await {
         Ok(body) => body,
         Err(error) => {
             shared.count_unread(SIGNAL, tenant, unread.read_bytes(), &error);

@@ -78,4 +78,17 @@ fn a_fair_share_leaves_room_for_those_that_have_little() {
     let _half = other.try_reserve(50).unwrap();
     let _little = modest.try_reserve(25).unwrap();
     assert_eq!(whole.used_bytes(), 775);
+    assert!(greedy.try_reserve(0).is_some(), "an empty reservation always succeeds");
+}
+
+#[test]
+fn one_holder_of_two_overlapping_shares_leaves_room_in_both() {
+    let whole = MemoryBudget::new(1_000);
+    let kinds = [whole.share(750), whole.share(500)];
+    let mut held = Vec::new();
+    for kind in &kinds {
+        let greedy = kind.fair_share();
+        held.extend(std::iter::from_fn(|| greedy.try_reserve(1)));
+    }
+    assert!(kinds.iter().all(|kind| kind.fair_share().try_reserve(20).is_some()), "beside {} bytes", held.len());
 }

@@ -59,9 +59,9 @@ fn without_room_in_memory_new_series_are_refused_and_samples_are_taken() {
     assert_eq!(store.refused_series(), 1);
     store.write(TENANTS[0], |sink| {
         for series in &known {
-            (0..100).for_each(|step| assert!(sink.append(*series, step * 1_000, 0.1 + 0.2)));
+            (0..10_000).for_each(|step| assert!(sink.append(*series, step * 1_000, 0.1 + 0.2)));
         }
     });
     assert!(store.head_stats().uncharged_bytes > 0);
-    assert_eq!(store.head_stats().samples, known.len() as u64 * 100);
+    assert_eq!(store.head_stats().samples, known.len() as u64 * 10_000);
 }

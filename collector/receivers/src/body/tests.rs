@@ -38,8 +38,8 @@ impl Body for Untouched {
     }
 }
 
-fn limits(budget_bytes: u64, bytes_max: u64) -> BodyLimits {
-    BodyLimits { budget: MemoryBudget::new(budget_bytes), bytes_max }
+fn limits(budget_bytes: u64, bytes_max: u64) -> Allowance {
+    Allowance::new(MemoryBudget::new(budget_bytes), bytes_max)
 }
 
 fn gzip(plain: &[u8]) -> Vec<u8> {
@@ -57,19 +57,19 @@ fn run<F: Future>(future: F) -> F::Output {
     tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_time().build().unwrap().block_on(future)
 }
 
-fn read_all(body: Frames, claimed: Option<u64>, coding: Coding, limits: &BodyLimits) -> Result<PaidBody, BodyError> {
+fn read_all(body: Frames, claimed: Option<u64>, coding: Coding, limits: &Allowance) -> Result<PaidBody, BodyError> {
     run(read(body, claimed, coding, limits))
 }
 
-fn read_grpc(body: Frames, coding: Option<Coding>, limits: &BodyLimits) -> Result<(PaidBody, Coding), BodyError> {
+fn read_grpc(body: Frames, coding: Option<Coding>, limits: &Allowance) -> Result<(PaidBody, Coding), BodyError> {
     run(read_grpc_message(body, coding, limits))
 }
 
 /// The error, once it is seen that nothing stays reserved.
 #[track_caller]
-fn refused<T>(result: Result<T, BodyError>, limits: &BodyLimits) -> BodyError {
+fn refused<T>(result: Result<T, BodyError>, limits: &Allowance) -> BodyError {
     let error = result.err().unwrap();
-    assert_eq!(limits.budget.used_bytes(), 0, "memory came back");
+    assert_eq!(limits.body.budget.used_bytes(), 0, "memory came back");
     error
 }
 
@@ -82,7 +82,7 @@ fn a_body_is_joined_and_paid_for() {
         assert!(body.reservation.bytes() >= 9);
     }
     assert!(read_all(frames([""; 0]), None, Coding::Identity, &limits).unwrap().plain.is_empty());
-    assert_eq!(limits.budget.used_bytes(), 0);
+    assert_eq!(limits.body.budget.used_bytes(), 0);
 }
 
 #[test]
@@ -160,26 +160,26 @@ fn senders_that_claim_much_and_send_little_take_nothing_from_others() {
     let declared: Vec<_> = (0..1_000)
         .map(|_| goes_to_sleep(read_grpc_message(Stalled::after([grpc(0, 64 << 20, b"")]), None, &limits)))
         .collect();
-    assert_eq!(limits.budget.used_bytes(), 0);
+    assert_eq!(limits.body.budget.used_bytes(), 0);
     let begun: Vec<_> = (0..1_000)
         .map(|_| {
             let body = Stalled::after([vec![1; 10], vec![2; 10], vec![3; 10]]);
             goes_to_sleep(read(body, Some(64 * MIB), Coding::Identity, &limits))
         })
         .collect();
-    assert!(limits.budget.used_bytes() <= 1_000 * 2 * 30, "{:?}", limits.budget);
+    assert!(limits.body.budget.used_bytes() <= 1_000 * 2 * 30, "{:?}", limits.body.budget);
     let whole = read_all(frames(vec![vec![7; 1_000_000]; 60]), None, Coding::Identity, &limits).unwrap();
     assert_eq!(whole.plain.len(), 60_000_000);
     drop(whole);
     drop((claimed, declared, begun));
-    assert_eq!(limits.budget.used_bytes(), 0);
+    assert_eq!(limits.body.budget.used_bytes(), 0);
 }
 
 #[test]
 fn what_a_body_holds_is_never_more_than_twice_what_came_of_it() {
     for (claimed, piece_bytes) in [(None, 1_000), (Some(64 * MIB), 16_384), (Some(100_000), 700), (Some(0), 5_000)] {
         let limits = limits(256 * MIB, 64 * MIB);
-        let budget = limits.budget.clone();
+        let budget = limits.body.budget.clone();
         let body = Watched { pieces: 120, piece_bytes, sent: 0, budget };
         let body = run(read(body, claimed, Coding::Identity, &limits)).unwrap();
         assert_eq!(body.plain.len(), 120 * piece_bytes);
@@ -228,7 +228,7 @@ fn a_compressed_body_is_paid_for_twice() {
     let body = read_all(frames(packed.chunks(11)), None, Coding::Gzip, &limits).unwrap();
     assert!(body.plain == plain && body.raw == [packed.clone()]);
     assert!(body.reservation.bytes() >= (plain.len() + packed.len()) as u64);
-    assert_eq!(limits.budget.used_bytes(), body.reservation.bytes());
+    assert_eq!(limits.body.budget.used_bytes(), body.reservation.bytes());
 }
 
 #[test]
@@ -258,17 +258,17 @@ fn a_body_that_is_not_what_its_coding_says_is_invalid() {
 #[test]
 fn who_finds_no_memory_waits_a_moment_and_is_told_to_come_back() {
     let limits = limits(MIB, MIB);
-    let held = limits.budget.try_reserve(MIB).unwrap();
+    let held = limits.body.budget.try_reserve(MIB).unwrap();
     let error = read_all(frames(["x"]), Some(1), Coding::Identity, &limits).err().unwrap();
     assert_eq!(error.class(), ErrorClass::Overloaded);
     drop(held);
-    assert_eq!(limits.budget.used_bytes(), 0);
+    assert_eq!(limits.body.budget.used_bytes(), 0);
 }
 
 #[test]
 fn memory_that_is_given_back_in_time_is_taken() {
     let limits = limits(MIB, MIB);
-    let held = limits.budget.try_reserve(MIB).unwrap();
+    let held = limits.body.budget.try_reserve(MIB).unwrap();
     let body = run(async {
         let giving = async {
             tokio::task::yield_now().await;
@@ -355,4 +355,16 @@ fn a_small_body_with_much_in_it_does_not_hold_up_the_event_loop() {
         runtime.block_on(reading).unwrap()
     });
     assert!(is_served, "another connection waited until everything was decompressed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn long_decompressions_of_a_tenant_wait_for_each_other_and_short_ones_do_not() {
+    let limits = limits(64 * MIB, 16 * MIB);
+    let all = u32::try_from(limits.inflaters.available_permits()).unwrap();
+    let others = limits.inflaters.acquire_many(all).await.unwrap();
+    let mut long = std::pin::pin!(read(frames([gzip(&vec![0; 1 << 20])]), None, Coding::Gzip, &limits));
+    assert!(long.as_mut().poll(&mut Context::from_waker(std::task::Waker::noop())).is_pending());
+    assert!(read(frames([gzip(b"short")]), None, Coding::Gzip, &limits).await.is_ok());
+    drop(others);
+    assert_eq!(long.await.unwrap().plain.len(), 1 << 20);
 }
