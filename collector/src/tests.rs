@@ -9,6 +9,7 @@ mod hostile_input;
 mod long_answers;
 mod metric_senders;
 mod metrics;
+mod neighbours;
 mod otlp_checklist;
 mod otlp_refusals;
 mod pace;

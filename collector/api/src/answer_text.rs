@@ -29,6 +29,7 @@ pub(crate) struct AnswerText<'a> {
     guard: &'a QueryGuard,
     chunks: Vec<Chunk>,
     stopped: Option<Stopped>,
+    may_pause: bool,
 }
 
 /// Why a piece was not written.
@@ -55,7 +56,7 @@ impl AsRef<[u8]> for Chunk {
 impl<'a> AnswerText<'a> {
     /// An empty text. Its chunks are reserved from `memory`; it ends early when `guard` says that nobody waits.
     pub(crate) fn new(memory: MemoryBudget, guard: &'a QueryGuard) -> AnswerText<'a> {
-        AnswerText { memory, guard, chunks: Vec::new(), stopped: None }
+        AnswerText { memory, guard, chunks: Vec::new(), stopped: None, may_pause: true }
     }
 
     /// Appends what `write` writes, or nothing of it.
@@ -73,8 +74,9 @@ impl<'a> AnswerText<'a> {
         Err(self.stopped.take().unwrap_or(Stopped::Memory))
     }
 
-    /// A value as JSON, whole.
+    /// A value as JSON, whole. It is written within one turn: the value is not charged, and each parked question would hold one.
     pub(crate) fn json(mut self, value: &impl Serialize) -> Result<Answer, ApiError> {
+        self.may_pause = false;
         self.piece(|text| Ok(serde_json::to_writer(text, value)?))?;
         Ok(self.into_answer(JSON, String::new()))
     }
@@ -98,7 +100,8 @@ impl<'a> AnswerText<'a> {
     }
 
     fn look(&self) -> Result<(), Stopped> {
-        if self.guard.may_go_on() { Ok(()) } else { Err(Stopped::Cancelled) }
+        let is_wanted = if self.may_pause { self.guard.may_go_on() } else { !self.guard.is_cancelled() };
+        if is_wanted { Ok(()) } else { Err(Stopped::Cancelled) }
     }
 
     fn begin_chunk(&mut self) -> Result<(), Stopped> {

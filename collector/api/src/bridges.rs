@@ -16,21 +16,27 @@ mod remote;
 pub use remote::RemoteBridge;
 
 use crate::error::ApiError;
+use crate::places::Places;
+use crate::shares::Shares;
 use axum::response::IntoResponse;
-use basics::{ErrorClass, MemoryBudget};
+use basics::{ErrorClass, MemoryBudget, TenantName};
+use bytes::Bytes;
 use http::header::CONTENT_TYPE;
 use http::{HeaderValue, Method, Request, Response, StatusCode, Uri};
 use http_body::Body as _;
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
-use service::{Body, BoxError, Neighbour, ResponseBody, ShownCredential, full};
+use service::server::collect;
+use service::{Body, BodyLimits, BoxError, Caller, CollectError, Neighbour, ResponseBody, ShownCredential, full, paid};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Longest wait for the whole answer of a bridge.
 const DEADLINE: Duration = Duration::from_secs(10);
 /// Longest answer: a page of dead letters with their payloads in base64.
-const ANSWER_BYTES_MAX: usize = 24 * 1024 * 1024;
+const ANSWER_BYTES_MAX: u64 = 24 * 1024 * 1024;
+/// Requests under way, each with a connection of its own; one more is refused with a hint. One tenant has half.
+const REQUESTS_MAX: usize = 64;
 /// The names that stand for bridges in the same process.
 const BESIDE: &str = "local";
 
@@ -70,7 +76,8 @@ enum Way {
 pub struct Bridges {
     caches: Arc<[Bridge]>,
     queues: Arc<[Bridge]>,
-    budget: MemoryBudget,
+    memory: Arc<Shares>,
+    requests: Arc<Places>,
 }
 
 /// Bridges of one kind: those that the configuration names, and the one in the same process, which stands in when it names none.
@@ -93,9 +100,11 @@ impl BridgesOfKind {
 }
 
 impl Bridges {
-    /// The list that holds as long as the process. Answers on their way are charged to `budget`.
+    /// The list that holds as long as the process. Answers on their way take up to a quarter of `budget`.
     pub fn new(caches: BridgesOfKind, queues: BridgesOfKind, budget: MemoryBudget) -> Bridges {
-        Bridges { caches: caches.bridges(), queues: queues.bridges(), budget }
+        let memory = Arc::new(Shares::new(budget.share(budget.limit_bytes() / 4)));
+        let requests = Arc::new(Places::new(REQUESTS_MAX, REQUESTS_MAX / 2));
+        Bridges { caches: caches.bridges(), queues: queues.bridges(), memory, requests }
     }
 
     /// Whether a path is about bridges.
@@ -142,6 +151,8 @@ impl Bridges {
 
     /// The whole answer of a bridge.
     async fn ask(&self, bridge: &Bridge, target: &str, mut request: Request<Body>) -> Result<Told, Trouble> {
+        let tenant: TenantName = request.extensions().get::<Caller>().ok_or(Trouble::Unclear)?.tenant.clone();
+        let _place = self.requests.take(&tenant).ok_or(Trouble::TooMany)?;
         let (parts, body) = match &bridge.way {
             Way::Beside(answer) => {
                 *request.uri_mut() = target.parse::<Uri>().map_err(|_| Trouble::Unclear)?;
@@ -149,33 +160,22 @@ impl Bridges {
             }
             Way::Remote(remote) => remote.ask(target, request).await?.into_parts(),
         };
-        let expected = body.size_hint().upper().unwrap_or(ANSWER_BYTES_MAX as u64);
-        if expected > ANSWER_BYTES_MAX as u64 {
-            return Err(Trouble::TooLong);
-        }
-        let _held = self.budget.try_reserve(expected).ok_or(Trouble::NoMemory)?;
-        Ok(Told { status: parts.status, body: whole(body).await? })
+        let limits = BodyLimits { budget: self.memory.of(&tenant), bytes_max: ANSWER_BYTES_MAX };
+        let claimed_bytes = body.size_hint().exact();
+        let (body, memory) = collect(body, claimed_bytes, &limits).await.map_err(|error| match error {
+            CollectError::TooLarge { .. } => Trouble::TooLong,
+            CollectError::Memory { .. } => Trouble::NoMemory,
+            CollectError::Incomplete(cause) => Trouble::Away(cause),
+        })?;
+        Ok(Told { status: parts.status, body: paid(body, memory) })
     }
-}
-
-/// All of a body that ends in time.
-async fn whole(mut body: ResponseBody) -> Result<Vec<u8>, Trouble> {
-    let mut whole = Vec::new();
-    while let Some(frame) = body.frame().await {
-        let frame = frame.map_err(|error| Trouble::Away(error.to_string()))?;
-        let Ok(data) = frame.into_data() else { continue };
-        if whole.len() + data.len() > ANSWER_BYTES_MAX {
-            return Err(Trouble::TooLong);
-        }
-        whole.extend_from_slice(&data);
-    }
-    Ok(whole)
 }
 
 /// What a bridge said.
 struct Told {
     status: StatusCode,
-    body: Vec<u8>,
+    /// Charged until it is sent on.
+    body: Bytes,
 }
 
 /// Why a bridge said nothing of use.
@@ -184,6 +184,7 @@ enum Trouble {
     Late,
     TooLong,
     NoMemory,
+    TooMany,
     Unclear,
     TooLarge,
 }
@@ -207,6 +208,7 @@ impl Trouble {
             Trouble::NoMemory => {
                 ApiError::new(ErrorClass::Overloaded, "the memory of this process is used up; try again later")
             }
+            Trouble::TooMany => ApiError::new(ErrorClass::Overloaded, "many requests wait for bridges; try again"),
             Trouble::Unclear => ApiError::new(ErrorClass::Invalid, "this question cannot be passed on"),
             Trouble::TooLarge => ApiError::new(ErrorClass::TooLarge, "this request is too large to be passed on"),
         }
@@ -249,7 +251,7 @@ fn class_of(status: StatusCode) -> ErrorClass {
     }
 }
 
-fn answer_with(status: StatusCode, body: impl Into<bytes::Bytes>) -> Response<ResponseBody> {
+fn answer_with(status: StatusCode, body: impl Into<Bytes>) -> Response<ResponseBody> {
     let mut response = Response::new(full(body));
     *response.status_mut() = status;
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));

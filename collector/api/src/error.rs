@@ -1,5 +1,6 @@
 //! What a caller of the native API hears when something is wrong.
 
+use crate::limits::MESSAGE_BYTES_MAX;
 use axum::Json;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -37,7 +38,13 @@ struct Span {
 
 impl ApiError {
     pub(crate) fn new(class: ErrorClass, message: impl Into<String>) -> ApiError {
-        let body = Body { class: class.name(), message: message.into(), parameter: None, span: None, suggestion: None };
+        let body = Body {
+            class: class.name(),
+            message: shortened(&message.into()),
+            parameter: None,
+            span: None,
+            suggestion: None,
+        };
         ApiError { class, error: body }
     }
 
@@ -62,7 +69,7 @@ impl ApiError {
         let mut error = ApiError::new(mistake.class(), mistake.message.clone());
         error.error.parameter = Some("q");
         error.error.span = Some(Span { start: mistake.span.start, end: mistake.span.end });
-        error.error.suggestion = mistake.suggestion.clone();
+        error.error.suggestion = mistake.suggestion.clone().filter(|text| text.len() <= MESSAGE_BYTES_MAX);
         error
     }
 }
@@ -71,6 +78,16 @@ impl From<QueryError> for ApiError {
     fn from(error: QueryError) -> ApiError {
         ApiError::new(error.class(), error.to_string())
     }
+}
+
+/// Cuts the middle out of a message that quotes a long text.
+pub(crate) fn shortened(message: &str) -> String {
+    if message.len() <= MESSAGE_BYTES_MAX {
+        return message.to_owned();
+    }
+    let head = message.floor_char_boundary(MESSAGE_BYTES_MAX / 2);
+    let tail = message.ceil_char_boundary(message.len() - MESSAGE_BYTES_MAX / 2);
+    format!("{}…{}", &message[..head], &message[tail..])
 }
 
 /// The native API's map from class to status.

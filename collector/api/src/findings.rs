@@ -10,12 +10,13 @@ use crate::render;
 use crate::routes::{Access, ApiState};
 use crate::work;
 use axum::extract::State;
-use query::{CutShort, Fault, FaultFigures, FindingsRequest, NewPattern, Release, Shared};
+use insights::{Fault, FaultFigures, FindingsRequest, NewPattern, Release, Shared};
+use query::CutShort;
 use serde::Deserialize;
 use serde_json::{Value as Json_, json};
 
 /// What a caller may say.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct FindingsParams {
     since: Option<String>,
@@ -44,7 +45,7 @@ fn look(question: &Question<'_>, params: FindingsParams) -> Result<Answer, ApiEr
     let is_explained = flag("explain", params.explain.as_deref())?;
     let request = FindingsRequest { range, limit };
     let [logs, spans] = [&state.logs, &state.spans].map(|of| snapshot_of(&of.store, question.tenant));
-    let answer = query::findings(&logs, &spans, &request, question.guard)?;
+    let answer = insights::findings(&logs, &spans, &request, question.guard)?;
     let mut shown = json!({
         "range": { "start": range.start.to_string(), "end": range.end.to_string() },
         "compared_with": { "start": answer.compared_from.to_string(), "end": range.start.to_string() },

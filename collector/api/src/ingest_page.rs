@@ -2,10 +2,11 @@
 //!
 //! The write-ahead log, the disk and how fast both fill are those of all tenants: that is for scope admin. Others see what is theirs.
 
+use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::params::snapshot_of;
+use crate::question::Question;
 use crate::routes::{Access, ApiState, SignalRooms};
-use axum::Json;
 use axum::extract::State;
 use basics::TenantId;
 use ingest::AccountView;
@@ -93,10 +94,12 @@ struct Replay {
 }
 
 /// Shows the caller's tenant; all tenants to a caller with scope admin.
-pub(crate) async fn show(State(state): State<ApiState>, access: Access) -> Result<Json<IngestPage>, ApiError> {
-    access.require(Scope::Query)?;
-    let own = state.ingest.tenants().find(access.tenant());
-    let sees_all = access.allows(Scope::Admin);
+pub(crate) async fn show(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
+    state.ask(&access, "ingest", access.allows(Scope::Admin), page).await
+}
+
+fn page(question: &Question<'_>, sees_all: bool) -> Result<Answer, ApiError> {
+    let (state, own) = (&question.state, question.tenant);
     let mut accounts = Vec::new();
     for ((tenant, signal), view) in state.ingest.ledger().view() {
         if !sees_all && Some(tenant) != own {
@@ -107,12 +110,16 @@ pub(crate) async fn show(State(state): State<ApiState>, access: Access) -> Resul
     }
     if !sees_all {
         let [logs, spans] = [&state.logs, &state.spans].map(|of| own_rooms(of, own));
-        return Ok(Json(IngestPage { accounts, logs, spans }));
+        return question.json(&IngestPage { accounts, logs, spans });
     }
     let both = [&state.logs, &state.spans];
     let left = signals::days_left(both.iter().map(|of| (&*of.store, of.retention)), state.clock.now());
     let left_of = |place: usize| left.get(place).copied().flatten();
-    Ok(Json(IngestPage { accounts, logs: rooms(&state.logs, left_of(0)), spans: rooms(&state.spans, left_of(1)) }))
+    question.json(&IngestPage {
+        accounts,
+        logs: rooms(&state.logs, left_of(0)),
+        spans: rooms(&state.spans, left_of(1)),
+    })
 }
 
 /// What a tenant has of a signal.

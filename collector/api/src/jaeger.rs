@@ -15,8 +15,9 @@ use crate::traces::parse_trace_id;
 use axum::extract::{Path, State};
 use basics::{ErrorClass, Timestamp};
 use http::StatusCode;
+use insights::{NodeKind, ServicesRequest};
 use model::{Amount, AmountKind, Comparison, Field, Filter, Literal, RecordField, Signal, TimeRange, TraceId};
-use query::{CutShort, NodeKind, ServicesRequest, TracesOrder, TracesRequest};
+use query::{CutShort, TracesOrder, TracesRequest};
 use serde::Deserialize;
 use serde_json::{Map, Value as Json_, json};
 use signals::Snapshot;
@@ -94,7 +95,7 @@ fn lately(question: &Question<'_>) -> ServicesRequest {
 /// `GET /api/services`
 pub(crate) async fn services(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, ()| {
-        let answer = query::services(&question.snapshot(), &lately(question), question.guard)?;
+        let answer = insights::services(&question.snapshot(), &lately(question), question.guard)?;
         let names: Vec<&str> = answer.groups.iter().map(|group| &*group.service).collect();
         framed(question, json!(names), answer.cut_short)
     };
@@ -108,7 +109,7 @@ pub(crate) async fn operation_names(
     Path(service): Path<String>,
 ) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, service: String| {
-        let answer = query::operations(&question.snapshot(), &service, &lately(question), question.guard)?;
+        let answer = insights::operations(&question.snapshot(), &service, &lately(question), question.guard)?;
         let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
         let mut names: Vec<&str> = operations.map(|operation| &*operation.name).collect();
         names.dedup();
@@ -118,7 +119,7 @@ pub(crate) async fn operation_names(
 }
 
 /// What `GET /api/operations` takes.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 pub(crate) struct OperationsParams {
     service: Option<String>,
     #[serde(rename = "spanKind")]
@@ -133,7 +134,7 @@ pub(crate) async fn operations(
 ) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, OperationsParams { service, span_kind }| {
         let service = service.ok_or_else(|| ApiError::parameter("service", "service is the name of a service"))?;
-        let answer = query::operations(&question.snapshot(), &service, &lately(question), question.guard)?;
+        let answer = insights::operations(&question.snapshot(), &service, &lately(question), question.guard)?;
         let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
         let wanted = operations.filter(|operation| {
             span_kind.as_deref().is_none_or(|kind| kind.is_empty() || kind.eq_ignore_ascii_case(operation.kind.name()))
@@ -145,7 +146,7 @@ pub(crate) async fn operations(
 }
 
 /// What `GET /api/traces` takes. Others that clients send are passed over, as Jaeger does.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Clone, Default, Deserialize)]
 pub(crate) struct TracesParams {
     service: Option<String>,
     operation: Option<String>,
@@ -214,7 +215,7 @@ fn one(question: &Question<'_>, id: String) -> Result<Answer, ApiError> {
 }
 
 /// What `GET /api/dependencies` takes.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 pub(crate) struct DependenciesParams {
     /// Milliseconds since 1970.
     #[serde(rename = "endTs")]
@@ -241,7 +242,7 @@ fn calls(question: &Question<'_>, params: DependenciesParams) -> Result<Answer, 
     let end = millis("endTs", end)?.map_or_else(|| question.state.clock.now(), |end| Timestamp(0).saturating_add(end));
     let start = end.saturating_sub(millis("lookback", lookback)?.unwrap_or(LOOK_BACK));
     let request = ServicesRequest { filter: Filter::All, range: TimeRange { start, end } };
-    let graph = query::service_graph(&question.snapshot(), &request, question.guard)?;
+    let graph = insights::service_graph(&question.snapshot(), &request, question.guard)?;
     let services = graph.nodes.iter().filter(|node| node.kind == NodeKind::Service);
     let services: HashSet<&str> = services.map(|node| &*node.name).collect();
     // Jaeger knows services only.

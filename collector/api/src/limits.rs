@@ -20,6 +20,10 @@ pub(crate) const BUCKETS_DEFAULT: u32 = 60;
 pub(crate) const BODY_BYTES_MAX: usize = 64 * 1024;
 /// Largest form of Prometheus' API: a query may have 64 KiB, and three bytes stand for one that no address may have.
 pub(crate) const FORM_BYTES_MAX: usize = 256 * 1024;
+/// Parameters of a request to Prometheus' API; more are refused. An empty one takes 50 times its text.
+pub(crate) const PARAMETERS_MAX: usize = 1_000;
+/// Longest message of an error; its middle is cut. Errors quote what was sent, and are not charged while they wait for a reader.
+pub(crate) const MESSAGE_BYTES_MAX: usize = 2 * 1024;
 /// The text of an answer is written, charged and sent in chunks of this size.
 pub(crate) const CHUNK_BYTES: usize = 64 * 1024;
 /// What searches may hold of the memory of queries, in quarters; the rest is there for the texts of their answers.
@@ -30,9 +34,13 @@ const _: () = assert!(SEARCH_QUARTERS < 4 && TEXT_QUARTERS < 4);
 /// What a question is charged for while it waits, beside its own text: its connection, its parameters, its place in the line. How many
 /// may wait is limited by this alone; one more is refused with a hint.
 pub(crate) const WAITING_BYTES: u64 = 4 * 1024;
+/// The text of a waiting question is held as it came, as parameters, and twice as the key that finds equal questions.
+pub(crate) const WAITING_TEXT_COPIES: u64 = 4;
+/// How often a question is tried when others have the memory that it needs. Then it is cut short or refused.
+pub(crate) const TRIES_MAX: u32 = 5;
 /// Questions whose work has begun: each has a thread, and what it has gathered. Others wait, and no tenant has more than half.
 pub(crate) const QUESTIONS_BEGUN_MAX: usize = 256;
-// Exports, scrapes and changes of views take threads too.
+// Backups and changes of views take threads too.
 const _: () = assert!(QUESTIONS_BEGUN_MAX * 2 <= service::limits::BACKGROUND_THREADS_MAX);
 /// An equal question is answered together with one that has waited for so long at most: its patience is nearly whole then.
 pub(crate) const JOIN_WITHIN: Duration = Duration::from_secs(1);
@@ -121,6 +129,8 @@ pub(crate) const EXPORT_PATIENCE: Duration = Duration::from_secs(10);
 /// Between two looks for it.
 pub(crate) const EXPORT_PAUSE: Duration = Duration::from_millis(50);
 
+/// Changes of views that wait for the disk, each on a thread; one more is refused with a hint. One tenant has half.
+pub(crate) const VIEW_CHANGES_MAX: usize = 64;
 /// Longest name of a saved view, in characters: it stands in one line of a list.
 pub(crate) const VIEW_NAME_CHARS_MAX: usize = 100;
 /// Longest address of a saved view. Browsers and proxies take addresses of 8 KiB.

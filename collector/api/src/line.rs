@@ -5,6 +5,8 @@
 //! goes first that has worked least, so a short one is answered beside any number of long ones; long ones come in the order in
 //! which they were asked, so that they end one after the other and not all of them too late.
 //!
+//! Some work cannot pause, such as compiling a regular expression. One spare turn is therefore kept for a tenant that has no turn.
+//!
 //! This is the order alone: no thread, no clock. Who is next is started or woken by `turns`.
 //!
 //! Start at [`Line::next`].
@@ -26,6 +28,8 @@ const OLDEST_EVERY: u32 = 4;
 pub(crate) struct Waiting<W> {
     /// Questions are numbered as they are asked.
     pub(crate) number: u64,
+    /// Its place in that order: its number, or a later one when it starts over.
+    pub(crate) rank: u64,
     /// How long the question has worked so far.
     pub(crate) worked: Duration,
     /// It has a thread already, and goes on where it stopped.
@@ -37,7 +41,9 @@ pub(crate) struct Waiting<W> {
 /// See the module.
 #[derive(Debug)]
 pub(crate) struct Line<W> {
-    free: usize,
+    turns: usize,
+    /// Turns in use, the spare one included.
+    working: usize,
     /// Questions that may have begun at the same time: each has a thread and memory.
     begun_max: usize,
     begun: usize,
@@ -50,13 +56,14 @@ struct OfTenant<W> {
     tenant: TenantName,
     waiting: Vec<Waiting<W>>,
     begun: usize,
+    working: usize,
     turns: u32,
 }
 
 impl<W> Line<W> {
     /// A line for so many turns.
     pub(crate) fn new(turns: usize, begun_max: usize) -> Line<W> {
-        Line { free: turns, begun_max, begun: 0, tenants: VecDeque::new() }
+        Line { turns, working: 0, begun_max, begun: 0, tenants: VecDeque::new() }
     }
 
     /// How many wait.
@@ -72,7 +79,7 @@ impl<W> Line<W> {
 
     /// A turn is over, and its question is not: it waits for the next one, and its tenant goes behind the others.
     pub(crate) fn wait_again(&mut self, tenant: &TenantName, waiting: Waiting<W>) {
-        self.free += 1;
+        self.give_back(tenant);
         let place = self.place_of(tenant);
         if let Some(mut of) = self.tenants.remove(place) {
             of.waiting.push(waiting);
@@ -82,34 +89,43 @@ impl<W> Line<W> {
 
     /// Turns that nobody has or waits for.
     pub(crate) fn free(&self) -> usize {
-        if self.len() == 0 { self.free } else { 0 }
+        if self.len() == 0 { self.turns.saturating_sub(self.working) } else { 0 }
     }
 
     /// Takes one of them.
-    pub(crate) fn take_free(&mut self) -> bool {
-        let is_free = self.free() > 0;
-        self.free -= usize::from(is_free);
-        is_free
+    pub(crate) fn take_free(&mut self, tenant: &TenantName) -> bool {
+        if self.free() == 0 {
+            return false;
+        }
+        let place = self.place_of(tenant);
+        self.tenants[place].working += 1;
+        self.working += 1;
+        true
     }
 
     /// A turn is over.
-    pub(crate) fn give_back(&mut self) {
-        self.free += 1;
+    pub(crate) fn give_back(&mut self, tenant: &TenantName) {
+        let place = self.place_of(tenant);
+        self.tenants[place].working -= 1;
+        self.working -= 1;
     }
 
     /// Gives the next turn away, if one is free and somebody may have it.
     pub(crate) fn next(&mut self) -> Option<Waiting<W>> {
-        if self.free == 0 {
+        if self.working > self.turns {
             return None;
         }
+        let is_spare = self.working == self.turns;
         // One tenant may begin as many as it leaves to others, so there is always room for one who has none.
         let left = self.begun_max.saturating_sub(self.begun);
         let may_go = |of: &OfTenant<W>, waiting: &Waiting<W>| waiting.has_begun || of.begun < left;
-        let place = self.tenants.iter().position(|of| of.waiting.iter().any(|waiting| may_go(of, waiting)))?;
+        let is_next =
+            |of: &OfTenant<W>| (!is_spare || of.working == 0) && of.waiting.iter().any(|waiting| may_go(of, waiting));
+        let place = self.tenants.iter().position(is_next)?;
         let mut of = self.tenants.remove(place)?;
         of.turns = of.turns.wrapping_add(1);
         let is_for_oldest = of.turns.is_multiple_of(OLDEST_EVERY);
-        let order = |waiting: &Waiting<W>| (if is_for_oldest { 0 } else { level(waiting.worked) }, waiting.number);
+        let order = |waiting: &Waiting<W>| (if is_for_oldest { 0 } else { level(waiting.worked) }, waiting.rank);
         let those = of.waiting.iter().enumerate().filter(|(_, waiting)| may_go(&of, waiting));
         let chosen = those.min_by_key(|(_, waiting)| order(waiting)).map(|(chosen, _)| chosen);
         let next = chosen.map(|chosen| of.waiting.remove(chosen));
@@ -117,13 +133,15 @@ impl<W> Line<W> {
             of.begun += 1;
             self.begun += 1;
         }
-        self.free -= usize::from(next.is_some());
+        of.working += usize::from(next.is_some());
+        self.working += usize::from(next.is_some());
         self.tenants.push_back(of);
         next
     }
 
-    /// A question that had begun has ended.
+    /// A question that had begun has ended, and gives its turn back.
     pub(crate) fn end(&mut self, tenant: &TenantName) {
+        self.give_back(tenant);
         let place = self.place_of(tenant);
         let of = &mut self.tenants[place];
         of.begun = of.begun.saturating_sub(1);
@@ -140,7 +158,7 @@ impl<W> Line<W> {
                 return Some(of.waiting.remove(place));
             }
             of.waiting.iter_mut().filter(|waiting| waiting.number == number).for_each(|waiting| {
-                (waiting.number, waiting.worked) = (0, Duration::ZERO);
+                (waiting.rank, waiting.worked) = (0, Duration::ZERO);
             });
         }
         None
@@ -148,7 +166,13 @@ impl<W> Line<W> {
 
     fn place_of(&mut self, tenant: &TenantName) -> usize {
         self.tenants.iter().position(|of| of.tenant == *tenant).unwrap_or_else(|| {
-            self.tenants.push_back(OfTenant { tenant: tenant.clone(), waiting: Vec::new(), begun: 0, turns: 0 });
+            self.tenants.push_back(OfTenant {
+                tenant: tenant.clone(),
+                waiting: Vec::new(),
+                begun: 0,
+                working: 0,
+                turns: 0,
+            });
             self.tenants.len() - 1
         })
     }

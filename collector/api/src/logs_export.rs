@@ -22,6 +22,7 @@ use crate::logs_search::{parse_filter, parse_range};
 use crate::params::{Params, flag, given, snapshot_of};
 use crate::places::{Place, Places};
 use crate::query_pool::Asker;
+use crate::question::hold_regexes;
 use crate::render;
 use crate::routes::{Access, ApiState};
 use axum::body::Body;
@@ -111,8 +112,11 @@ pub(crate) async fn by_get(
     };
     let place = state.exports.admit(access.tenant())?;
     let asking = state.clone();
-    let read = move |_: &QueryGuard| request_of(&params, asking.present(params.tz.as_deref())?, format);
-    let (request, limit) = state.pool.run(state.pool.asker(access.tenant()), read).await?;
+    let read = move |_: &QueryGuard| {
+        let present = asking.present(params.tz.as_deref())?;
+        request_of(&params, present, format).map(|read| (read, search_lang::regex_bytes(&params.q, present)))
+    };
+    let ((request, limit), regex_bytes) = state.pool.run(state.pool.asker(access.tenant()), read).await?;
     let (content_type, name) = match format {
         Format::Ndjson => ("application/x-ndjson", "attachment; filename=\"logs.ndjson\""),
         Format::Csv(_) => ("text/csv; charset=utf-8; header=present", "attachment; filename=\"logs.csv\""),
@@ -124,6 +128,7 @@ pub(crate) async fn by_get(
         access,
         _place: place,
         request,
+        regex_bytes,
         limit,
         format,
         begun,
@@ -173,6 +178,8 @@ struct Export {
     _place: Place,
     /// `before` is where the next step begins.
     request: ExportRequest,
+    /// Reserved during each step.
+    regex_bytes: usize,
     limit: u64,
     format: Format,
     begun: Duration,
@@ -258,7 +265,10 @@ impl Export {
         let tenant = self.state.ingest.tenants().find(self.access.tenant());
         let (store, request, format) = (self.state.store.clone(), self.request.clone(), self.format);
         let (left, is_first, bytes_max) = (self.limit - self.records, !self.has_begun, self.step_bytes);
+        let regex_bytes = self.regex_bytes;
         let work = move |guard: &QueryGuard| {
+            let regexes = guard.for_series();
+            hold_regexes(&regexes, regex_bytes)?;
             let mut text = AnswerText::new(memory, guard);
             if let (Format::Csv(form), true) = (format, is_first) {
                 let header = csv::header(store.signal(), request.columns.as_deref(), form);

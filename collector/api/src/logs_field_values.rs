@@ -3,7 +3,7 @@
 use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::limits::{ROWS_MAX, VALUES_DEFAULT};
-use crate::logs_search::{parse_filter, parse_range};
+use crate::logs_search::parse_range;
 use crate::params::{self, Params, flag, given, number};
 use crate::question::Question;
 use crate::render;
@@ -16,7 +16,7 @@ use serde::Deserialize;
 use serde_json::{Value as Json_, json};
 
 /// What a caller may say.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ValuesParams {
     field: Option<String>,
@@ -42,7 +42,7 @@ pub(crate) async fn by_get(
 fn values(question: &Question<'_>, params: ValuesParams) -> Result<Answer, ApiError> {
     let present = question.state.present(params.tz.as_deref())?;
     let field = params::field("field", params.field.as_deref(), present.signal)?;
-    let filter = parse_filter(&params.q, present)?;
+    let filter = question.filter(&params.q, present)?;
     let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
     let limit = number("limit", params.limit.as_deref(), 1..=ROWS_MAX, VALUES_DEFAULT)?;
     let is_explained = flag("explain", params.explain.as_deref())?;

@@ -3,7 +3,7 @@
 use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::limits::{FIELDS_DEFAULT, FIELDS_MAX, FIELDS_SAMPLE_DEFAULT, FIELDS_SAMPLE_MAX};
-use crate::logs_search::{parse_filter, parse_range};
+use crate::logs_search::parse_range;
 use crate::params::{Params, flag, given, number};
 use crate::question::Question;
 use crate::render;
@@ -17,7 +17,7 @@ use serde_json::{Map, Value as Json_, json};
 use std::time::Duration;
 
 /// What a caller may say.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct FieldsParams {
     #[serde(default)]
@@ -42,7 +42,7 @@ pub(crate) async fn by_get(
 
 fn fields(question: &Question<'_>, params: FieldsParams) -> Result<Answer, ApiError> {
     let present = question.state.present(params.tz.as_deref())?;
-    let filter = parse_filter(&params.q, present)?;
+    let filter = question.filter(&params.q, present)?;
     let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
     let limit = number("limit", params.limit.as_deref(), 1..=FIELDS_MAX, FIELDS_DEFAULT)?;
     let records_max = number("sample", params.sample.as_deref(), 1..=FIELDS_SAMPLE_MAX, FIELDS_SAMPLE_DEFAULT)?;

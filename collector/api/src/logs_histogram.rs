@@ -3,7 +3,7 @@
 use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::limits::{BUCKETS_DEFAULT, BUCKETS_MAX};
-use crate::logs_search::{parse_filter, parse_range};
+use crate::logs_search::parse_range;
 use crate::params::{Params, closed, flag, given};
 use crate::question::Question;
 use crate::render;
@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// What a caller may say.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct HistogramParams {
     #[serde(default)]
@@ -74,7 +74,7 @@ pub(crate) async fn by_get(
 fn histogram(question: &Question<'_>, params: HistogramParams) -> Result<Answer, ApiError> {
     let (state, guard) = (&question.state, question.guard);
     let present = state.present(params.tz.as_deref())?;
-    let filter = parse_filter(&params.q, present)?;
+    let filter = question.filter(&params.q, present)?;
     let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
     let range = closed(range, params.end.is_some(), present.now);
     let interval = match params.interval.as_deref() {

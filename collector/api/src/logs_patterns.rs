@@ -4,7 +4,7 @@ use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::limits::{PATTERN_BUCKETS_DEFAULT, PATTERN_BUCKETS_MAX, PATTERNS_DEFAULT, PATTERNS_MAX};
 use crate::logs_histogram::{parse_interval, round_interval};
-use crate::logs_search::{parse_filter, parse_range};
+use crate::logs_search::parse_range;
 use crate::params::{Params, closed, flag, given, number};
 use crate::question::Question;
 use crate::render;
@@ -18,7 +18,7 @@ use serde_json::{Value as Json_, json};
 use std::time::Duration;
 
 /// What a caller may say.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PatternsParams {
     #[serde(default)]
@@ -43,7 +43,7 @@ pub(crate) async fn by_get(
 
 fn patterns(question: &Question<'_>, params: PatternsParams) -> Result<Answer, ApiError> {
     let present = question.state.present(params.tz.as_deref())?;
-    let filter = parse_filter(&params.q, present)?;
+    let filter = question.filter(&params.q, present)?;
     let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
     let range = closed(range, params.end.is_some(), present.now);
     let count = number("limit", params.limit.as_deref(), 1..=PATTERNS_MAX, PATTERNS_DEFAULT)?;

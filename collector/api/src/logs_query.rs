@@ -35,7 +35,7 @@ pub(crate) async fn by_post(
     headers: HeaderMap,
     request: Request,
 ) -> Result<Answer, ApiError> {
-    let asked = (params_of(&headers, request).await?, accepts_ndjson(&headers));
+    let asked = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
     state.ask(&access, "query", asked, answer).await
 }
 
@@ -47,6 +47,7 @@ fn answer(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<An
     if pipes.is_empty() {
         return logs_search::search(question, (params, accepts_ndjson));
     }
+    question.hold_regexes_of(&params.q, present)?;
     for (name, value) in [("cursor", &params.cursor), ("after", &params.after)] {
         if value.is_some() {
             return Err(ApiError::parameter(name, "a query with pipes is answered at once; it has no pages"));

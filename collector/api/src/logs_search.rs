@@ -11,8 +11,7 @@ use crate::render;
 use crate::routes::{Access, ApiState};
 use crate::time_param;
 use crate::work;
-use axum::body::Bytes;
-use axum::extract::{DefaultBodyLimit, FromRequest, Request, State};
+use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
 use basics::{ErrorClass, Timestamp};
 use model::{Filter, Present, RecordPosition, TimeRange};
@@ -23,7 +22,7 @@ use std::io::Write;
 use std::time::Duration;
 
 /// What a caller may say, as query parameters or as a JSON object.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SearchParams {
     /// The question; empty = every record.
@@ -73,20 +72,16 @@ pub(crate) async fn by_post(
     headers: HeaderMap,
     request: Request,
 ) -> Result<Answer, ApiError> {
-    let asked = (params_of(&headers, request).await?, accepts_ndjson(&headers));
+    let asked = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
     state.ask(&access, "search", asked, search).await
 }
 
 /// The parameters that a request's body holds.
-pub(crate) async fn params_of(headers: &HeaderMap, mut request: Request) -> Result<SearchParams, ApiError> {
-    if !is_json(headers) {
+pub(crate) async fn params_of(state: &ApiState, access: &Access, request: Request) -> Result<SearchParams, ApiError> {
+    if !is_json(request.headers()) {
         return Err(ApiError::new(ErrorClass::Invalid, "the content type must be application/json"));
     }
-    DefaultBodyLimit::max(BODY_BYTES_MAX).apply(&mut request);
-    let body = Bytes::from_request(request, &()).await.map_err(|error| {
-        let class = if error.status() == 413 { ErrorClass::TooLarge } else { ErrorClass::Invalid };
-        ApiError::new(class, error.body_text())
-    })?;
+    let body = state.read_body(access, request.into_body(), BODY_BYTES_MAX).await?;
     serde_json::from_slice(&body)
         .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not a search: {error}")))
 }
@@ -99,7 +94,7 @@ pub(crate) fn search(question: &Question<'_>, (params, accepts_ndjson): Asked) -
     let present = state.present(params.tz.as_deref())?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
     let request = SearchRequest {
-        filter: parse_filter(&params.q, present)?,
+        filter: question.filter(&params.q, present)?,
         range: parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?,
         limit: parse_limit(params.limit.as_deref())?,
         before: parse_cursor(params.cursor.as_deref())?,

@@ -20,6 +20,7 @@ use crate::logs_search::parse_filter;
 use crate::params::{Params, given, snapshot_of};
 use crate::places::{Place, Places};
 use crate::query_pool::Asker;
+use crate::question::hold_regexes;
 use crate::render;
 use crate::routes::{Access, ApiState};
 use axum::body::Body;
@@ -94,12 +95,18 @@ pub(crate) async fn by_get(
     };
     let place = state.tails.admit(access.tenant())?;
     let (text, present) = (params.q, state.clock.now().into());
-    let filter = state.pool.run(state.pool.asker(access.tenant()), move |_| parse_filter(&text, present)).await?;
+    let read = move |guard: &QueryGuard| {
+        let (filter, regex_bytes) = (parse_filter(&text, present)?, search_lang::regex_bytes(&text, present));
+        // Refused here, since a stream whose looks never get their memory would stay silent.
+        hold_regexes(&guard.for_series(), regex_bytes).map(|()| (filter, regex_bytes))
+    };
+    let (filter, regex_bytes) = state.pool.run(state.pool.asker(access.tenant()), read).await?;
     let follower = Follower {
         state,
         access,
         place,
         filter: Arc::new(filter),
+        regex_bytes,
         start,
         after: None,
         quiet: Duration::ZERO,
@@ -137,6 +144,8 @@ struct Follower {
     access: Access,
     place: Place,
     filter: Arc<Filter>,
+    /// Reserved during each look.
+    regex_bytes: usize,
     start: Start,
     after: Option<u64>,
     /// How long nothing was sent.
@@ -221,8 +230,11 @@ impl Follower {
         let (store, start, after) = (self.state.store.clone(), self.start, self.after);
         let pool = &self.state.pool;
         let (filter, memory) = (self.filter.clone(), pool.text_memory(&self.place.tenant));
-        let work =
-            move |guard: &QueryGuard| Ok::<_, ApiError>(look(&store, tenant, start, after, &filter, memory, guard));
+        let regex_bytes = self.regex_bytes;
+        let work = move |guard: &QueryGuard| {
+            let regexes = guard.for_series();
+            hold_regexes(&regexes, regex_bytes).map(|()| look(&store, tenant, start, after, &filter, memory, guard))
+        };
         let asker = Asker { within: TAIL_ROUND_MAX, ..pool.asker(&self.place.tenant) };
         // What there was no turn for is looked at with the next one.
         let nothing = |_| Look::Arrived { text: None, next: self.after, has_more: false };

@@ -1,4 +1,4 @@
-//! Places for answers that go on for as long as their readers like: so many in all, and no tenant has them all.
+//! Places for requests that wait for a reader, a disk or another process: their number is limited, and no tenant has them all.
 
 use basics::TenantName;
 use std::collections::HashMap;
@@ -12,7 +12,7 @@ pub(crate) struct Places {
     per_tenant_max: usize,
 }
 
-/// The place of one reader; given back when it is gone.
+/// The place of one request; given back when it is gone.
 #[derive(Debug)]
 pub(crate) struct Place {
     places: Arc<Places>,

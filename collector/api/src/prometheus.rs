@@ -33,9 +33,9 @@ async fn ask(
     access: &Access,
     route: &'static str,
     params: Params,
-    work: impl FnOnce(&Question<'_>, &Params) -> Result<Answer, PrometheusError> + Send + 'static,
+    work: impl Fn(&Question<'_>, &Params) -> Result<Answer, PrometheusError> + Send + 'static,
 ) -> Result<Answer, PrometheusError> {
-    let work = |question: &Question<'_>, params| work(question, &params).or_else(PrometheusError::into_answer);
+    let work = move |question: &Question<'_>, params| work(question, &params).or_else(PrometheusError::into_answer);
     Ok(state.ask(access, route, params, work).await?)
 }
 

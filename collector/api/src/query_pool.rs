@@ -3,7 +3,8 @@
 //! Always true:
 //! - the time limit of a question starts when it is asked, so that a caller's patience is counted whole;
 //! - how many may wait is limited by the memory that those who wait take, and by that time;
-//! - no tenant has so much of the memory that a small question of another one finds none.
+//! - no tenant has so much of the memory that a small question of another one finds none;
+//! - a question that lacked memory only because others were under way starts over behind them.
 //!
 //! Start at [`QueryPool::run`], and at [`QueryPool::answer`] for what several callers may ask at once.
 
@@ -11,10 +12,11 @@ use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::limits::{
     ApiSettings, CHUNK_BYTES, EXPORT_STEP_BYTES_MAX, EXPORTS_PER_TENANT_MAX, JOIN_WITHIN, SEARCH_QUARTERS,
-    TEXT_QUARTERS, WAITING_BYTES,
+    TEXT_QUARTERS, TRIES_MAX, WAITING_BYTES, WAITING_TEXT_COPIES,
 };
-use crate::turns::{Helpers, Turns};
-use basics::{Clock, ErrorClass, MemoryBudget, TenantName};
+use crate::shares::Shares;
+use crate::turns::{Helpers, Question, Turns};
+use basics::{Clock, ErrorClass, MemoryBudget, SharedBytes, TenantName};
 use query::QueryGuard;
 use service::BackgroundThreads;
 use std::collections::HashMap;
@@ -47,10 +49,14 @@ pub(crate) struct Asker<'a> {
     pub(crate) worked: Duration,
 }
 
-/// Memory that tenants share.
-struct Shares {
-    whole: MemoryBudget,
-    of_tenants: Mutex<HashMap<TenantName, MemoryBudget>>,
+/// A question that has got its first turn.
+struct Begun {
+    question: Arc<Question>,
+    clock: Arc<dyn Clock>,
+    deadline: Duration,
+    is_cancelled: Arc<AtomicBool>,
+    /// The share of its tenant.
+    memory: MemoryBudget,
 }
 
 type Unbegun = Mutex<HashMap<(TenantName, String), Arc<Together>>>;
@@ -70,18 +76,31 @@ struct Together {
 /// An answer until the last caller has it. The thread that made it may still hold this, and not the answer.
 type Answered = Mutex<Option<Result<Answer, ApiError>>>;
 
-impl Shares {
-    fn new(whole: MemoryBudget) -> Shares {
-        Shares { whole, of_tenants: Mutex::default() }
+impl Begun {
+    fn guard(&self, memory: MemoryBudget) -> QueryGuard {
+        let guard = QueryGuard::new(self.clock.clone(), self.deadline, self.is_cancelled.clone(), memory);
+        guard.with_crew(Arc::new(Helpers(self.question.clone())))
     }
 
-    fn of(&self, tenant: &TenantName) -> MemoryBudget {
-        let mut of_tenants = lock(&self.of_tenants);
-        if let Some(share) = of_tenants.get(tenant) {
-            return share.clone();
+    /// Does `work`, and again when it was refused memory that it would get alone. Parked questions keep their memory, so the many
+    /// questions of a board may not fit together although each of them does.
+    fn retrying<T>(&self, work: impl Fn(&QueryGuard) -> T) -> T {
+        let alone = SharedBytes { limit: self.memory.limit_bytes(), used: 0 }.room_for(0);
+        // Later a new try would hardly end in time, and a part of an answer is better than none.
+        let half_time = self.deadline - self.deadline.saturating_sub(self.clock.monotonic()) / 2;
+        let mut tries = 0;
+        loop {
+            let memory = self.memory.share(u64::MAX);
+            let guard = self.guard(memory.clone());
+            let outcome = work(&guard);
+            tries += 1;
+            let was_crowded = (1..=alone).contains(&memory.refused_bytes());
+            if !was_crowded || tries == TRIES_MAX || guard.is_cancelled() || self.clock.monotonic() > half_time {
+                return outcome;
+            }
+            drop(outcome);
+            self.question.go_last();
         }
-        of_tenants.retain(|_, share| share.used_bytes() > 0);
-        of_tenants.entry(tenant.clone()).or_insert_with(|| self.whole.fair_share()).clone()
     }
 }
 
@@ -135,9 +154,9 @@ impl QueryPool {
     ) -> Result<T, ApiError> {
         let (sender, mut receiver) = oneshot::channel();
         let is_cancelled = Arc::new(AtomicBool::new(false));
-        let number = self.enter(asker, 0, &is_cancelled, move |guard| {
+        let number = self.enter(asker, 0, &is_cancelled, move |begun| {
             // Nobody may wait for it any more.
-            drop(sender.send(work(guard)));
+            drop(sender.send(work(&begun.guard(begun.memory.clone()))));
         })?;
         let _leave = Leave { turns: &self.turns, number, is_cancelled };
         let answer = match tokio::time::timeout(asker.within, &mut receiver).await {
@@ -150,12 +169,12 @@ impl QueryPool {
     }
 
     /// The same for a question whose answer is text. `question` has all that the answer depends on: equal ones that a tenant asks before
-    /// the work begins are answered together, so each answer is of a time after its caller asked.
+    /// the work begins are answered together, so each answer is of a time after its caller asked. `work` may run more than once.
     pub(crate) async fn answer(
         &self,
         tenant: &TenantName,
         question: String,
-        work: impl FnOnce(&QueryGuard) -> Result<Answer, ApiError> + Send + 'static,
+        work: impl Fn(&QueryGuard) -> Result<Answer, ApiError> + Send + 'static,
     ) -> Result<Answer, ApiError> {
         let together = self.join(tenant, question, work)?;
         let _caller = OneOfThem { pool: self, together: &together };
@@ -169,7 +188,11 @@ impl QueryPool {
         match tokio::time::timeout(self.settings.query_timeout, &mut wait).await {
             Ok(answer) => answer,
             Err(_) if !together.has_begun.load(Ordering::Acquire) => Err(no_turn()),
-            Err(_) => wait.await,
+            Err(_) => {
+                // If it is parked it goes next, and ends with what it has.
+                self.turns.leave(together.number);
+                wait.await
+            }
         }
     }
 
@@ -177,7 +200,7 @@ impl QueryPool {
         &self,
         tenant: &TenantName,
         question: String,
-        work: impl FnOnce(&QueryGuard) -> Result<Answer, ApiError> + Send + 'static,
+        work: impl Fn(&QueryGuard) -> Result<Answer, ApiError> + Send + 'static,
     ) -> Result<Arc<Together>, ApiError> {
         let (now, key) = (self.clock.monotonic(), (tenant.clone(), question));
         let mut unbegun = lock(&self.unbegun);
@@ -190,16 +213,16 @@ impl QueryPool {
         let place = answer.clone();
         let (is_cancelled, has_begun) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
         let (all, begins, own_key) = (self.unbegun.clone(), has_begun.clone(), key.clone());
-        let text_bytes = key.1.len() as u64;
+        let text_bytes = key.1.len() as u64 * WAITING_TEXT_COPIES;
         // It cannot begin before it is among the others: their lock is held.
-        let number = self.enter(self.asker(tenant), text_bytes, &is_cancelled, move |guard| {
+        let number = self.enter(self.asker(tenant), text_bytes, &is_cancelled, move |begun| {
             let mut unbegun = lock(&all);
             begins.store(true, Ordering::Release);
             if unbegun.get(&own_key).is_some_and(|known| Arc::ptr_eq(&known.has_begun, &begins)) {
                 unbegun.remove(&own_key);
             }
             drop(unbegun);
-            let made = work(guard);
+            let made = begun.retrying(work);
             *lock(&place) = Some(made);
             sender.send_replace(true);
         })?;
@@ -215,7 +238,7 @@ impl QueryPool {
         asker: Asker<'_>,
         text_bytes: u64,
         is_cancelled: &Arc<AtomicBool>,
-        work: impl FnOnce(&QueryGuard) + Send + 'static,
+        work: impl FnOnce(&Begun) + Send + 'static,
     ) -> Result<u64, ApiError> {
         let waiting = self.text_memory.of(asker.tenant).try_reserve(WAITING_BYTES + text_bytes);
         let waiting = waiting.ok_or_else(|| {
@@ -227,8 +250,7 @@ impl QueryPool {
         let (clock, is_cancelled, memory) = (self.clock.clone(), is_cancelled.clone(), self.memory.of(asker.tenant));
         Ok(self.turns.ask(asker.tenant, asker.worked, move |question| {
             drop(waiting);
-            let guard = QueryGuard::new(clock, deadline, is_cancelled, memory);
-            work(&guard.with_crew(Arc::new(Helpers(question))));
+            work(&Begun { question, clock, deadline, is_cancelled, memory });
         }))
     }
 }

@@ -7,13 +7,17 @@
 
 use crate::answer_text::{Answer, AnswerText};
 use crate::error::ApiError;
+use crate::logs_search::parse_filter;
 use crate::params::snapshot_of;
 use crate::render;
 use crate::routes::{Access, ApiState};
-use basics::{MemoryBudget, TenantId};
-use query::QueryGuard;
+use axum::body::{Body, Bytes};
+use basics::{ErrorClass, MemoryBudget, TenantId};
+use model::{Filter, Present, QuestionWatch};
+use query::{QueryGuard, SeriesGuard};
 use serde::Serialize;
-use service::Scope;
+use service::server::collect;
+use service::{BodyLimits, Scope, paid};
 use signals::Snapshot;
 use std::fmt::Debug;
 use std::time::Duration;
@@ -25,19 +29,29 @@ pub(crate) struct Question<'g> {
     /// `None` for a tenant that never sent anything.
     pub(crate) tenant: Option<TenantId>,
     pub(crate) guard: &'g QueryGuard,
+    /// Holds the memory of its regular expressions.
+    regexes: SeriesGuard,
     asked: Duration,
     text_memory: MemoryBudget,
 }
 
 impl ApiState {
+    /// Reads the body of a request, and charges it to the caller's tenant as it comes.
+    pub(crate) async fn read_body(&self, access: &Access, body: Body, bytes_max: usize) -> Result<Bytes, ApiError> {
+        let limits = BodyLimits { budget: self.pool.text_memory(access.tenant()), bytes_max: bytes_max as u64 };
+        let read = collect(body, None, &limits).await;
+        let (bytes, memory) = read.map_err(|error| ApiError::new(error.class(), error.to_string()))?;
+        Ok(paid(bytes, memory))
+    }
+
     /// Answers a question about the caller's tenant. `route` and `params` say all that the answer depends on, since equal questions that
     /// wait are answered together.
-    pub(crate) async fn ask<P: Debug + Send + 'static>(
+    pub(crate) async fn ask<P: Clone + Debug + Send + 'static>(
         &self,
         access: &Access,
         route: &'static str,
         params: P,
-        work: impl FnOnce(&Question<'_>, P) -> Result<Answer, ApiError> + Send + 'static,
+        work: impl Fn(&Question<'_>, P) -> Result<Answer, ApiError> + Send + 'static,
     ) -> Result<Answer, ApiError> {
         access.require(Scope::Query)?;
         let question = format!("{} {route} {params:?}", self.store.signal().name());
@@ -46,13 +60,36 @@ impl ApiState {
         let run = move |guard: &QueryGuard| {
             let text_memory = state.pool.text_memory(&tenant);
             let tenant = state.ingest.tenants().find(&tenant);
-            work(&Question { state, tenant, guard, asked, text_memory }, params)
+            work(
+                &Question { state: state.clone(), tenant, guard, regexes: guard.for_series(), asked, text_memory },
+                params.clone(),
+            )
         };
         self.pool.answer(access.tenant(), question, run).await
     }
 }
 
+/// Reserves `bytes` for compiled regular expressions until `holder` is dropped.
+pub(crate) fn hold_regexes(holder: &SeriesGuard, bytes: usize) -> Result<(), ApiError> {
+    let message =
+        "the memory of searches has no room for the regular expressions; try again, or use fewer and smaller ones";
+    holder
+        .holds(isize::try_from(bytes).unwrap_or(isize::MAX))
+        .map_err(|_| ApiError::new(ErrorClass::Overloaded, message))
+}
+
 impl<'g> Question<'g> {
+    /// Parses a filter, and reserves the memory of its regular expressions.
+    pub(crate) fn filter(&self, text: &str, present: Present) -> Result<Filter, ApiError> {
+        let filter = parse_filter(text, present)?;
+        self.hold_regexes_of(text, present).map(|()| filter)
+    }
+
+    /// Reserves the memory of a query's regular expressions until the question ends.
+    pub(crate) fn hold_regexes_of(&self, text: &str, present: Present) -> Result<(), ApiError> {
+        hold_regexes(&self.regexes, search_lang::regex_bytes(text, present))
+    }
+
     /// The caller's records.
     pub(crate) fn snapshot(&self) -> Snapshot {
         snapshot_of(&self.state.store, self.tenant)

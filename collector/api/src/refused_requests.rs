@@ -1,18 +1,23 @@
 //! `GET /api/v1/ingest/refused`: the newest requests that were turned away whole, and what mends each.
 
+use crate::answer_text::Answer;
 use crate::error::ApiError;
+use crate::question::Question;
 use crate::routes::{Access, ApiState};
-use axum::Json;
 use axum::extract::State;
+use basics::TenantName;
 use ingest::RefusedLine;
 use serde_json::{Value as Json_, json};
 use service::Scope;
 
 /// Shows those of the caller's tenant; those of all tenants to a caller with scope admin.
-pub(crate) async fn show(State(state): State<ApiState>, access: Access) -> Result<Json<Json_>, ApiError> {
-    access.require(Scope::Query)?;
-    let own = (!access.allows(Scope::Admin)).then(|| access.tenant());
-    let lines = state.ingest.ledger().refused_requests().newest(own);
+pub(crate) async fn show(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
+    let own = (!access.allows(Scope::Admin)).then(|| access.tenant().clone());
+    state.ask(&access, "refused", own, |question, own| newest(question, own.as_ref())).await
+}
+
+fn newest(question: &Question<'_>, own: Option<&TenantName>) -> Result<Answer, ApiError> {
+    let lines = question.state.ingest.ledger().refused_requests().newest(own);
     let shown = lines.iter().map(|(tenant, line)| {
         let RefusedLine { request, first, last, requests } = line;
         json!({
@@ -29,7 +34,7 @@ pub(crate) async fn show(State(state): State<ApiState>, access: Access) -> Resul
             "remedy": remedy(request.reason),
         })
     });
-    Ok(Json(json!({ "refused": shown.collect::<Vec<Json_>>() })))
+    question.json(&json!({ "refused": shown.collect::<Vec<Json_>>() }))
 }
 
 /// What mends a request that was refused for this reason; the message says what was wrong with it.

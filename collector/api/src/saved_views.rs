@@ -3,15 +3,15 @@
 //! Whoever may search may save, rename and delete: a view is a bookmark that a team shares, and shows nothing to anybody who
 //! could not ask for it.
 
+use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::limits::BODY_BYTES_MAX;
 use crate::logs_search::is_json;
 use crate::params::{Params, given};
+use crate::question::Question;
 use crate::routes::{Access, ApiState};
 use crate::view_store::{ViewError, ViewName, ViewPath, ViewStore, Views};
-use axum::Json;
-use axum::body::Bytes;
-use axum::extract::{DefaultBodyLimit, FromRequest, Request, State};
+use axum::extract::{Request, State};
 use basics::{ErrorClass, TenantName, error_chain};
 use serde::Deserialize;
 use serde_json::{Value as Json_, json};
@@ -36,19 +36,13 @@ pub(crate) struct Named {
     name: String,
 }
 
-pub(crate) async fn list(State(state): State<ApiState>, access: Access) -> Result<Json<Json_>, ApiError> {
-    access.require(Scope::Query)?;
-    let views = store_of(&state)?.of(access.tenant()).map_err(|error| refused(&error))?;
-    Ok(shown(&views))
+pub(crate) async fn list(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
+    shown(&state, &access).await
 }
 
-pub(crate) async fn save(
-    State(state): State<ApiState>,
-    access: Access,
-    request: Request,
-) -> Result<Json<Json_>, ApiError> {
+pub(crate) async fn save(State(state): State<ApiState>, access: Access, request: Request) -> Result<Answer, ApiError> {
     access.require(Scope::Query)?;
-    let Saved { name, path, replaces } = read(request).await?;
+    let Saved { name, path, replaces } = read(&state, &access, request).await?;
     access.require_still(Scope::Query)?;
     let parsed = |parameter, text: &str| {
         ViewName::parse(text).map_err(|error| ApiError::parameter(parameter, error.to_string()))
@@ -66,21 +60,17 @@ pub(crate) async fn delete(
     State(state): State<ApiState>,
     access: Access,
     params: Params<Named>,
-) -> Result<Json<Json_>, ApiError> {
+) -> Result<Answer, ApiError> {
     access.require(Scope::Query)?;
     let name = ViewName::parse(&given(params)?.name).map_err(|error| ApiError::parameter("name", error.to_string()))?;
     change(&state, &access, "deleted", name.clone(), move |store, tenant| store.delete(tenant, &name)).await
 }
 
-async fn read(mut request: Request) -> Result<Saved, ApiError> {
+async fn read(state: &ApiState, access: &Access, request: Request) -> Result<Saved, ApiError> {
     if !is_json(request.headers()) {
         return Err(ApiError::new(ErrorClass::Invalid, "the content type must be application/json"));
     }
-    DefaultBodyLimit::max(BODY_BYTES_MAX).apply(&mut request);
-    let body = Bytes::from_request(request, &()).await.map_err(|error| {
-        let class = if error.status() == 413 { ErrorClass::TooLarge } else { ErrorClass::Invalid };
-        ApiError::new(class, error.body_text())
-    })?;
+    let body = state.read_body(access, request.into_body(), BODY_BYTES_MAX).await?;
     serde_json::from_slice(&body)
         .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not a view: {error}")))
 }
@@ -92,14 +82,19 @@ async fn change(
     done: &'static str,
     name: ViewName,
     alter: impl FnOnce(&ViewStore, &TenantName) -> Result<Views, ViewError> + Send + 'static,
-) -> Result<Json<Json_>, ApiError> {
-    let (store, tenant) = (store_of(state)?, access.tenant().clone());
-    let task = state.pool.threads().spawn(move || alter(&store, &tenant));
+) -> Result<Answer, ApiError> {
+    let busy = || ApiError::new(ErrorClass::Overloaded, "many changes of views wait for the disk; try again");
+    let (store, place) = (store_of(state)?, state.view_changes.take(access.tenant()).ok_or_else(busy)?);
+    let task = state.pool.threads().spawn(move || {
+        let outcome = alter(&store, &place.tenant).map(drop);
+        drop(place);
+        outcome
+    });
     match task.await {
-        Ok(Ok(views)) => {
+        Ok(Ok(())) => {
             let (tenant, caller) = (access.tenant(), access.name());
             tracing::info!(target: AUDIT_TARGET, %tenant, caller, name = name.as_str(), done, "saved views changed");
-            Ok(shown(&views))
+            shown(state, access).await
         }
         Ok(Err(error)) => Err(refused(&error)),
         Err(error) => {
@@ -114,9 +109,13 @@ fn store_of(state: &ApiState) -> Result<Arc<ViewStore>, ApiError> {
     store.ok_or_else(|| ApiError::new(ErrorClass::NotFound, "this collector keeps nothing on disk"))
 }
 
-fn shown(views: &Views) -> Json<Json_> {
-    let views = views.iter().map(|(name, path)| json!({ "name": name.as_str(), "path": path.as_str() }));
-    Json(json!({ "views": views.collect::<Vec<Json_>>() }))
+async fn shown(state: &ApiState, access: &Access) -> Result<Answer, ApiError> {
+    let work = |question: &Question<'_>, tenant: TenantName| {
+        let views = store_of(&question.state)?.of(&tenant).map_err(|error| refused(&error))?;
+        let views = views.iter().map(|(name, path)| json!({ "name": name.as_str(), "path": path.as_str() }));
+        question.json(&json!({ "views": views.collect::<Vec<Json_>>() }))
+    };
+    state.ask(access, "views", access.tenant().clone(), work).await
 }
 
 fn refused(error: &ViewError) -> ApiError {

@@ -2,20 +2,21 @@
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
-use crate::logs_search::{parse_filter, parse_range};
+use crate::logs_search::parse_range;
 use crate::params::{Params, closed, flag, given};
 use crate::question::Question;
 use crate::routes::{Access, ApiState};
 use crate::work;
 use axum::extract::{Path, State};
+use insights::{Figures, GroupFigures, ServicesRequest};
 use model::{Signal, TimeRange};
-use query::{CutShort, Figures, GroupFigures, QueryError, ServicesRequest, Work};
+use query::{CutShort, QueryError, Work};
 use serde::Deserialize;
 use serde_json::{Value as Json_, json};
 use signals::Snapshot;
 
 /// What a caller may say.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ServicesParams {
     /// Which spans count.
@@ -36,7 +37,7 @@ pub(crate) async fn all(
 ) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, params| {
         answer(question, &params, |snapshot, request, seconds| {
-            let answer = query::services(snapshot, request, question.guard)?;
+            let answer = insights::services(snapshot, request, question.guard)?;
             let services: Vec<Json_> = answer.groups.iter().map(|group| shown_group(group, seconds)).collect();
             Ok((json!({ "services": services }), answer.scanned, answer.cut_short, answer.work))
         })
@@ -52,7 +53,7 @@ pub(crate) async fn operations(
 ) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, (service, params): (String, _)| {
         answer(question, &params, |snapshot, request, seconds| {
-            let answer = query::operations(snapshot, &service, request, question.guard)?;
+            let answer = insights::operations(snapshot, &service, request, question.guard)?;
             let operations = answer.groups.iter().map(|group| {
                 let mut shown = shown_group(group, seconds);
                 if let Some(operation) = &group.operation {
@@ -75,7 +76,7 @@ pub(crate) async fn graph(
 ) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, params| {
         answer(question, &params, |snapshot, request, seconds| {
-            let graph = query::service_graph(snapshot, request, question.guard)?;
+            let graph = insights::service_graph(snapshot, request, question.guard)?;
             let nodes = graph.nodes.iter().map(|node| {
                 let mut shown = figures(&node.figures, seconds);
                 shown["name"] = json!(node.name);
@@ -104,7 +105,7 @@ fn answer(
     look: impl FnOnce(&Snapshot, &ServicesRequest, f64) -> Result<Found, QueryError>,
 ) -> Result<Answer, ApiError> {
     let present = question.state.present(params.tz.as_deref())?;
-    let filter = parse_filter(&params.q, present)?;
+    let filter = question.filter(&params.q, present)?;
     let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
     let range = closed(range, params.end.is_some(), present.now);
     let is_explained = flag("explain", params.explain.as_deref())?;

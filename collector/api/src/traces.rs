@@ -1,10 +1,10 @@
 //! `GET /api/v1/traces/search` and `GET /api/v1/traces/{trace_id}`: traces by what some span of them is, and one whole, with its
 //! logs.
 
-use crate::answer_text::{Answer, AnswerText, JSON};
+use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
 use crate::error::ApiError;
 use crate::limits::{TRACE_LOGS_MAX, TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
-use crate::logs_search::{parse_filter, parse_range};
+use crate::logs_search::parse_range;
 use crate::params::{Params, flag, given, number, snapshot_of};
 use crate::question::Question;
 use crate::render;
@@ -15,13 +15,13 @@ use basics::ErrorClass;
 use model::{Record, Signal, Stream, TraceId};
 use query::{CutShort, TraceAnswer, TraceSummary, TracesOrder, TracesRequest};
 use serde::Deserialize;
-use serde_json::{Map, Value as Json_, json};
+use serde_json::{Value as Json_, json};
 use std::collections::HashMap;
 use std::io::Write;
 use std::sync::Arc;
 
 /// What a caller may say.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct TracesParams {
     /// What a span of the trace must match.
@@ -49,7 +49,7 @@ pub(crate) async fn search(
 fn found(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiError> {
     let present = question.state.present(params.tz.as_deref())?;
     let request = TracesRequest {
-        filter: parse_filter(&params.q, present)?,
+        filter: question.filter(&params.q, present)?,
         range: parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?,
         order: match params.order.as_deref() {
             None | Some("newest") => TracesOrder::Newest,
@@ -108,7 +108,7 @@ pub(crate) fn parse_trace_id(text: &str) -> Result<TraceId, ApiError> {
 }
 
 /// What a caller may say about the answer.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct TraceParams {
     /// Resources and scopes stand in a list of their own, since thousands of spans share a few.
@@ -117,25 +117,27 @@ pub(crate) struct TraceParams {
 
 /// The streams of an answer, each once.
 #[derive(Default)]
-struct Sources {
+struct Sources<'r> {
     places: HashMap<*const Stream, usize>,
-    shown: Vec<Json_>,
+    first_records: Vec<&'r Record>,
 }
 
-impl Sources {
-    /// Takes resource and scope out of a record and puts the place in their stead where they stand.
-    fn take_from(&mut self, record: &Record, shown: &mut Json_) {
-        let Json_::Object(shown) = shown else { return };
-        let taken: Map<String, Json_> = ["resource", "resource_repeated", "scope"]
-            .into_iter()
-            .filter_map(|name| Some((name.to_owned(), shown.remove(name)?)))
-            .collect();
+impl<'r> Sources<'r> {
+    /// Replaces resource and scope of a record with their place in the list.
+    fn take_from(&mut self, record: &'r Record, shown: &mut Json_) {
+        take_source(shown);
         let place = *self.places.entry(Arc::as_ptr(&record.stream)).or_insert_with(|| {
-            self.shown.push(Json_::Object(taken));
-            self.shown.len() - 1
+            self.first_records.push(record);
+            self.first_records.len() - 1
         });
-        shown.insert("source".to_owned(), json!(place));
+        shown["source"] = json!(place);
     }
+}
+
+/// Takes resource and scope out of a rendered record.
+fn take_source(shown: &mut Json_) -> Json_ {
+    let names = ["resource", "resource_repeated", "scope"].into_iter();
+    names.filter_map(|name| Some((name, shown.as_object_mut()?.remove(name)?))).collect()
 }
 
 /// What belongs to a trace.
@@ -195,26 +197,29 @@ fn write(
     let mut sources = is_compact.then(Sources::default);
     put(&mut text, &format!("{begin},\"spans\":["), &whole.spans.records, &mut sources)?;
     put(&mut text, "],\"logs\":[", &whole.logs.records, &mut None)?;
-    let mut rest = json!({
+    if let Some(sources) = sources {
+        text.piece(|text| text.write_all(b"],\"sources\":["))?;
+        for (place, record) in sources.first_records.into_iter().enumerate() {
+            put_one(&mut text, place, &take_source(&mut render::record(record)))?;
+        }
+    }
+    let rest = json!({
         "has_more_spans": whole.spans.has_more,
         "has_more_logs": whole.logs.has_more,
         "took_ms": took(),
         "cut_short": whole.cut_short().map(CutShort::name),
     });
-    if let Some(sources) = sources {
-        rest["sources"] = Json_::Array(sources.shown);
-    }
     let rest = rest.to_string();
     drop(whole);
     let end = format!("],{}", rest.strip_prefix('{').unwrap_or(&rest));
     Ok(text.into_answer(JSON, end))
 }
 
-fn put(
+fn put<'r>(
     text: &mut AnswerText<'_>,
     begin: &str,
-    records: &[Record],
-    sources: &mut Option<Sources>,
+    records: &'r [Record],
+    sources: &mut Option<Sources<'r>>,
 ) -> Result<(), ApiError> {
     text.piece(|text| text.write_all(begin.as_bytes()))?;
     for (place, record) in records.iter().enumerate() {
@@ -222,11 +227,14 @@ fn put(
         if let Some(sources) = sources {
             sources.take_from(record, &mut shown);
         }
-        text.piece(|text| {
-            text.write_all(if place > 0 { b"," } else { b"" })?;
-            serde_json::to_writer(&mut *text, &shown)?;
-            Ok(())
-        })?;
+        put_one(text, place, &shown)?;
     }
     Ok(())
+}
+
+fn put_one(text: &mut AnswerText<'_>, place: usize, shown: &Json_) -> Result<(), Stopped> {
+    text.piece(|text| {
+        text.write_all(if place > 0 { b"," } else { b"" })?;
+        Ok(serde_json::to_writer(&mut *text, shown)?)
+    })
 }

@@ -1,6 +1,6 @@
 //! Threads that work on questions, and the turns they need for it.
 //!
-//! There are as many turns as questions may work at once. Whoever works looks now and then whether somebody waits ([`Crew::pause`],
+//! There are as many turns as questions may work at once, and a spare. Whoever works looks now and then whether somebody waits ([`Crew::pause`],
 //! which every guard of a query calls): then it parks until its next turn. While nobody waits, a question may have the other turns
 //! too, for threads that help it; those give them back at once when somebody comes.
 //!
@@ -11,7 +11,7 @@
 //! Start at [`Turns::ask`].
 
 use crate::limits::QUESTIONS_BEGUN_MAX;
-use crate::line::{Line, SLICE, Waiting};
+use crate::line::{LONG, Line, SLICE, Waiting};
 use basics::{Clock, TenantName};
 use query::{Crew, Piece};
 use service::BackgroundThreads;
@@ -51,6 +51,7 @@ pub(crate) struct Question {
     turns: Arc<Turns>,
     tenant: TenantName,
     number: u64,
+    rank: AtomicU64,
     worked_micros: AtomicU64,
 }
 
@@ -94,10 +95,10 @@ impl Turns {
         work: impl FnOnce(Arc<Question>) + Send + 'static,
     ) -> u64 {
         let number = self.asked.fetch_add(1, Ordering::Relaxed);
-        let worked_micros = AtomicU64::new(micros(worked));
-        let question = Arc::new(Question { turns: self.clone(), tenant: tenant.clone(), number, worked_micros });
+        let (rank, worked_micros) = (AtomicU64::new(number), AtomicU64::new(micros(worked)));
+        let question = Arc::new(Question { turns: self.clone(), tenant: tenant.clone(), number, rank, worked_micros });
         let wake = Wake::Begin(question, Box::new(work));
-        self.change(|line| line.wait(tenant, Waiting { number, worked, has_begun: false, wake }));
+        self.change(|line| line.wait(tenant, Waiting { number, rank: number, worked, has_begun: false, wake }));
         number
     }
 
@@ -132,6 +133,13 @@ impl Turns {
 }
 
 impl Question {
+    /// Gives up the turn of the calling thread, and waits behind all questions that its tenant has asked so far.
+    pub(crate) fn go_last(&self) {
+        self.rank.store(self.turns.asked.fetch_add(1, Ordering::Relaxed), Ordering::Relaxed);
+        self.worked_micros.fetch_max(micros(LONG), Ordering::Relaxed);
+        self.wait(LONG, Line::wait_again);
+    }
+
     /// The calling thread has a turn now.
     fn hold(self: &Arc<Question>, is_lent: bool) -> HeldTurn {
         let since = self.turns.clock.monotonic();
@@ -148,9 +156,9 @@ impl Question {
     /// Waits for the next turn. `enter` puts the thread into the line.
     fn wait(&self, worked: Duration, enter: impl FnOnce(&mut Line<Wake>, &TenantName, Waiting<Wake>)) {
         let parked = Arc::new(Parked { thread: thread::current(), has_turn: AtomicBool::new(false) });
-        let wake = Wake::GoOn(parked.clone());
+        let (wake, rank) = (Wake::GoOn(parked.clone()), self.rank.load(Ordering::Relaxed));
         self.turns.change(|line| {
-            enter(line, &self.tenant, Waiting { number: self.number, worked, has_begun: true, wake });
+            enter(line, &self.tenant, Waiting { number: self.number, rank, worked, has_begun: true, wake });
         });
         while !parked.has_turn.load(Ordering::Acquire) {
             thread::park();
@@ -175,12 +183,8 @@ impl Turn {
 impl Drop for HeldTurn {
     fn drop(&mut self) {
         let Some(Turn { question, is_lent, .. }) = TURN.take() else { return };
-        question.turns.change(|line| {
-            if !is_lent {
-                line.end(&question.tenant);
-            }
-            line.give_back();
-        });
+        let release = if is_lent { Line::give_back } else { Line::end };
+        question.turns.change(|line| release(line, &question.tenant));
     }
 }
 
@@ -189,7 +193,7 @@ fn without_turn<T>(work: impl FnOnce() -> T) -> T {
     let Some(mut turn) = TURN.take() else { return work() };
     let question = turn.question.clone();
     let worked = question.note_worked(turn.since, question.turns.clock.monotonic());
-    question.turns.change(Line::give_back);
+    question.turns.change(|line| line.give_back(&question.tenant));
     let result = work();
     question.wait(worked, Line::wait);
     turn.since = question.turns.clock.monotonic();
@@ -219,7 +223,7 @@ impl Crew for Helpers {
         thread::scope(|scope| {
             let mut helpers = Vec::new();
             for piece in &others {
-                if !question.turns.change(Line::take_free) {
+                if !question.turns.change(|line| line.take_free(&question.tenant)) {
                     break;
                 }
                 let help = move || {
@@ -230,7 +234,7 @@ impl Crew for Helpers {
                 match thread::Builder::new().name("query hand".to_owned()).spawn_scoped(scope, help) {
                     Ok(helper) => helpers.push(helper),
                     Err(_) => {
-                        question.turns.change(Line::give_back);
+                        question.turns.change(|line| line.give_back(&question.tenant));
                         break;
                     }
                 }

@@ -34,7 +34,7 @@ pub(crate) const JSON: &str = "application/json";
 pub(crate) const EXPORT: &str = "/opentelemetry.proto.collector.logs.v1.LogsService/Export";
 
 pub(super) struct Harness {
-    rooms: Rooms,
+    pub(super) rooms: Rooms,
     budget: MemoryBudget,
     threads: Vec<JoinHandle<()>>,
     start_of_replay: Vec<SyncSender<()>>,

@@ -38,7 +38,7 @@ fn a_path_is_about_bridges_only_as_a_whole_word() {
 #[test]
 fn a_refusal_of_a_bridge_is_told_in_the_form_of_this_api() {
     let told = |status: u16, body: &str| {
-        let told = Told { status: StatusCode::from_u16(status).unwrap(), body: body.as_bytes().to_vec() };
+        let told = Told { status: StatusCode::from_u16(status).unwrap(), body: body.to_owned().into() };
         judge(Kind::Cache, "shop", told, true)
             .map_or_else(|error| error.into_response().status(), |response| response.status())
     };
@@ -46,4 +46,16 @@ fn a_refusal_of_a_bridge_is_told_in_the_form_of_this_api() {
     assert_eq!(told(501, r#"{"error":"embedded_only"}"#), 501);
     // The page would ask its reader for another token, which would not help.
     assert_eq!(told(401, "{}"), 503);
+}
+
+#[tokio::test]
+async fn an_answer_of_a_bridge_is_charged_until_it_is_sent_on() {
+    let beside: Neighbour = Arc::new(|_| Box::pin(async { Response::new(full(vec![b' '; 1_000])) }));
+    let (budget, caches) = (MemoryBudget::new(1 << 20), BridgesOfKind { named: Vec::new(), beside: Some(beside) });
+    let bridges = Bridges::new(caches, BridgesOfKind::default(), budget.clone());
+    let request = Request::get("/api/v1/caches/local/overview").extension(Caller::local(([127, 0, 0, 1], 9).into()));
+    let unread = bridges.answer(request.body(Body::full("")).unwrap()).await;
+    assert_eq!(budget.used_bytes(), 1_000);
+    drop(unread);
+    assert_eq!(budget.used_bytes(), 0);
 }

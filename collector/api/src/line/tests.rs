@@ -15,7 +15,8 @@ impl Game {
 
     fn asks(&mut self, who: &str, what: &'static str) -> u64 {
         self.asked += 1;
-        let waiting = Waiting { number: self.asked, worked: Duration::ZERO, has_begun: false, wake: what };
+        let waiting =
+            Waiting { number: self.asked, rank: self.asked, worked: Duration::ZERO, has_begun: false, wake: what };
         self.line.wait(&tenant(who), waiting);
         self.asked
     }
@@ -66,13 +67,11 @@ fn a_tenant_that_asks_one_short_question_after_the_other_leaves_turns_to_others(
         assert_eq!(game.goes_on("long", running).wake, "short");
         game.asks("short", "short");
         game.line.end(&tenant("short"));
-        game.line.give_back();
         running = game.next().unwrap();
         assert_eq!(running.wake, "long");
         let next = game.goes_on("long", running);
         assert_eq!(next.wake, "short");
         game.line.end(&tenant("short"));
-        game.line.give_back();
         running = game.next().unwrap();
     }
 }
@@ -91,7 +90,7 @@ fn a_short_question_goes_before_long_ones_of_its_own_tenant() {
     let mut slices = 1;
     while game.goes_on("a", running).wake != "short" {
         slices += 1;
-        running = Waiting { number: 1, worked: LONG, has_begun: true, wake: "long" };
+        running = Waiting { number: 1, rank: 1, worked: LONG, has_begun: true, wake: "long" };
     }
     assert!(slices <= 2, "{slices} slices");
 }
@@ -109,7 +108,6 @@ fn long_questions_end_one_after_the_other_in_the_order_they_were_asked() {
         if running.worked >= 2_000 * MILLISECOND {
             ended.push((running.wake, game.line.len()));
             game.line.end(&tenant("a"));
-            game.line.give_back();
             match game.next() {
                 Some(next) => running = next,
                 None => break,
@@ -137,7 +135,6 @@ fn an_old_question_goes_on_beside_an_endless_row_of_new_ones() {
             game.line.wait_again(&tenant("a"), next);
         } else {
             game.line.end(&tenant("a"));
-            game.line.give_back();
         }
         is_old
     });
@@ -155,7 +152,6 @@ fn no_tenant_begins_so_many_that_another_one_cannot_begin() {
     game.asks("modest", "modest");
     assert_eq!(game.next_name(), "modest");
     game.line.end(&tenant("greedy"));
-    game.line.give_back();
     assert_eq!(game.next_name(), "greedy");
 }
 
@@ -171,18 +167,32 @@ fn what_nobody_waits_for_leaves_the_line_or_goes_next_to_end() {
     game.line.wait(&tenant("a"), Waiting { worked: LONG, has_begun: true, ..running });
     game.asks("a", "other");
     assert!(game.line.leave(number).is_none());
-    game.line.give_back();
+    game.line.give_back(&tenant("a"));
     assert_eq!(game.next_name(), "running");
 }
 
 #[test]
 fn a_turn_that_somebody_waits_for_is_lent_to_nobody() {
     let mut game = Game::new(2);
-    assert!(game.line.take_free());
+    assert!(game.line.take_free(&tenant("a")));
     game.asks("a", "asked");
-    assert!(!game.line.take_free());
+    assert!(!game.line.take_free(&tenant("a")));
     assert_eq!(game.next_name(), "asked");
-    assert!(!game.line.take_free(), "none is left");
-    game.line.give_back();
-    assert!(game.line.take_free());
+    assert!(!game.line.take_free(&tenant("a")), "none is left");
+    game.line.give_back(&tenant("a"));
+    assert!(game.line.take_free(&tenant("a")));
+}
+
+#[test]
+fn work_that_never_pauses_holds_up_no_other_tenant() {
+    let mut game = Game::new(2);
+    for _ in 0..3 {
+        game.asks("stuck", "stuck");
+    }
+    assert_eq!([(); 3].map(|()| game.next_name()), ["stuck", "stuck", "nobody"]);
+    game.asks("a", "first");
+    game.asks("b", "second");
+    assert_eq!([(); 2].map(|()| game.next_name()), ["first", "nobody"]);
+    game.line.end(&tenant("a"));
+    assert_eq!(game.next_name(), "second");
 }

@@ -7,6 +7,7 @@ use crate::error::ApiError;
 use crate::question::Question;
 use model::LabelSet;
 use promql::Value;
+use serde::Serialize;
 use serde_json::{Value as Json_, json};
 use std::io::Write;
 
@@ -77,8 +78,13 @@ pub(super) fn write(answer: &promql::Answer, mut text: AnswerText<'_>) -> Result
 }
 
 /// Some value as the answer.
-pub(super) fn data(question: &Question<'_>, data: Json_) -> Result<Answer, PrometheusError> {
-    Ok(question.json(&json!({ "status": "success", "data": data }))?)
+pub(super) fn data(question: &Question<'_>, data: impl Serialize) -> Result<Answer, PrometheusError> {
+    #[derive(Serialize)]
+    struct Frame<T> {
+        status: &'static str,
+        data: T,
+    }
+    Ok(question.json(&Frame { status: "success", data })?)
 }
 
 /// A list that may be cut: then a warning says so. It may be long, so it is written one item at a time: as values of JSON all of them

@@ -1,7 +1,7 @@
 //! Errors in Prometheus' own frame: `{"status":"error","errorType":"bad_data","error":"…"}`.
 
 use crate::answer_text::{Answer, JSON};
-use crate::error::ApiError;
+use crate::error::{ApiError, shortened};
 use axum::Json;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -58,7 +58,7 @@ impl PrometheusError {
     }
 
     fn shown(&self) -> Value {
-        json!({ "status": "error", "errorType": self.kind, "error": self.message })
+        json!({ "status": "error", "errorType": self.kind, "error": shortened(&self.message) })
     }
 }
 

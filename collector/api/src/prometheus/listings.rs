@@ -12,9 +12,10 @@ use basics::{ErrorClass, TenantId};
 use metric_store::{MetricStore, SeriesSnapshot};
 use model::{SeriesError, SeriesSelection, SeriesSource};
 use query::SeriesGuard;
+use serde::Serialize;
 use serde_json::{Value as Json_, json};
 use service::Scope;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Whose query API this is: tools read it to know what they may ask.
@@ -103,6 +104,13 @@ fn source_of(question: &Question<'_>) -> Result<SeriesSnapshot, PrometheusError>
     Ok(question.state.series()?.snapshot(question.tenant.unwrap_or(NOBODY)))
 }
 
+#[derive(Serialize)]
+struct Metadata {
+    r#type: &'static str,
+    help: Box<str>,
+    unit: Box<str>,
+}
+
 /// `GET /api/v1/metadata`: what senders have said of their metrics.
 pub(crate) async fn metadata(
     State(state): State<ApiState>,
@@ -111,15 +119,14 @@ pub(crate) async fn metadata(
 ) -> Result<Answer, PrometheusError> {
     let work = |question: &Question<'_>, params: &Params| {
         let (limit, wanted) = (params.limit()?, params.text("metric"));
-        let mut shown = serde_json::Map::new();
+        let mut shown = BTreeMap::new();
         if let (Some(metrics), Some(tenant)) = (&question.state.metrics, question.tenant) {
             let families = metrics.families(tenant).into_iter();
             for family in families.filter(|family| wanted.is_none_or(|wanted| *wanted == *family.name)).take(limit) {
-                let one = json!([{ "type": family.kind, "help": &*family.help, "unit": &*family.unit }]);
-                shown.insert(family.name.into(), one);
+                shown.insert(family.name, [Metadata { r#type: family.kind, help: family.help, unit: family.unit }]);
             }
         }
-        answer::data(question, Json_::Object(shown))
+        answer::data(question, shown)
     };
     ask(&state, &access, "metadata", params, work).await
 }

@@ -51,7 +51,8 @@ fn names_of(sent: &str, families: &[FamilyView]) -> Vec<String> {
 
 impl SeriesSource for NamedSeries<'_> {
     fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
-        let translated: Vec<Option<LabelMatcher>> = selection.matchers.iter().map(|one| self.translated(one)).collect();
+        let translate = |one| watch.worked(0).map(|()| self.translated(one));
+        let translated = selection.matchers.iter().map(translate).collect::<Result<Vec<_>, _>>()?;
         if translated.iter().all(Option::is_none) {
             return self.series.find(selection, watch);
         }

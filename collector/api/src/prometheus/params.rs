@@ -2,28 +2,37 @@
 
 use super::error::PrometheusError;
 use super::numbers::{duration_ms, time_ms};
-use crate::limits::FORM_BYTES_MAX;
-use axum::extract::{DefaultBodyLimit, Form, FromRequest, Query, Request};
+use crate::limits::{FORM_BYTES_MAX, PARAMETERS_MAX};
+use crate::routes::{Access, ApiState};
+use axum::extract::{Form, FromRequest, FromRequestParts, Query, Request};
 use axum::http::Method;
 use basics::{ErrorClass, Timestamp};
 use model::{LabelMatcher, QuestionWatch, SeriesSelection};
 
 /// Names and values in the order sent: `match[]` may come several times.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Params(Vec<(String, String)>);
 
-impl<S: Send + Sync> FromRequest<S> for Params {
+impl FromRequest<ApiState> for Params {
     type Rejection = PrometheusError;
 
-    async fn from_request(mut request: Request, state: &S) -> Result<Params, PrometheusError> {
+    async fn from_request(request: Request, state: &ApiState) -> Result<Params, PrometheusError> {
         let invalid = |text: String| PrometheusError::new(ErrorClass::Invalid, text);
+        let check_count = |text: &[u8]| match text.split(|byte| *byte == b'&').nth(PARAMETERS_MAX) {
+            Some(_) => Err(invalid(format!("a request has at most {PARAMETERS_MAX} parameters"))),
+            None => Ok(()),
+        };
+        let (mut parts, body) = request.into_parts();
+        let has_form = parts.method == Method::POST && parts.headers.contains_key(axum::http::header::CONTENT_TYPE);
+        let access = Access::from_request_parts(&mut parts, state).await?;
+        let form = if has_form { Some(state.read_body(&access, body, FORM_BYTES_MAX).await?) } else { None };
+        check_count(parts.uri.query().unwrap_or_default().as_bytes())?;
         let Query(mut pairs): Query<Vec<(String, String)>> =
-            Query::try_from_uri(request.uri()).map_err(|error| invalid(error.body_text()))?;
-        let has_form =
-            request.method() == Method::POST && request.headers().contains_key(axum::http::header::CONTENT_TYPE);
-        if has_form {
-            DefaultBodyLimit::max(FORM_BYTES_MAX).apply(&mut request);
-            let form = Form::<Vec<(String, String)>>::from_request(request, state).await;
+            Query::try_from_uri(&parts.uri).map_err(|error| invalid(error.body_text()))?;
+        if let Some(form) = form {
+            check_count(&form)?;
+            let form =
+                Form::<Vec<(String, String)>>::from_request(Request::from_parts(parts, form.into()), state).await;
             let Form(more) = form.map_err(|error| invalid(error.body_text()))?;
             pairs.extend(more);
         }

@@ -10,9 +10,11 @@ use crate::limits::{LOOKBACK_MS, RANGE_STEPS_MAX, STEPS_USUAL};
 use crate::question::Question;
 use crate::routes::{Access, ApiState};
 use axum::extract::State;
+use metric_store::metric_of;
 use model::{LabelMatcher, QuestionWatch};
 use promql::{Engine, PromqlError, Query, Settings, Steps};
 use serde_json::json;
+use std::collections::HashSet;
 use std::time::Duration;
 
 /// `GET` and `POST /api/v1/query`
@@ -73,7 +75,13 @@ fn examples(question: &Question<'_>, params: &Params) -> Result<Answer, Promethe
     let (query, _) = read(params, None, &limits)?;
     let selectors = query.selectors();
     let asked = question.state.metrics.as_ref().zip(question.tenant);
-    let all = asked.map(|(metrics, tenant)| metrics.exemplars(tenant, first_ms..=last_ms)).unwrap_or_default();
+    // A selector without a name may mean any metric.
+    let names: Option<Vec<&str>> = selectors.iter().map(|matchers| matchers.iter().find_map(metric_of)).collect();
+    let names: Option<HashSet<&str>> = names
+        .map(|names| names.into_iter().flat_map(|name| [name, name.strip_suffix("_bucket").unwrap_or(name)]).collect());
+    let is_meant = |family: &str| names.as_ref().is_none_or(|names| names.contains(family));
+    let all = asked.map(|(metrics, tenant)| metrics.exemplars(tenant, first_ms..=last_ms, &is_meant, &limits));
+    let all = all.transpose()?.unwrap_or_default();
     let mut found = Vec::new();
     for of_series in all {
         limits.worked(of_series.labels.len() * selectors.len())?;

@@ -171,19 +171,69 @@ async fn one_that_goes_takes_no_answer_from_the_others() {
 async fn those_who_wait_are_limited_by_the_memory_that_they_take() {
     let settings = ApiSettings { query_threads: 1, query_memory_bytes: 1 << 20, ..ApiSettings::default() };
     let pool = Arc::new(QueryPool::new(Arc::new(SystemClock::new()), &MemoryBudget::new(1 << 20), settings));
-    let mut waiting = JoinSet::new();
-    for _ in 0..200 {
-        let pool = pool.clone();
-        waiting.spawn(async move {
-            let work = |guard: &QueryGuard| {
-                work(guard, Duration::from_millis(1));
-                Ok::<_, ApiError>(())
-            };
-            pool.run(pool.asker(&tenant("greedy")), work).await.is_ok()
-        });
+    let (greedy, modest, ends) = (tenant("greedy"), tenant("modest"), Arc::new(Barrier::new(2)));
+    let second = ends.clone();
+    let busy = move |_: &Begun| {
+        second.wait();
+    };
+    pool.enter(pool.asker(&greedy), 0, &Arc::default(), busy).unwrap();
+    let waiting = (0..200).filter(|_| pool.enter(pool.asker(&greedy), 0, &Arc::default(), |_| ()).is_ok()).count();
+    assert!((100..200).contains(&waiting), "{waiting}");
+    pool.run(pool.asker(&modest), |_| Ok::<_, ApiError>(())).await.unwrap();
+    ends.wait();
+}
+
+#[tokio::test]
+async fn a_question_that_lacks_memory_only_beside_others_starts_over_behind_them() {
+    let (pool, tenant, refusals) = (pool(1), tenant("a"), Arc::new(AtomicUsize::new(0)));
+    let ask = |name: &str, mebibytes: isize| {
+        let refusals = refusals.clone();
+        pool.answer(&tenant, name.to_owned(), move |guard| {
+            let limits = guard.for_series();
+            if model::QuestionWatch::holds(&limits, mebibytes << 20).is_err() {
+                refusals.fetch_add(1, Ordering::SeqCst);
+                return Err(ApiError::new(ErrorClass::Overloaded, "memory"));
+            }
+            while refusals.load(Ordering::SeqCst) == 0 && guard.may_go_on() {}
+            Ok(Answer { status: http::StatusCode::OK, content_type: "text/plain", chunks: Vec::new() })
+        })
+    };
+    let (first, second) = tokio::join!(ask("first", 100), ask("second", 100));
+    assert!(first.is_ok() && second.is_ok(), "{first:?} {second:?}");
+    let before = refusals.load(Ordering::SeqCst);
+    assert!(ask("too large alone", 200).await.is_err());
+    assert_eq!(refusals.load(Ordering::SeqCst), before + 1);
+}
+
+#[tokio::test]
+async fn work_ends_when_its_last_caller_has_gone() {
+    let (pool, tenant) = (pool(1), tenant("a"));
+    let (tx, mut rx) = tokio::sync::mpsc::channel(1);
+    let asked = pool.answer(&tenant, "endless".to_owned(), move |guard| {
+        tx.try_send(()).unwrap();
+        work(guard, Duration::from_secs(600));
+        Err(no_turn())
+    });
+    tokio::select! {
+        _ = asked => panic!("it is endless"),
+        _begun = rx.recv() => {}
     }
-    tokio::time::sleep(Duration::from_millis(2)).await;
-    pool.run(pool.asker(&tenant("modest")), |_| Ok::<_, ApiError>(())).await.unwrap();
-    let answered = waiting.join_all().await.into_iter().filter(|is_answered| *is_answered).count();
-    assert!((100..200).contains(&answered), "{answered}");
+    assert_eq!(tokio::time::timeout(Duration::from_secs(60), rx.recv()).await, Ok(None));
+}
+
+#[tokio::test]
+async fn no_question_is_parked_while_it_holds_a_value_that_is_not_charged() {
+    let (pool, tenant, holders) = (pool(1), tenant("a"), Arc::new(AtomicUsize::new(0)));
+    let ask = || {
+        let (holders, memory) = (holders.clone(), pool.text_memory(&tenant));
+        pool.run(pool.asker(&tenant), move |guard| {
+            let others = holders.fetch_add(1, Ordering::SeqCst);
+            std::thread::sleep(crate::line::SLICE * 5);
+            crate::answer_text::AnswerText::new(memory, guard).json(&"value")?;
+            holders.fetch_sub(1, Ordering::SeqCst);
+            Ok::<_, ApiError>(others)
+        })
+    };
+    let (first, second) = tokio::join!(ask(), ask());
+    assert_eq!((first.unwrap(), second.unwrap()), (0, 0));
 }
