@@ -1,11 +1,12 @@
-//! Connections that say nothing: they keep nobody else out, whichever port they choose.
+//! Connections that say nothing keep nobody else out, whichever port they choose; an event loop that keeps them waiting is named.
 
 use crate::endings::PATIENCE;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 use std::net::{SocketAddr, TcpStream};
+use std::process::Command;
 use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
+use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path, free_address};
 
 /// Nearly as many as the process may have files open.
 const SILENT: usize = 970;
@@ -51,4 +52,21 @@ fn silent_connections_to_any_port_keep_nobody_out() {
         }
     }
     assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+}
+
+#[test]
+fn doctor_names_an_event_loop_that_stood_still() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let mut doctor = Command::new(binary_path());
+    doctor.args(["doctor", "--url", &format!("http://{}", process.web)]).current_dir(dir.path());
+    // The process samples its own metrics every 15 seconds, and a stall shows between two samples.
+    let is_named = (0..60).any(|_| {
+        process.signal(Signal::STOP).unwrap();
+        std::thread::sleep(Duration::from_secs(2));
+        process.signal(Signal::CONT).unwrap();
+        String::from_utf8_lossy(&doctor.output().unwrap().stdout)
+            .contains("the event loop `main` of outrigger stood still")
+    });
+    assert!(is_named);
 }

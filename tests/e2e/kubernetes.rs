@@ -86,3 +86,25 @@ fn each_container_is_the_program_with_a_configuration_that_it_takes() {
     assert_eq!(in_image("/etc/outrigger/outrigger.yaml"), "docker/outrigger.yaml");
     assert!(!repository().join("kubernetes/secrets").exists(), "a token belongs into no repository");
 }
+
+/// The server adds a missing protocol, and `kubectl apply` then reports a change each time.
+#[test]
+fn each_port_of_a_network_policy_names_its_protocol() {
+    let objects = manifests();
+    let policies = objects.iter().filter(|object| object["kind"] == "NetworkPolicy");
+    let rules = policies.flat_map(|policy| policy["spec"]["ingress"].as_array().unwrap());
+    let ports: Vec<&Value> = rules.filter_map(|rule| rule["ports"].as_array()).flatten().collect();
+    assert!(!ports.is_empty() && ports.iter().all(|port| port["protocol"] == "TCP"), "{ports:?}");
+}
+
+#[test]
+fn the_readme_creates_the_secret_that_it_uses_and_enlarges_the_volume_that_exists() {
+    let readme = file("kubernetes/README.md");
+    let (_, behind) = readme.split_once("secretKeyRef: ").unwrap();
+    let secret = yaml(&behind[..=behind.find('}').unwrap()]);
+    let [name, key] = ["name", "key"].map(|field| secret[field].as_str().unwrap());
+    assert!(readme.contains(&format!("create secret generic {name} --from-literal={key}=")), "{secret}");
+    let objects = manifests();
+    let claim = &one(&objects, &["StatefulSet"], "collector")["spec"]["volumeClaimTemplates"][0]["metadata"]["name"];
+    assert!(readme.contains(&format!("patch pvc {}-collector-0 ", claim.as_str().unwrap())), "{claim}");
+}

@@ -224,16 +224,22 @@ fn a_rule_has_the_ceilings_of_a_query_and_needs_no_memory_of_queries() {
     let grow = |inner, _| format!("label_replace({inner}, `job`, `{}`, `job`, `(.*)`)", "$1".repeat(10));
     let growing = (0..4).fold("queue_length".to_owned(), grow);
     let rules = dir.path().join("rules.yml");
-    fs::write(&rules, format!("{RULES}      - record: growing\n        expr: {growing}\n")).unwrap();
+    // More than queries have memory for.
+    let large = "count_over_time(vector(1)[15m:1ms])";
+    let more =
+        format!("      - record: growing\n        expr: {growing}\n      - record: large\n        expr: {large}\n");
+    fs::write(&rules, format!("{RULES}{more}")).unwrap();
     let collector_yaml = format!(
-        "  query: {{ memory: 512KiB }}\n  rules: {{ files: [\"{}\"], webhooks: [\"http://{hook}/alerts\"] }}\n",
+        "  query: {{ memory: 8MiB }}\n  rules: {{ files: [\"{}\"], webhooks: [\"http://{hook}/alerts\"] }}\n",
         rules.display()
     );
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
     let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
     send(&process, 17);
     assert_eq!(received.recv_timeout(PATIENCE).unwrap()["status"], "firing");
-    assert_eq!(get(process.web, "/api/v1/query?query=queue_length", NETWORK_DEADLINE).unwrap().status, 503);
+    let ask = |query| get(process.web, &format!("/api/v1/query?query={}", percent_encoded(query)), PATIENCE).unwrap();
+    assert_eq!(ask(large).status, 503);
+    assert_eq!(ask("large").json().unwrap()["data"]["result"][0]["value"][1], "900000");
     let shown = get(process.web, "/api/v1/rules", NETWORK_DEADLINE).unwrap().text();
     assert!(shown.contains("at most 2048 are allowed"), "{shown}");
 }

@@ -20,6 +20,7 @@ fn names_end_in_their_unit_and_counters_in_total() {
         "info",
         "series",
         "points",
+        "alerts",
     ];
     let mut names = BTreeSet::new();
     for metric in Metric::ALL {
