@@ -2,11 +2,9 @@
 
 use crate::limits::UNKNOWN_FIELDS_MAX;
 use crate::named_fields;
+use insights::{Counted, Near, NothingAnswer, NothingRequest};
 use model::{Field, Filter, Signal, TimeRange, Value};
-use query::{
-    Cell, Counted, Near, NothingAnswer, NothingRequest, PipelineAnswer, PipelineRequest, PipelineRows, QueryError,
-    QueryGuard, SearchRequest,
-};
+use query::{Cell, PipelineAnswer, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest};
 use serde_json::{Value as Json, json};
 use signals::Snapshot;
 
@@ -17,7 +15,7 @@ pub(crate) fn look(
     range: TimeRange,
     guard: &QueryGuard,
 ) -> Result<Json, QueryError> {
-    let answer = query::nothing(snapshot, &NothingRequest { filter: filter.clone(), range }, guard)?;
+    let answer = insights::nothing(snapshot, &NothingRequest { filter: filter.clone(), range }, guard)?;
     let mut fields = Vec::new();
     for unmet in answer.conditions.iter().filter(|condition| condition.records == 0) {
         named_fields::of_filter(&unmet.filter, &mut fields);
@@ -75,7 +73,7 @@ fn unknown_fields(
         return Ok(Vec::new());
     }
     let conditions = fields.iter().cloned().map(Filter::Exists).collect();
-    let answer = query::nothing(snapshot, &NothingRequest { filter: Filter::And(conditions), range }, guard)?;
+    let answer = insights::nothing(snapshot, &NothingRequest { filter: Filter::And(conditions), range }, guard)?;
     let counted = fields.iter().zip(&answer.conditions).enumerate();
     let unknown = counted.filter(|(_, (_, condition))| condition.records == 0).map(|(place, (field, _))| {
         let near = answer.near.iter().filter(|near| near.condition == place);

@@ -1,8 +1,8 @@
 //! What an answer's records take, before and after they are made.
 
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::{ANSWER_COPIES, RECORD_ALLOWANCE_BYTES};
 use basics::Reservation;
+use evaluate::{QueryGuard, Stop};
 use model::{Attributes, Record, Stream, Value, ValueKind};
 use signals::RecordColumns;
 

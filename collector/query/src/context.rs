@@ -4,14 +4,12 @@
 //! old the record is. All records of a span that was read are known, so those nearest in it are the nearest of all.
 
 use crate::SearchRequest;
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::guard::{QueryGuard, Stop};
 use crate::pipeline::{Row, Sides, Surroundings};
 use crate::scan::{Held, Scan};
 use crate::search::{just_behind, search};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
+use evaluate::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Filter, Record, RecordPosition, TimeRange};
 use signals::Snapshot;
 use std::time::Duration;
@@ -124,7 +122,7 @@ fn widen(
 }
 
 /// All times that a snapshot may hold.
-pub(crate) fn times_of(snapshot: &Snapshot) -> TimeRange {
+pub fn times_of(snapshot: &Snapshot) -> TimeRange {
     let in_memory = snapshot.batches().iter().map(|batch| batch.time_range());
     let in_parts = snapshot.parts().iter().map(|part| part.time_range());
     let nothing = TimeRange { start: Timestamp::MAX, end: Timestamp::MIN };

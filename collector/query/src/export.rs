@@ -3,14 +3,12 @@
 //! What is held is bounded by how far row groups overlap in time, not by how much matches: a record is handed over as
 //! soon as nothing newer can be unread.
 
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::FOUND_PER_RESERVATION;
 use crate::newest::Found;
 use crate::pipeline::{Cell, View, touch_fields, touch_position};
 use crate::scan::{Accumulator, Held, Matches, Scan, Sources, Window};
 use crate::search::just_behind;
+use evaluate::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Field, Filter, Record, RecordPosition, TimeRange};
 use signals::{RecordColumns, Snapshot};
 use std::collections::BinaryHeap;

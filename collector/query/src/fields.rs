@@ -8,15 +8,12 @@
 //! maps and lists of attributes and bodies. A record whose part
 //! turns out to be damaged is not counted.
 
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::evaluate::RowValues;
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::{ENTRY_BYTES, PARSED_FIELDS_MAX};
 use crate::newest::{Found, Newest};
 use crate::pipeline::{Base, Cell, Parse, View};
 use crate::scan::{Held, Scan, Sources, Window};
 use crate::work::Work;
+use evaluate::{CutShort, QueryError, QueryGuard, RowValues, Stop};
 use model::{Amount, BodyPath, Field, Filter, ParseSyntax, Record, RecordField, Signal, TimeRange, Value, ValueKind};
 use signals::{RecordColumns, Snapshot};
 use std::collections::HashMap;
@@ -314,7 +311,7 @@ fn paths_into(value: &Value, before: &str, out: &mut Vec<String>) {
 }
 
 /// The value of a field, as a condition on it would find it.
-pub(crate) fn first_value(record: &Record, field: &Field, guard: &QueryGuard) -> Result<Option<Value>, Stop> {
+pub fn first_value(record: &Record, field: &Field, guard: &QueryGuard) -> Result<Option<Value>, Stop> {
     Ok(match view_of(record).value(field, guard)? {
         Cell::Value(value) => Some(value),
         Cell::Duration(nanos) => Some(Value::Str(Amount::of_nanos(nanos).to_string().into())),

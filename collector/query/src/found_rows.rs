@@ -3,10 +3,10 @@
 //! They are the newest, and so lie in few row groups, some thousands of records apart. Of a row group only they are read,
 //! all of them at a time.
 
-use crate::guard::{QueryGuard, Stop};
-use crate::limits::OPEN_GROUPS_MAX;
 use crate::newest::Found;
 use crate::scan::{Picked, Sources};
+use evaluate::limits::OPEN_GROUPS_MAX;
+use evaluate::{QueryGuard, Stop};
 use parts::Batch;
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,15 +1,12 @@
 //! How many records match, by time and level.
 
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::evaluate::Question;
-use crate::guard::{QueryGuard, Stop};
-use crate::limits::BUCKETS_MAX;
 use crate::pipeline::all_fields_of_filter;
 use crate::rollups::{self, CountedGroups};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
+use evaluate::limits::BUCKETS_MAX;
+use evaluate::{CutShort, QueryError, QueryGuard, Question, Stop};
 use model::{Filter, Level, Severity, TimeRange, TimeStep};
 use signals::{RecordColumns, Snapshot};
 

@@ -9,68 +9,61 @@
 //! - an answer that is not whole says why ([`CutShort`]), and `next` goes on where it stopped;
 //! - no text, number or filter makes it panic; what it holds for an answer is charged to the guard's memory.
 //!
-//! Not done here: the language (`search-lang`), the columns of a record (`signals`), JSON (`api`).
+//! Not done here: the language (`search-lang`), the columns of a record (`signals`), the operators of filters (`evaluate`),
+//! services and findings (`insights`), JSON (`api`).
 //!
-//! Start at [`search`], [`histogram`], [`pipeline`] and [`matching`], for spans at [`traces`] and [`services`]; the operators are listed in `evaluate.rs`, the pipes in
-//! `pipeline.rs`.
+//! Start at [`search`], [`histogram`], [`pipeline`] and [`matching`], for spans at [`traces`]. The pipes are listed in `pipeline.rs`.
 
 mod answer;
 mod context;
-mod crew;
-mod cut_short;
-mod error;
-mod evaluate;
 mod export;
 mod fields;
-mod findings;
 mod found_rows;
 pub mod fuzz;
-mod guard;
 mod histogram;
-mod journey;
 mod limits;
 mod matching;
 mod newest;
-mod nothing;
 mod patterns;
 mod pipeline;
 mod rollups;
 mod scan;
 mod search;
-mod series_guard;
-mod services;
 mod tail;
 mod traces;
 mod work;
 
 pub use context::{ContextAnswer, ContextRequest, context};
-pub use crew::{Crew, Piece};
-pub use cut_short::CutShort;
-pub use error::QueryError;
+pub use evaluate::{Crew, CutShort, Piece, QueryError, QueryGuard, SeriesGuard};
 pub use export::{ExportAnswer, ExportEnd, ExportRequest, ExportRow, export};
 pub use fields::{FieldFacts, FieldsAnswer, FieldsRequest, fields};
-pub use findings::{
-    Called, Caller, Fault, FaultFigures, FaultKind, FindingsAnswer, FindingsRequest, NewPattern, Release, Shared,
-    findings,
-};
-pub use guard::QueryGuard;
 pub use histogram::{HistogramAnswer, HistogramBucket, HistogramRequest, histogram};
-pub use journey::{Step, StepKind, journey};
 pub use matching::{MatchingAnswer, MatchingRequest, matching};
-pub use nothing::{Counted, Near, NothingAnswer, NothingRequest, nothing};
 pub use patterns::{PatternFacts, PatternsAnswer, PatternsRequest, patterns};
 pub use pipeline::{Cell, PipelineAnswer, PipelineRecord, PipelineRequest, PipelineRows, pipeline};
 pub use search::{SearchAnswer, SearchRequest, search};
-pub use series_guard::SeriesGuard;
-pub use services::{
-    Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ServicesAnswer, ServicesRequest, operations,
-    service_graph, services,
-};
 pub use tail::{TailAnswer, TailRequest, newest_sequence, tail};
 pub use traces::{
     RootSpan, ServiceShare, TraceAnswer, TraceSummary, TracesAnswer, TracesOrder, TracesRequest, trace, traces,
 };
 pub use work::Work;
 
+/// What another crate needs to write a question of its own.
+pub mod engine {
+    pub use crate::context::times_of;
+    pub use crate::fields::first_value;
+    pub use crate::limits::ENTRY_BYTES;
+    pub use crate::matching::matches_of;
+    pub use crate::newest::Newest;
+    pub use crate::scan::{
+        Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanAnswer, Window, scan_all,
+    };
+    pub use crate::traces::{UNNAMED_SERVICE, of_id};
+    pub use evaluate::Stop;
+}
+
+// The test world is shared with `evaluate` and `insights`, so it calls this crate by name.
+#[cfg(test)]
+extern crate self as query;
 #[cfg(test)]
 mod tests;

@@ -1,12 +1,10 @@
 //! Which records match, by their sequences: for callers that act on all of them, such as a delete.
 
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::SEQUENCES_PER_RESERVATION;
 use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use basics::{Reservation, Timestamp};
+use evaluate::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Filter, RecordPosition, TimeRange};
 use signals::{RecordColumns, Snapshot};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -56,7 +54,7 @@ pub fn matching(
 }
 
 /// Runs the scan. Returns the answer without `cut_short`, and why the guard ended the scan, if it did.
-pub(crate) fn matches_of(
+pub fn matches_of(
     scan: &Scan,
     records_max: Option<usize>,
     guard: &QueryGuard,

@@ -1,10 +1,10 @@
 //! The newest records found so far, up to a limit.
 
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::FOUND_PER_RESERVATION;
 use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches};
 use basics::Reservation;
+use evaluate::{QueryGuard, Stop};
 use model::RecordPosition;
 use signals::RecordColumns;
 use std::cmp::Reverse;
@@ -21,7 +21,7 @@ pub(crate) struct Found {
 
 /// The newest records found so far; the oldest of them is at hand.
 #[derive(Debug)]
-pub(crate) struct Newest {
+pub struct Newest {
     limit: usize,
     found: BinaryHeap<Reverse<Found>>,
     memory: Option<Reservation>,
@@ -29,7 +29,8 @@ pub(crate) struct Newest {
 }
 
 impl Newest {
-    pub(crate) fn new(limit: usize) -> Newest {
+    /// Keeps at most `limit` records.
+    pub fn new(limit: usize) -> Newest {
         Newest { limit, found: BinaryHeap::new(), memory: None, has_left_out: false }
     }
 

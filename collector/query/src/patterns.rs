@@ -6,9 +6,6 @@
 //! Within a part, shapes have numbers: of each number one body is split, and the bodies of all others are not read.
 
 use crate::answer::AnswerMemory;
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::guard::{QueryGuard, Stop};
 use crate::histogram::Grid;
 use crate::limits::ENTRY_BYTES;
 use crate::newest::Found;
@@ -17,6 +14,7 @@ use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Sources
 use crate::work::Work;
 use arrow_array::Array;
 use basics::{Reservation, Timestamp};
+use evaluate::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Filter, Pipe, Record, TimeRange, TimeStep, Value, ValueKind};
 use signals::{RecordColumns, Snapshot};
 use std::collections::HashMap;

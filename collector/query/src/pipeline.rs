@@ -40,13 +40,11 @@ pub(crate) use parse::Parse;
 pub(crate) use step::all_fields_of_filter;
 pub(crate) use view::{Base, Row, View, touch_position};
 
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::{CONTEXT_HITS_MAX, ENTRY_BYTES, PATTERNS_DEFAULT, PIPES_GRACE};
 use crate::scan::{Held, Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
+use evaluate::{CutShort, QueryError, QueryGuard, Stop};
 use gather::{Target, make_rows, make_sorted_rows};
 use groups::Groups;
 use model::{Field, Filter, Pipe, Record, TimeRange};

@@ -6,11 +6,10 @@
 //!
 //! Start at [`take`].
 
-use crate::evaluate::{Mask, Question, Slice};
-use crate::guard::{QueryGuard, Stop};
-use crate::limits::SLICE_RECORDS;
 use crate::scan::Scan;
 use basics::Reservation;
+use evaluate::limits::SLICE_RECORDS;
+use evaluate::{Mask, QueryGuard, Question, Slice, Stop};
 use model::{Field, RecordField, TimeRange};
 use parts::{KeyPlace, Part, Rollup, RollupPiece};
 use signals::RecordColumns;
@@ -135,7 +134,7 @@ impl CountedGroups {
         let mut matching = vec![false; rows];
         for start in (0..rows).step_by(SLICE_RECORDS) {
             let slice = Slice::new(self.columns(), start..rows.min(start + SLICE_RECORDS));
-            let found = question.matches(slice, Mask::first(slice.len()), guard)?;
+            let found = question.matches(slice, Mask::first(slice.rows().len()), guard)?;
             found.for_each_row(|row| matching[start + row] = true);
         }
         Ok(MatchingRows(matching))

@@ -17,24 +17,21 @@ mod held;
 mod plan;
 mod sources;
 
-pub(crate) use accumulator::{Accumulator, Matches, ParallelAccumulator};
-pub(crate) use held::Held;
-pub(crate) use plan::Window;
+pub use accumulator::{Accumulator, Matches, ParallelAccumulator};
+pub use held::Held;
+pub use plan::Window;
 pub(crate) use sources::{Picked, Sources};
 
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::evaluate::Question;
-use crate::guard::{QueryGuard, Stop};
 use crate::work::Work;
 use basics::Reservation;
+use evaluate::{CutShort, QueryError, QueryGuard, Question, Stop};
 use model::{Filter, RecordPosition, TimeRange};
 use plan::ReadPlan;
 use signals::Snapshot;
 
 /// A filter and the sources that may hold its matches.
 #[derive(Debug)]
-pub(crate) struct Scan {
+pub struct Scan {
     /// A compiled filter has caches, so each worker compiles its own.
     filter: Filter,
     question: Question,
@@ -46,35 +43,38 @@ pub(crate) struct Scan {
 
 /// How far a scan got.
 #[derive(Debug, Default)]
-pub(crate) struct Progress {
+pub struct Progress {
     /// How many records were tested against the filter.
-    pub(crate) scanned: u64,
+    pub scanned: u64,
     /// How many of them match.
     pub(crate) matched: u64,
     /// Why the guard ended the scan, if it did.
-    pub(crate) stop: Option<Stop>,
+    pub stop: Option<Stop>,
     /// Every record newer than this was read.
     pub(crate) frontier: Option<RecordPosition>,
     /// True when some records of the window were not read.
     pub(crate) is_unfinished: bool,
     /// The memory charged by each accumulator, in the order of their outputs.
-    pub(crate) memory: Vec<Reservation>,
+    pub memory: Vec<Reservation>,
 }
 
 /// The result of [`scan_all`].
 #[derive(Debug)]
-pub(crate) struct ScanAnswer<T> {
+pub struct ScanAnswer<T> {
     /// One for each worker.
-    pub(crate) outputs: Vec<T>,
-    pub(crate) scanned: u64,
-    pub(crate) cut_short: Option<CutShort>,
-    pub(crate) work: Work,
+    pub outputs: Vec<T>,
+    /// How many records were tested against the filter.
+    pub scanned: u64,
+    /// Why the outputs are incomplete.
+    pub cut_short: Option<CutShort>,
+    /// What the scan read and pruned.
+    pub work: Work,
     /// Must be held as long as the outputs.
-    pub(crate) memory: Vec<Reservation>,
+    pub memory: Vec<Reservation>,
 }
 
 /// Scans a range in any order, for questions that read nothing more afterwards.
-pub(crate) fn scan_all<A: ParallelAccumulator>(
+pub fn scan_all<A: ParallelAccumulator>(
     snapshot: &Snapshot,
     filter: &Filter,
     range: TimeRange,
@@ -88,7 +88,7 @@ pub(crate) fn scan_all<A: ParallelAccumulator>(
 
 impl Scan {
     /// Compiles the filter and lists the sources. Reads no records yet.
-    pub(crate) fn new(snapshot: &Snapshot, filter: &Filter, window: Window) -> Result<Scan, QueryError> {
+    pub fn new(snapshot: &Snapshot, filter: &Filter, window: Window) -> Result<Scan, QueryError> {
         let question = Question::compile(filter)?;
         let window = Window { range: window.range.intersect(question.time_range()), ..window };
         let sources = Sources::new(snapshot, &window);
@@ -96,8 +96,13 @@ impl Scan {
     }
 
     /// A scan that matches every record of a range.
-    pub(crate) fn unfiltered(snapshot: &Snapshot, range: TimeRange) -> Scan {
+    pub fn unfiltered(snapshot: &Snapshot, range: TimeRange) -> Scan {
         Scan::new(snapshot, &Filter::All, Window::of(range)).expect("a filter without conditions compiles")
+    }
+
+    /// True when some source could not be read.
+    pub fn has_damage(&self) -> bool {
+        self.sources.has_damage()
     }
 
     pub(crate) fn question(&self) -> &Question {
@@ -111,7 +116,7 @@ impl Scan {
 
     /// Always reads the slice with the newest unread record next. One thread does it: a second one would read what
     /// the floor is about to rule out.
-    pub(crate) fn newest_first(&self, accumulator: &mut dyn Accumulator, guard: &QueryGuard) -> Progress {
+    pub fn newest_first(&self, accumulator: &mut dyn Accumulator, guard: &QueryGuard) -> Progress {
         let worker = self.own_worker(guard);
         worker.read(worker.plan(), accumulator)
     }
@@ -148,7 +153,7 @@ impl Scan {
         guard: &QueryGuard,
         run: impl Fn(Worker<'_>) -> Result<T, QueryError> + Sync,
     ) -> Result<Vec<T>, QueryError> {
-        let workers = guard.workers(self.sources.workers_wanted());
+        let workers = guard.workers(self.sources.workers_wanted(guard.groups_per_worker()));
         let guards = guard.for_workers(workers.count());
         if let [guard] = &guards[..] {
             return Ok(vec![run(self.own_worker(guard))?]);
@@ -254,6 +259,3 @@ impl Worker<'_> {
         Ok(())
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -1,15 +1,12 @@
 //! The newest records that match.
 
 use crate::answer::AnswerMemory;
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::evaluate::Question;
 use crate::found_rows::FoundRows;
-use crate::guard::{QueryGuard, Stop};
 use crate::newest::{Found, Newest};
 use crate::scan::{Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
+use evaluate::{CutShort, QueryError, QueryGuard, Question, Stop};
 use model::{Filter, Record, RecordPosition, TimeRange};
 use signals::{RecordColumns, Snapshot};
 

@@ -5,12 +5,10 @@
 //! follow, the older ones are left out and counted.
 
 use crate::answer::AnswerMemory;
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::FOUND_PER_RESERVATION;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Sources, Window};
 use basics::Reservation;
+use evaluate::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Filter, Record, TimeRange};
 use signals::{RecordColumns, Snapshot};
 use std::cmp::Reverse;

@@ -11,4 +11,5 @@ mod language_page;
 mod pace;
 mod sample_part;
 mod simulated_day;
+#[expect(dead_code, reason = "each crate uses a part of the shared test world")]
 pub(crate) mod world;

@@ -10,19 +10,17 @@ mod summary;
 
 pub use summary::{RootSpan, ServiceShare, TraceSummary};
 
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::guard::QueryGuard;
 use crate::limits::PIPES_GRACE;
 use crate::scan::scan_all;
 use crate::search::{SearchRequest, search};
 use crate::work::Work;
 use basics::Reservation;
+use evaluate::{CutShort, QueryError, QueryGuard};
 use ids::{newest, slowest};
 use model::{Field, Filter, Record, TimeRange, TraceId};
 use signals::Snapshot;
 use std::time::Duration;
-pub(crate) use summary::UNNAMED_SERVICE;
+pub use summary::UNNAMED_SERVICE;
 use summary::{Gathered, Summaries};
 
 /// What is asked.
@@ -102,7 +100,8 @@ fn of_trace(trace_id: &[u8; 16]) -> Option<Filter> {
     TraceId::new(*trace_id).map(of_id)
 }
 
-pub(crate) fn of_id(trace_id: TraceId) -> Filter {
+/// The filter that matches the records of a trace.
+pub fn of_id(trace_id: TraceId) -> Filter {
     Filter::Equals { field: Field::TraceId, value: trace_id.to_string().into() }
 }
 

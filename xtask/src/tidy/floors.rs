@@ -53,7 +53,9 @@ pub(super) const ROOMS: &[Room] = &[
     room("metric-store", 3, House::Collector),
     room("fleet-metrics", 3, House::Collector),
     room("ingest", 4, House::Collector),
+    room("evaluate", 4, House::Collector),
     room("query", 4, House::Collector),
+    room("insights", 4, House::Collector),
     room("rules", 4, House::Collector),
     room("receivers", 5, House::Collector),
     room("forwarder", 5, House::Collector),
@@ -68,6 +70,9 @@ pub(super) const ROOMS: &[Room] = &[
     room("bench", BESIDE, House::Beside),
     room("xtask", BESIDE, House::Beside),
 ];
+
+/// The only dependencies within a floor: the query engine is a chain of three crates.
+const WITHIN_A_FLOOR: &[(&str, &str)] = &[("query", "evaluate"), ("insights", "query")];
 
 /// A room, the rooms it must never name, and why.
 type Absence = (&'static [&'static str], &'static [&'static str], &'static str);
@@ -88,7 +93,9 @@ const ABSENCES: &[Absence] = &[
             "metric-store",
             "fleet-metrics",
             "ingest",
+            "evaluate",
             "query",
+            "insights",
             "rules",
         ],
         &["service"],
@@ -116,7 +123,9 @@ const ABSENCES: &[Absence] = &[
             "metric-store",
             "fleet-metrics",
             "ingest",
+            "evaluate",
             "query",
+            "insights",
             "rules",
             "receivers",
             "forwarder",
@@ -227,7 +236,7 @@ fn refuse(tree: &Tree, verdict: impl Fn(&Edge<'_>) -> Option<String>) -> Vec<Fin
 /// The product stands only on lower floors; tests may also use their own floor and `testkit`.
 pub(super) fn downward(tree: &Tree) -> Vec<Finding> {
     refuse(tree, |edge| {
-        if edge.from.house == House::Beside {
+        if edge.from.house == House::Beside || WITHIN_A_FLOOR.contains(&(edge.from.name, edge.to.name)) {
             return None;
         }
         let (from, to) = (edge.from.floor, edge.to.floor);

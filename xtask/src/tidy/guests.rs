@@ -20,7 +20,7 @@ enum Hosts {
 const GUESTS: &[(&str, Hosts)] = &[
     ("tantivy", Hosts::Rooms(&["text-index"])),
     ("parquet", Hosts::Rooms(&["parts"])),
-    ("arrow", Hosts::Rooms(&["parts", "signals", "query"])),
+    ("arrow", Hosts::Rooms(&["parts", "signals", "evaluate", "query", "insights"])),
     ("redis", Hosts::Rooms(&["cache-proxy", "queue-bridge"])),
     ("lapin", Hosts::Rooms(&["queue-bridge"])),
     ("async-nats", Hosts::Rooms(&["queue-bridge"])),

@@ -1,6 +1,6 @@
 use super::*;
 use basics::Timestamp;
-use query::{Called, Caller, FaultKind, Figures, NodeKind};
+use insights::{Called, Caller, FaultKind, Figures, NodeKind};
 
 /// Every name that is shown is a property of the schema, at any depth, and everything the schema requires is shown.
 fn check(shown: &Json_, schema: &Json_, document: &Json_) {

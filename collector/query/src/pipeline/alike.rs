@@ -4,10 +4,10 @@
 //! by numbers that their columns hold anyway (of the stream, of the severity, of a distinct string), and each group is made a row
 //! of once.
 
-use crate::evaluate::Mask;
-use crate::limits::SLICE_RECORDS;
 use arrow_array::{Array, Int64Array, StringArray};
 use arrow_buffer::NullBuffer;
+use evaluate::Mask;
+use evaluate::limits::SLICE_RECORDS;
 use model::{Field, Severity, path};
 use parts::{AttributeColumn, Batch, KeyPlace, Strings};
 use signals::RecordColumns;

@@ -4,8 +4,8 @@
 //! is total and depends on nothing else, so that groups always come in the same one.
 
 use crate::answer;
-use crate::evaluate::Number;
 use basics::Timestamp;
+use evaluate::Number;
 use model::{Amount, AmountKind, Value};
 use std::cmp::Ordering;
 

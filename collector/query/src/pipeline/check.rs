@@ -5,7 +5,7 @@
 
 use super::step::{self, Step};
 use super::{PipelineRequest, patterns, stats, stats::Stats, top};
-use crate::error::QueryError;
+use evaluate::QueryError;
 use model::{Field, Pipe, StatGroup};
 use std::sync::Arc;
 

@@ -9,9 +9,9 @@
 use super::cell::Cell;
 use super::gather::make_rows;
 use super::view::{Row, View, touch_position};
-use crate::guard::{QueryGuard, Stop};
 use crate::newest::Found;
 use crate::scan::{Accumulator, Held, Matches, Scan};
+use evaluate::{QueryGuard, Stop};
 use model::{Field, RecordPosition, Stream, Value};
 use signals::RecordColumns;
 use std::cmp::Reverse;
@@ -69,7 +69,7 @@ impl Accumulator for Surroundings {
                 self.places_by_source.entry(matches.source).or_insert(places)
             }
         };
-        guard.spend(matches.slice.len())?;
+        guard.spend(matches.slice.rows().len())?;
         let streams = batch.stream_indexes();
         for row in matches.rows() {
             let Some(place) = places[streams[row] as usize] else { continue };

@@ -5,8 +5,7 @@
 
 use super::cell::Cell;
 use super::view::{Base, View};
-use crate::error::QueryError;
-use crate::guard::{QueryGuard, Stop};
+use evaluate::{QueryError, QueryGuard, Stop};
 use model::{ChosenField, Field, Record, RecordField, Severity, Span, SpanKind, SpanStatus, Stream, Value};
 use std::sync::Arc;
 

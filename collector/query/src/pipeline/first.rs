@@ -6,11 +6,10 @@
 use super::cell::Cell;
 use super::sort::{by_key, by_keys, bytes_of, ranked};
 use super::view::View;
-use crate::evaluate::Mask;
-use crate::guard::{QueryGuard, Stop};
 use crate::newest::Found;
 use crate::scan::Held;
 use basics::Reservation;
+use evaluate::{Mask, QueryGuard, Stop};
 use model::{Field, RecordField, SortKey};
 use signals::RecordColumns;
 use std::cmp::{Ordering, Reverse};

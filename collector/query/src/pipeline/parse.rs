@@ -6,10 +6,8 @@
 
 use super::cell::Cell;
 use super::view::View;
-use crate::error::QueryError;
-use crate::evaluate::{compile_regex, json_fields, logfmt_fields};
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::PARSED_FIELDS_MAX;
+use evaluate::{QueryError, QueryGuard, Stop, compile_regex, json_fields, logfmt_fields};
 use model::{Attributes, Field, ParseSyntax, Value};
 use regex::Regex;
 use std::sync::Arc;

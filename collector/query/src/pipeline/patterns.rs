@@ -5,9 +5,9 @@
 
 use super::cell::Cell;
 use super::view::{Made as MadeField, Row, View};
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
 use crate::scan::Held;
+use evaluate::{QueryGuard, Stop};
 use model::{Field, RecordPosition, Value};
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -6,8 +6,8 @@
 
 use super::cell::Cell;
 use super::view::{Row, View};
-use crate::guard::{QueryGuard, Stop};
 use crate::scan::Held;
+use evaluate::{QueryGuard, Stop};
 use model::{Field, Level, SortKey, Value};
 use std::cmp::{Ordering, Reverse};
 

@@ -3,11 +3,9 @@
 use super::fields::{Choice, leave_out};
 use super::parse::Parse;
 use super::view::{Base, Row, View, bytes_of_made, touch, touch_anywhere, touch_position};
-use crate::error::QueryError;
-use crate::evaluate::RowQuestion;
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::ANSWER_COPIES;
 use crate::scan::Held;
+use evaluate::{QueryError, QueryGuard, RowQuestion, Stop};
 use model::{Field, Filter, Pipe, TextTarget};
 use signals::RecordColumns;
 

@@ -14,11 +14,10 @@
 mod table;
 mod waiting;
 
-use crate::evaluate::Mask;
-use crate::guard::{QueryGuard, Stop};
 use crate::scan::Held;
 use arrow_array::StringArray;
 use basics::Reservation;
+use evaluate::{Mask, QueryGuard, Stop};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use table::{Hash, Hashed, Table};

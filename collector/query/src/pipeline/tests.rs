@@ -4,11 +4,12 @@ mod damage;
 mod page;
 
 use super::{Cell, PipelineAnswer, PipelineRequest, PipelineRows};
-use crate::limits::{CONTEXT_HITS_MAX, SLICE_RECORDS};
+use crate::limits::CONTEXT_HITS_MAX;
 use crate::tests::world::{
     NOW, World, exact, guard_of, patient_guard, record, record_with, sealed_snapshot_of, snapshot_of, text, world,
 };
 use crate::{CutShort, QueryError, QueryGuard, pipeline};
+use evaluate::limits::SLICE_RECORDS;
 use model::{
     Amount, AmountKind, Field, Filter, GroupColumn, Pipe, Record, SortKey, StatColumn, StatFunction, StatGroup,
     TimeRange, TimeStep, Value,

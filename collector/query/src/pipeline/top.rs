@@ -7,12 +7,10 @@
 use super::cell::Cell;
 use super::tally::{Room, Tables, Tally};
 use super::view::{Made as MadeField, Row, View};
-use crate::error::QueryError;
-use crate::evaluate::Mask;
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
 use crate::scan::Held;
 use arrow_array::{Array, StringArray};
+use evaluate::{Mask, QueryError, QueryGuard, Stop};
 use model::{Field, Value};
 use parts::{AttributeColumn, Strings};
 use signals::RecordColumns;

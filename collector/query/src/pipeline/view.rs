@@ -4,11 +4,10 @@
 
 use super::cell::Cell;
 use crate::answer;
-use crate::evaluate::{RowValues, own_values_at, value_at_path};
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::ANSWER_COPIES;
 use crate::scan::Held;
 use basics::Timestamp;
+use evaluate::{QueryGuard, RowValues, Stop, own_values_at, value_at_path};
 use model::{
     Amount, Field, Level, Record, RecordField, RecordPosition, Severity, Span, Stream, Value, ValueKind, path,
 };

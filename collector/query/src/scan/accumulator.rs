@@ -1,14 +1,13 @@
 //! The part of a scan that each question writes for itself: which columns it needs, and what it keeps of the matches.
 
 use super::{Held, Sources};
-use crate::evaluate::{Mask, Slice};
-use crate::guard::{QueryGuard, Stop};
 use crate::newest::Found;
+use evaluate::{Mask, QueryGuard, Slice, Stop};
 use model::RecordPosition;
 use signals::RecordColumns;
 
 /// Collects the matches of a scan.
-pub(crate) trait Accumulator {
+pub trait Accumulator {
     /// Reads the columns that `add` uses, so that the scan finds damage first.
     fn touch(&self, columns: RecordColumns<'_>);
 
@@ -35,16 +34,17 @@ pub(crate) trait Accumulator {
 }
 
 /// An accumulator that takes matches in any order, so that each worker can have one.
-pub(crate) trait ParallelAccumulator: Accumulator {
+pub trait ParallelAccumulator: Accumulator {
     /// The worker's result, which the question merges with those of the others.
     type Output: Send;
 
+    /// Drops the state that cannot leave the worker's thread.
     fn finish(self) -> Self::Output;
 }
 
 /// The records of one slice that match the filter.
 #[derive(Debug)]
-pub(crate) struct Matches<'a> {
+pub struct Matches<'a> {
     pub(crate) slice: Slice<'a>,
     /// Counted from the start of the slice.
     pub(crate) mask: Mask,
@@ -53,22 +53,28 @@ pub(crate) struct Matches<'a> {
 }
 
 impl<'a> Matches<'a> {
-    pub(crate) fn columns(&self) -> RecordColumns<'a> {
+    /// The columns of the whole batch.
+    #[inline]
+    pub fn columns(&self) -> RecordColumns<'a> {
         self.slice.columns()
     }
 
-    pub(crate) fn count(&self) -> usize {
+    /// How many matches there are.
+    #[inline]
+    pub fn count(&self) -> usize {
         self.mask.count()
     }
 
     /// Their rows in the batch, ascending.
-    pub(crate) fn rows(&self) -> impl Iterator<Item = usize> {
+    #[inline]
+    pub fn rows(&self) -> impl Iterator<Item = usize> {
         let first = self.slice.rows().start;
         self.mask.rows().map(move |row| first + row)
     }
 
     /// Their rows in the batch, descending: newest first if the batch is sorted.
-    pub(crate) fn rows_backwards(&self) -> impl Iterator<Item = usize> {
+    #[inline]
+    pub fn rows_backwards(&self) -> impl Iterator<Item = usize> {
         let first = self.slice.rows().start;
         self.mask.rows_backwards().map(move |row| first + row)
     }
@@ -79,7 +85,8 @@ impl<'a> Matches<'a> {
     }
 
     /// True when a column read so far is damaged. The damage is then reported.
-    pub(crate) fn is_damaged(&self) -> bool {
+    #[inline]
+    pub fn is_damaged(&self) -> bool {
         self.sources.is_damaged(self.source, self.columns().batch())
     }
 }

@@ -1,14 +1,14 @@
 //! The memory that a running question holds.
 
 use super::sources::Sources;
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::HELD_STEP_BYTES;
 use basics::Reservation;
+use evaluate::{QueryGuard, Stop};
 
 /// What is held, reserved in steps from the memory of queries. Row groups that are open take of the same memory; they
 /// are closed where it is short.
 #[derive(Debug)]
-pub(crate) struct Held<'s> {
+pub struct Held<'s> {
     reservation: Reservation,
     used: u64,
     sources: &'s Sources,
@@ -32,7 +32,8 @@ impl<'s> Held<'s> {
     }
 
     /// Counts what is about to be allocated.
-    pub(crate) fn take(&mut self, bytes: u64) -> Result<(), Stop> {
+    #[inline]
+    pub fn take(&mut self, bytes: u64) -> Result<(), Stop> {
         let used = self.used.saturating_add(bytes);
         if !self.grow_to(used) {
             self.sources.close_all_but(self.reading);

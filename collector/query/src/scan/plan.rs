@@ -8,9 +8,8 @@
 //! then each of its slices up to the newest record in it.
 
 use super::sources::Sources;
-use crate::evaluate::{Mask, Question, Slice};
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::WORK_PER_GROUP;
+use evaluate::{Mask, QueryGuard, Question, Slice, Stop};
 use model::{RecordPosition, TimeRange};
 use parts::Batch;
 use signals::RecordColumns;
@@ -20,7 +19,7 @@ use std::sync::Arc;
 
 /// Which records are asked about, before any filter.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Window {
+pub struct Window {
     pub(crate) range: TimeRange,
     /// Only records strictly before this position.
     pub(crate) before: Option<RecordPosition>,
@@ -74,7 +73,7 @@ impl NextSlice {
 
 impl Window {
     /// All records of a range.
-    pub(crate) fn of(range: TimeRange) -> Window {
+    pub fn of(range: TimeRange) -> Window {
         Window { range, before: None, after_sequence: None }
     }
 
@@ -233,7 +232,7 @@ impl<'s> ReadPlan<'s> {
         for start in (0..batch.len()).step_by(self.slice_records) {
             let rows = start..batch.len().min(start + self.slice_records);
             let slice = Slice::new(RecordColumns::of(batch), rows);
-            if !self.question.matches(slice, Mask::first(slice.len()), guard)?.is_empty() {
+            if !self.question.matches(slice, Mask::first(slice.rows().len()), guard)?.is_empty() {
                 return Ok(true);
             }
         }

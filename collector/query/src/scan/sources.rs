@@ -4,10 +4,11 @@
 //! time; the one that was not asked for longest is closed for another one.
 
 use super::plan::Window;
-use crate::guard::{QueryGuard, Stop};
-use crate::limits::{GROUP_RECORD_BYTES, GROUPS_PER_WORKER, OPEN_GROUPS_MAX, PICKED_BYTES, PICKED_SHARE, WORKERS_MAX};
+use crate::limits::{GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, WORKERS_MAX};
 use crate::work::Work;
 use basics::Reservation;
+use evaluate::limits::OPEN_GROUPS_MAX;
+use evaluate::{QueryGuard, Stop};
 use model::TimeRange;
 use parts::manifest::PartEntry;
 use parts::{Batch, BytesRead, HiddenSequences, LivePart, Part, RollupPiece, StoredGroup};
@@ -246,8 +247,8 @@ impl Sources {
     }
 
     /// How many workers the row groups justify.
-    pub(super) fn workers_wanted(&self) -> usize {
-        (self.list.stored.len() / GROUPS_PER_WORKER).clamp(1, WORKERS_MAX)
+    pub(super) fn workers_wanted(&self, groups_per_worker: usize) -> usize {
+        (self.list.stored.len() / groups_per_worker).clamp(1, WORKERS_MAX)
     }
 
     /// Divides the sources among workers, neighbours to different ones. [`Sources::join`] must follow.

@@ -2,12 +2,12 @@ use super::world::{
     LookingClock, NOW, TENANT, exact, guard_of, new_logs, patient_guard, record, request_of, sealed_snapshot_of,
     snapshot_of, store_with_parts,
 };
-use crate::limits::{FILTER_CONDITIONS_MAX, FILTER_DEPTH_MAX};
 use crate::{
     CutShort, HistogramRequest, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest, histogram,
     pipeline, search,
 };
 use basics::{ErrorClass, MemoryBudget, Timestamp};
+use evaluate::limits::{FILTER_CONDITIONS_MAX, FILTER_DEPTH_MAX};
 use model::{Field, Filter, Record, Term, TextTarget, TimeRange};
 use signals::{NewRecords, RecordStore, Snapshot};
 use std::sync::Arc;

@@ -1,10 +1,11 @@
 //! Stores with known records, guards that end when told, and the reference's answers.
+//! The tests of `evaluate` and `insights` include this file too.
 
-use crate::{Crew, Piece, QueryGuard, SearchRequest, search};
 use basics::{Clock, MemoryBudget, TenantId, Timestamp};
 use model::{Filter, Record, RecordPosition, Severity, Stream, TimeRange, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
+use query::{Crew, Piece, QueryGuard, SearchRequest, search};
 use signals::{NewRecords, PartSettings, RecordStore, Snapshot};
 use std::path::Path;
 use std::sync::Arc;
@@ -45,25 +46,28 @@ pub(crate) fn guard_of(looks: u64, memory_bytes: u64) -> QueryGuard {
 
 /// A guard that stops nothing, and whose query is shared among three workers wherever it can be.
 pub(crate) fn patient_guard() -> QueryGuard {
-    guard_of(u64::from(u32::MAX), 1 << 40).with_crew(Arc::new(ThreeWorkers))
+    guard_of(u64::from(u32::MAX), 1 << 40).with_crew(Arc::new(ThreeWorkers)).with_worker_per_group()
+}
+
+/// A clock that does not move.
+pub(crate) struct Standing;
+
+impl Clock for Standing {
+    fn now(&self) -> Timestamp {
+        NOW
+    }
+
+    fn monotonic(&self) -> Duration {
+        Duration::ZERO
+    }
 }
 
 /// A guard whose clock stands, and whose query is shared among three workers: for what gives itself some seconds.
 pub(crate) fn standing_guard() -> QueryGuard {
-    struct Standing;
-
-    impl Clock for Standing {
-        fn now(&self) -> Timestamp {
-            NOW
-        }
-
-        fn monotonic(&self) -> Duration {
-            Duration::ZERO
-        }
-    }
-
     let memory = MemoryBudget::new(1 << 40);
-    QueryGuard::new(Arc::new(Standing), Duration::MAX, Arc::default(), memory).with_crew(Arc::new(ThreeWorkers))
+    QueryGuard::new(Arc::new(Standing), Duration::MAX, Arc::default(), memory)
+        .with_crew(Arc::new(ThreeWorkers))
+        .with_worker_per_group()
 }
 
 #[derive(Debug)]

@@ -1,13 +1,11 @@
 //! Which traces are meant: the newest or the slowest that have a match.
 
 use super::{Chosen, TracesRequest};
-use crate::cut_short::CutShort;
-use crate::error::QueryError;
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
 use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window, scan_all};
 use crate::work::Work;
+use evaluate::{CutShort, QueryError, QueryGuard, Stop};
 use model::RecordPosition;
 use signals::{RecordColumns, Snapshot};
 use std::cmp::Reverse;

@@ -1,17 +1,15 @@
 //! What a trace is in one line: where it began, how long it took, who took part, and what failed.
 
-use crate::error::QueryError;
-use crate::evaluate::Question;
-use crate::guard::{QueryGuard, Stop};
 use crate::limits::ENTRY_BYTES;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
 use basics::Timestamp;
+use evaluate::{QueryError, QueryGuard, Question, Stop};
 use model::{Filter, Record, SpanId, SpanStatus, TraceId};
 use signals::RecordColumns;
 use std::collections::HashMap;
 
 /// What a service is called that did not say its name, as OpenTelemetry's SDKs have it.
-pub(crate) const UNNAMED_SERVICE: &str = "unknown_service";
+pub const UNNAMED_SERVICE: &str = "unknown_service";
 
 /// A trace in one line.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,9 +4,8 @@
 //! (Shewchuk, "Adaptive Precision Floating-Point Arithmetic", 1997); only the result is rounded. Very large doubles are
 //! summed apart and scaled down, so that nothing on the way becomes infinite.
 
-use crate::evaluate::Number;
-use crate::guard::Stop;
 use crate::scan::Held;
+use evaluate::{Number, Stop};
 
 /// A sum so far.
 #[derive(Debug, Default)]

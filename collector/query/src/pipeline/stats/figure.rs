@@ -2,10 +2,9 @@
 
 use super::super::cell::Cell;
 use super::exact_sum::ExactSum;
-use crate::evaluate::Number;
-use crate::guard::Stop;
 use crate::limits::ENTRY_BYTES;
 use crate::scan::Held;
+use evaluate::{Number, Stop};
 use model::{StatFunction, Value};
 use std::cmp::Ordering;
 use std::collections::HashSet;

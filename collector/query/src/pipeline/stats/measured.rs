@@ -5,9 +5,8 @@
 
 use super::super::cell::Cell;
 use super::figure::Figure;
-use crate::evaluate::Number;
-use crate::guard::Stop;
 use crate::scan::Held;
+use evaluate::{Number, Stop};
 use model::{Amount, AmountKind, StatFunction, Value};
 
 /// A figure so far.

@@ -3,9 +3,9 @@
 //! Most texts are short, and a short one is its own [`Key`], which lies in the table: to find it, one place in memory is
 //! looked at and two words are compared. Of a longer one the key has the hash and where it begins.
 
-use crate::guard::Stop;
 use crate::scan::Held;
 use basics::{Reservation, TextHash};
+use evaluate::Stop;
 use std::hint::black_box;
 
 /// Texts, each with its count. Whatever is done with one must be done with the same [`Hash`].

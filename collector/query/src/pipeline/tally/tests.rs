@@ -1,10 +1,10 @@
 use super::table::{Hash, Table};
 use super::waiting::Waiting;
 use super::{BINS, Room, Tables, Tally};
-use crate::guard::QueryGuard;
 use crate::scan::{Held, Sources};
 use arrow_array::StringArray;
 use basics::{Clock, MemoryBudget, Reservation, Timestamp};
+use evaluate::QueryGuard;
 use proptest::prelude::*;
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -2,8 +2,8 @@
 
 use super::BINS;
 use super::table::{Hash, Hashed, Key, Table};
-use crate::guard::Stop;
 use crate::scan::Held;
+use evaluate::Stop;
 
 /// Texts that will be counted in one table, one after the other.
 #[derive(Debug, Default)]

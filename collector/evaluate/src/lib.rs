@@ -1,0 +1,68 @@
+//! Which records of a slice match a filter.
+//!
+//! A filter is compiled once per query into a tree of conditions; a condition is one of the operators below put to the
+//! values of one field. A condition is asked about a set of records and answers with those of them that match, so each
+//! one sees only what the cheaper ones before it left open.
+//!
+//! The operators, one file each: [`text`] (words, and beside it [`exact`], [`wildcard`] and [`regex`]), [`equals`] and
+//! [`one_of`] (whole values), [`ip_range`], [`compare`] (order), [`exists`]. [`row`] puts all of them to one row.
+//! Where the values come from: [`field`] and the files it names.
+//!
+//! Every loop over records checks a [`QueryGuard`], so the guards and their errors are defined here too. `query` decides
+//! which slices are read.
+//!
+//! Start at [`Question`].
+
+mod anywhere;
+mod attribute;
+mod body;
+mod body_path;
+mod compare;
+mod compile;
+mod crew;
+mod cut_short;
+mod equals;
+mod error;
+mod exact;
+mod exists;
+mod field;
+mod guard;
+mod id;
+mod index;
+mod ip_range;
+mod level;
+pub mod limits;
+mod mask;
+mod memo;
+mod number;
+mod occurrences;
+mod one_of;
+mod prefilter;
+mod question;
+mod record_field;
+mod regex;
+mod row;
+mod series_guard;
+mod slice;
+mod stream;
+mod strings;
+mod text;
+mod value_test;
+mod wildcard;
+
+pub use attribute::own_values_at;
+pub use body_path::{json_fields, logfmt_fields, value_at_path};
+pub use crew::{Crew, Piece, Workers};
+pub use cut_short::CutShort;
+pub use error::QueryError;
+pub use guard::{QueryGuard, Stop};
+pub use mask::Mask;
+pub use number::Number;
+pub use question::Question;
+pub use regex::compile as compile_regex;
+pub use row::{RowQuestion, RowValues};
+pub use series_guard::SeriesGuard;
+pub use slice::Slice;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,48 @@
+//! Ceilings of filters and guards, and what happens at them.
+
+use std::time::Duration;
+
+/// Records that are decided at once. Small enough that the masks of a slice lie in the first cache and that a filter
+/// which matches often stops early, large enough that the columns, not the calls, take the time.
+pub const SLICE_RECORDS: usize = 1_024;
+
+/// Work between two looks at the clock and the caller, in bytes of text or comparisons of values. The slowest operator does
+/// about 50 of them in a microsecond, so a look comes within two milliseconds, or within the 20 that one text of 1 MiB
+/// takes there.
+pub const WORK_PER_LOOK: usize = 64 * 1_024;
+
+/// A query gives the processor to others that wait for it this often.
+pub(crate) const LET_OTHERS_EVERY: Duration = Duration::from_millis(1);
+
+/// Deepest nesting of a filter. Compiling and evaluating recurse this deep; a deeper filter is refused.
+pub const FILTER_DEPTH_MAX: usize = 512;
+/// Most conditions of a filter; one more is refused.
+pub const FILTER_CONDITIONS_MAX: usize = 4_096;
+// The language nests Or, And and Not in each parenthesis, and makes two conditions of a range.
+const _: () = assert!(search_lang::limits::DEPTH_MAX * 4 + 4 <= FILTER_DEPTH_MAX);
+const _: () = assert!(search_lang::limits::CLAUSES_MAX * 2 <= FILTER_CONDITIONS_MAX);
+
+/// Most buckets of a histogram; more are refused. Twice what the API lets through.
+pub const BUCKETS_MAX: u64 = 20_000;
+
+/// Below one candidate in so many records, a text condition looks at each candidate instead of the whole column.
+pub(crate) const SPARSE_CANDIDATES: usize = 8;
+
+/// A text condition is put to all distinct strings of a row group's column unless there are this many times more of them
+/// than candidates in a slice: a row group has 16 slices, and what most strings are asked is only the quick look.
+pub(crate) const DISTINCT_PER_CANDIDATE: usize = 64;
+/// Most columns of which a condition remembers what it said of their strings. Each takes a bit for each string.
+pub(crate) const MEMO_COLUMNS_MAX: usize = 1_024;
+
+/// So many steps an expression's automaton takes over the shapes of one part, some ten milliseconds; beyond them, the messages
+/// of a shape are looked at.
+pub(crate) const AUTOMATON_STEPS_MAX: usize = 2 << 20;
+/// Most states that are followed at once. An expression that needs more counts parts of the text, which no shape shows.
+pub(crate) const AUTOMATON_STATES_MAX: usize = 32;
+/// Memory in which an automaton is built.
+pub(crate) const AUTOMATON_BYTES_MAX: usize = 1 << 20;
+
+/// Most row groups that a query holds open. Parts of one day overlap, at most a dozen of them when the day is over.
+pub const OPEN_GROUPS_MAX: usize = 16;
+/// A scan uses at most one worker for this many row groups.
+pub(crate) const GROUPS_PER_WORKER: usize = 8;

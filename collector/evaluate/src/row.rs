@@ -1,0 +1,121 @@
+//! A filter put to one row whose values are at hand, fields that pipes made among them.
+
+use super::anywhere::has_number;
+use super::compare::holds;
+use super::compile::compile;
+use super::exists::ExistsTest;
+use super::question::{Condition, Node};
+use super::value_test::{ValueTest, value_passes};
+use crate::error::QueryError;
+use crate::guard::{QueryGuard, Stop};
+use basics::Timestamp;
+use model::{Field, Filter, RecordField, Value};
+
+/// What a filter asks of a row.
+pub trait RowValues {
+    /// What a field holds; nothing when the row lacks it. A level has up to two texts.
+    fn values(&self, field: &Field, guard: &QueryGuard) -> Result<Vec<Value>, Stop>;
+    /// What a term without a field is looked for in, the body aside.
+    fn own_values(&self) -> Vec<Value>;
+    /// The row's time.
+    fn time(&self) -> Option<Timestamp>;
+    /// The severity number; 0 = none.
+    fn severity(&self) -> Option<u8>;
+}
+
+/// A filter made ready to be put to many rows.
+#[derive(Debug)]
+pub struct RowQuestion {
+    root: Node,
+}
+
+impl RowQuestion {
+    /// Fails when the filter is too large, or has an invalid regular expression.
+    pub fn compile(filter: &Filter) -> Result<RowQuestion, QueryError> {
+        Ok(RowQuestion { root: compile(filter)? })
+    }
+
+    /// True when the row matches.
+    pub fn matches(&self, row: &dyn RowValues, guard: &QueryGuard) -> Result<bool, Stop> {
+        node_matches(&self.root, row, guard)
+    }
+}
+
+fn node_matches(node: &Node, row: &dyn RowValues, guard: &QueryGuard) -> Result<bool, Stop> {
+    match node {
+        Node::All => Ok(true),
+        Node::Nothing => Ok(false),
+        Node::And(parts) => {
+            for part in parts {
+                if !node_matches(part, row, guard)? {
+                    return Ok(false);
+                }
+            }
+            Ok(true)
+        }
+        Node::Or(parts) => {
+            for part in parts {
+                if node_matches(part, row, guard)? {
+                    return Ok(true);
+                }
+            }
+            Ok(false)
+        }
+        Node::Not(inner) => Ok(!node_matches(inner, row, guard)?),
+        Node::Condition(condition) => condition_matches(condition, row, guard),
+    }
+}
+
+/// What one condition costs beside its texts.
+const WORK_PER_CONDITION: usize = 64;
+
+fn condition_matches(condition: &Condition, row: &dyn RowValues, guard: &QueryGuard) -> Result<bool, Stop> {
+    guard.spend(WORK_PER_CONDITION)?;
+    match condition {
+        Condition::Time { comparison, nanos } => {
+            Ok(row.time().is_some_and(|time| holds(*comparison, time.0.cmp(nanos))))
+        }
+        Condition::Observed { comparison, nanos } => {
+            let values = row.values(&Field::Record(RecordField::ObservedTime), guard)?;
+            let times = values.iter().filter_map(|value| match value {
+                Value::Str(text) => Timestamp::parse_rfc3339(text),
+                _ => None,
+            });
+            Ok(times.into_iter().any(|time| holds(*comparison, time.0.cmp(nanos))))
+        }
+        Condition::Duration(test) => {
+            any_passes(test, &row.values(&Field::Record(RecordField::Duration), guard)?, guard)
+        }
+        Condition::Level(severities) => Ok(row.severity().is_some_and(|severity| severities.holds(severity))),
+        Condition::Anywhere(test) => {
+            if any_passes(&**test, &row.values(&Field::Body, guard)?, guard)? {
+                return Ok(true);
+            }
+            let mut own = row.own_values();
+            if test.number().is_some() && own.iter().any(|value| has_number(value, test)) {
+                return Ok(true);
+            }
+            // The text of a number or bool is looked for where its field is named.
+            own.retain(|value| matches!(value, Value::Str(_) | Value::Array(_) | Value::Map(_)));
+            any_passes(&**test, &own, guard)
+        }
+        Condition::Text(field, test) => any_passes(&**test, &row.values(field, guard)?, guard),
+        Condition::Equals(field, test) => any_passes(&**test, &row.values(field, guard)?, guard),
+        Condition::OneOf(field, test) => any_passes(&**test, &row.values(field, guard)?, guard),
+        Condition::IpRange(field, test) => any_passes(test, &row.values(field, guard)?, guard),
+        Condition::IpInText(field, test) => any_passes(test, &row.values(field, guard)?, guard),
+        Condition::Exists(field) => any_passes(&ExistsTest, &row.values(field, guard)?, guard),
+        Condition::CompareNumber(field, test) => any_passes(test, &row.values(field, guard)?, guard),
+        Condition::CompareAmount(field, test) => any_passes(test, &row.values(field, guard)?, guard),
+        Condition::CompareText(field, test) => any_passes(test, &row.values(field, guard)?, guard),
+    }
+}
+
+fn any_passes(test: &impl ValueTest, values: &[Value], guard: &QueryGuard) -> Result<bool, Stop> {
+    for value in values {
+        if value_passes(test, value, guard)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}

@@ -1,0 +1,414 @@
+//! Work that fails or is slow, at the place where that began.
+//!
+//! First every operation is held against its own calm times. Of those that have an episode some traces are read, and each is
+//! followed down to the span that failed, or took the time, by itself. What was found there is then counted exactly.
+
+use super::Inquiry;
+use super::episodes::{Episode, episodes, is_clear, is_clear_in};
+use super::measured::{Measure, Measured, Measuring, Side};
+use super::operations::{Course, Operation, Operations};
+use super::origin::{Step, Steps, Trouble, origin};
+use super::question::{equals, of_service, one_of};
+use super::releases::Release;
+use super::shared::{SAMPLE_RECORDS, Shared, shared};
+use crate::services::{Figures, NodeKind};
+use basics::Timestamp;
+use model::{Amount, Filter, Record, Signal, SpanKind, TimeRange, TraceId};
+use query::QueryError;
+use query::engine::scan_all;
+use signals::Snapshot;
+use std::cell::RefCell;
+use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
+
+/// Something that fails or is slow.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Fault {
+    /// Which of the two. What fails may be slow as well.
+    pub kind: FaultKind,
+    /// Whose work it is.
+    pub service: Box<str>,
+    /// What the service calls there, where the work is a call that no other span explains.
+    pub called: Option<Called>,
+    /// Who calls the service, where the work is calls that were meant for it and that no span of it answers. Operations, figures and
+    /// the question are then those of the caller.
+    pub caller: Option<Caller>,
+    /// The names of the spans.
+    pub operations: Vec<Box<str>>,
+    /// When the first bad span began.
+    pub since: Timestamp,
+    /// When the last one did; `None` when it goes on.
+    pub until: Option<Timestamp>,
+    /// All such work since then.
+    pub during: FaultFigures,
+    /// All such work before, in the time that is looked at: what is usual.
+    pub before: FaultFigures,
+    /// From when on a span counts as slow.
+    pub slow_nanos: Option<i64>,
+    /// Services that failed or waited because of it, the nearest first.
+    pub passed_on_by: Vec<Box<str>>,
+    /// A version of the service that came shortly before.
+    pub release: Option<Release>,
+    /// What the bad spans have in common, as others of this work do not.
+    pub shared: Vec<Shared>,
+    /// The question for the bad spans.
+    pub query: String,
+}
+
+/// What is wrong.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FaultKind {
+    /// Spans fail.
+    Failure,
+    /// Spans take long.
+    Delay,
+}
+
+impl FaultKind {
+    /// As in answers.
+    pub fn name(self) -> &'static str {
+        match self {
+            FaultKind::Failure => "failure",
+            FaultKind::Delay => "delay",
+        }
+    }
+}
+
+/// A database, cache, queue or server that a service calls.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Called {
+    /// Its name.
+    pub name: Box<str>,
+    /// What it is.
+    pub kind: NodeKind,
+}
+
+/// A service whose calls to another one do not come to anything.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Caller {
+    /// Its name.
+    pub name: Box<str>,
+    /// Some were refused on their way: a circuit breaker is open, or nobody is there who could answer.
+    pub is_refused: bool,
+}
+
+/// How work went.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct FaultFigures {
+    /// How many spans, how many of them failed, how long they took.
+    pub figures: Figures,
+    /// How many were slow.
+    pub slow: u64,
+}
+
+/// Episodes that are followed into traces: the clearest ones.
+const EPISODES_MAX: usize = 40;
+/// Traces that are read for one of them.
+const EXAMPLES_MAX: usize = 5;
+/// Spans that are read in all.
+const SPANS_MAX: usize = 20_000;
+/// A smaller share of failed spans, in thousandths, wakes nobody.
+const FAILED_SHARE_MIN: u64 = 10;
+/// Or of slow ones: a few come and go by chance.
+const SLOW_SHARE_MIN: u64 = 50;
+/// Names that a question lists; work with more of them is asked for without.
+const NAMES_MAX: usize = 8;
+/// So long before a fault a deployment is named with it.
+const AFTER_RELEASE: Duration = Duration::from_secs(15 * 60);
+
+/// An episode of one operation.
+struct Candidate {
+    operation: Operation,
+    episode: Episode,
+    trouble: Trouble,
+    slow_nanos: Option<i64>,
+    examples: Vec<[u8; 16]>,
+}
+
+impl Candidate {
+    /// Whether other work went worse than usual at that time, too.
+    fn is_unusual(&self, operation: &Operation, courses: &HashMap<Operation, Course>) -> bool {
+        let of_rest = || courses.get(&Operation { name: "".into(), ..operation.clone() });
+        let Some(course) = courses.get(operation).or_else(of_rest) else { return false };
+        let cells = match self.trouble {
+            Trouble::Failure => Some(course.failures()),
+            Trouble::Delay => course.slow_nanos().map(|slow| course.slower_than(slow)),
+        };
+        cells.is_some_and(|cells| is_clear_in(self.episode, &cells))
+    }
+}
+
+/// Where traces led to.
+#[derive(Debug, Clone)]
+struct Draft {
+    service: Box<str>,
+    called: Option<Called>,
+    caller: Option<Caller>,
+    /// What names the called one in questions.
+    conditions: BTreeSet<String>,
+    kind: SpanKind,
+    names: BTreeSet<Box<str>>,
+    episode: Episode,
+    has_failures: bool,
+    slow_nanos: Option<i64>,
+    passed_on_by: Vec<Box<str>>,
+    /// The operation of the episode is that where the trouble began.
+    is_own: bool,
+}
+
+pub(super) fn faults(
+    inquiry: &mut Inquiry<'_>,
+    spans: &Snapshot,
+    releases: &[Release],
+) -> Result<Vec<Fault>, QueryError> {
+    let grid = inquiry.grid;
+    let scan = scan_all(spans, &Filter::All, inquiry.window(), inquiry.guard, || Ok(Operations::new(grid)))?;
+    if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
+        return Ok(Vec::new());
+    }
+    let mut all: HashMap<Operation, Course> = HashMap::new();
+    for (operation, course) in scan.outputs.into_iter().flatten() {
+        all.entry(operation).or_default().absorb(course);
+    }
+    let candidates = candidates(&all, inquiry.range_from());
+    let traces = read_traces(inquiry, spans, &candidates)?;
+    let mut drafts = merged(candidates.iter().flat_map(|candidate| followed(candidate, &traces, &all)).collect());
+    drop((all, scan.memory));
+    drafts.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
+    inquiry.limit(&mut drafts);
+    let mut faults = Vec::new();
+    for draft in drafts {
+        faults.extend(measured(inquiry, spans, draft, releases)?);
+    }
+    faults.sort_by_key(|fault| fault.since);
+    Ok(faults)
+}
+
+/// The episodes of all operations, the clearest first.
+fn candidates(all: &HashMap<Operation, Course>, range_from: usize) -> Vec<Candidate> {
+    let mut found = Vec::new();
+    for (operation, course) in all {
+        let slow_nanos = course.slow_nanos();
+        let failures = episodes(&course.failures(), range_from).into_iter().map(|episode| (episode, Trouble::Failure));
+        let delays = slow_nanos.map(|slow| episodes(&course.slower_than(slow), range_from)).unwrap_or_default();
+        let delays = delays.into_iter().map(|episode| (episode, Trouble::Delay));
+        for (episode, trouble) in failures.chain(delays) {
+            let share_min = if trouble == Trouble::Failure { FAILED_SHARE_MIN } else { SLOW_SHARE_MIN };
+            if episode.within.bad * 1_000 < episode.within.all * share_min {
+                continue;
+            }
+            let examples = course.examples(episode.from..episode.until, trouble == Trouble::Failure, EXAMPLES_MAX);
+            found.push(Candidate { operation: operation.clone(), episode, trouble, slow_nanos, examples });
+        }
+    }
+    found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
+    found.truncate(EPISODES_MAX);
+    found
+}
+
+/// The example traces, by their ids.
+fn read_traces(
+    inquiry: &mut Inquiry<'_>,
+    spans: &Snapshot,
+    candidates: &[Candidate],
+) -> Result<HashMap<[u8; 16], Steps>, QueryError> {
+    let ids: BTreeSet<[u8; 16]> = candidates.iter().flat_map(|candidate| candidate.examples.iter().copied()).collect();
+    let of_any: Vec<Filter> = ids.into_iter().filter_map(TraceId::new).map(query::engine::of_id).collect();
+    let mut traces: HashMap<[u8; 16], Steps> = HashMap::new();
+    if of_any.is_empty() {
+        return Ok(traces);
+    }
+    let found = inquiry.newest(spans, Filter::Or(of_any), inquiry.window(), SPANS_MAX)?;
+    for record in &found.records {
+        if let Some((id, step)) = record.trace_id.zip(Step::of(record)) {
+            traces.entry(*id.bytes()).or_default().add(step);
+        }
+    }
+    Ok(traces)
+}
+
+/// Where the traces of a candidate lead to, if at least half of them lead there, or to calls that were refused.
+fn followed(
+    candidate: &Candidate,
+    traces: &HashMap<[u8; 16], Steps>,
+    courses: &HashMap<Operation, Course>,
+) -> Vec<Draft> {
+    let mut drafts: Vec<(Draft, usize)> = Vec::new();
+    let mut followed = 0;
+    // The traces of one candidate go through the same few operations.
+    let known: RefCell<HashMap<Operation, bool>> = RefCell::default();
+    let is_unusual = |operation: &Operation| {
+        let mut known = known.borrow_mut();
+        *known.entry(operation.clone()).or_insert_with(|| candidate.is_unusual(operation, courses))
+    };
+    for steps in candidate.examples.iter().filter_map(|id| traces.get(id)) {
+        let Some(found) = origin(steps, &candidate.operation, candidate.trouble, is_unusual) else { continue };
+        followed += 1;
+        let step = &steps[found.step];
+        let called = step.peer.as_ref().map(|(peer, _)| Called { name: peer.name.clone(), kind: peer.kind.into() });
+        let by = step.peer.iter().flat_map(|(_, by)| by);
+        let mut passed_on_by = found.passed_on_by;
+        // Whoever sends spans and does not answer is named, and not who asked in vain.
+        let unanswered = steps.unanswered(found.step).filter(|_| candidate.trouble == Trouble::Failure);
+        let meant = unanswered.and_then(|(peer, _)| service_at(&peer.name, courses));
+        let (service, called, caller) = match meant.filter(|service| *service != step.operation.service) {
+            Some(service) => {
+                passed_on_by.insert(0, step.operation.service.clone());
+                (service, None, Some(Caller { name: step.operation.service.clone(), is_refused: step.is_refused }))
+            }
+            None => (step.operation.service.clone(), called, None),
+        };
+        let draft = Draft {
+            service,
+            called,
+            caller,
+            conditions: by.filter(|(key, _)| !key.contains("url")).map(|(key, value)| equals(key, value)).collect(),
+            kind: step.operation.kind,
+            names: BTreeSet::from([step.operation.name.clone()]),
+            episode: candidate.episode,
+            has_failures: candidate.trouble == Trouble::Failure,
+            slow_nanos: candidate.slow_nanos.filter(|_| candidate.trouble == Trouble::Delay),
+            passed_on_by,
+            is_own: step.operation == candidate.operation,
+        };
+        match drafts.iter_mut().find(|(known, _)| known.is_of_one_place(&draft)) {
+            Some((known, count)) => {
+                known.absorb(draft);
+                *count += 1;
+            }
+            None => drafts.push((draft, 1)),
+        }
+    }
+    // Now and then a breaker lets a call through, so that few of the traces may show it.
+    let is_refused = |draft: &Draft| draft.caller.as_ref().is_some_and(|caller| caller.is_refused);
+    let leads_there = |(draft, count): &(Draft, usize)| count * 2 >= followed || is_refused(draft);
+    drafts.into_iter().filter(leads_there).map(|(draft, _)| draft).collect()
+}
+
+/// The service at an address such as `stock`, `stock:8080` or `stock.shop.svc`, if it sends spans.
+fn service_at(address: &str, courses: &HashMap<Operation, Course>) -> Option<Box<str>> {
+    let first = address.split([':', '.']).next().unwrap_or(address);
+    let named = |name: &str| {
+        courses.keys().map(|operation| &operation.service).find(|service| service.eq_ignore_ascii_case(name)).cloned()
+    };
+    named(address).or_else(|| named(first))
+}
+
+/// One draft for each place and time. Where the trouble began tells its time; who only noticed it adds nothing to that.
+fn merged(mut drafts: Vec<Draft>) -> Vec<Draft> {
+    drafts.sort_by_key(|draft| (!draft.is_own, draft.episode.from));
+    let mut merged: Vec<Draft> = Vec::new();
+    for draft in drafts {
+        match merged.iter_mut().find(|known| known.is_of_one_place(&draft) && known.episode.meets(&draft.episode)) {
+            Some(known) => known.absorb(draft),
+            None => merged.push(draft),
+        }
+    }
+    merged
+}
+
+impl Draft {
+    fn is_of_one_place(&self, other: &Draft) -> bool {
+        let caller_of = |draft: &Draft| draft.caller.as_ref().map(|caller| caller.name.clone());
+        self.service == other.service
+            && self.called == other.called
+            && self.kind == other.kind
+            && caller_of(self) == caller_of(other)
+    }
+
+    fn absorb(&mut self, other: Draft) {
+        for service in other.passed_on_by {
+            if !self.passed_on_by.contains(&service) {
+                self.passed_on_by.push(service);
+            }
+        }
+        if let Some((own, other)) = self.caller.as_mut().zip(other.caller) {
+            own.is_refused |= other.is_refused;
+        }
+        if other.is_own || !self.is_own {
+            self.names.extend(other.names);
+            self.conditions.extend(other.conditions);
+            self.has_failures |= other.has_failures;
+            self.slow_nanos = self.slow_nanos.into_iter().chain(other.slow_nanos).min();
+            self.episode.from = self.episode.from.min(other.episode.from);
+            self.episode.until = self.episode.until.max(other.episode.until);
+            self.episode.likelier = self.episode.likelier.max(other.episode.likelier);
+        }
+    }
+
+    /// The question for all such work.
+    fn question(&self) -> String {
+        let mut conditions = vec![of_service(self.caller.as_ref().map_or(&self.service, |caller| &caller.name))];
+        if !self.kind.name().is_empty() {
+            conditions.push(equals("kind", self.kind.name()));
+        }
+        if self.names.len() <= NAMES_MAX && self.names.iter().all(|name| !name.is_empty()) {
+            conditions.push(one_of("name", self.names.iter().map(|name| &**name)));
+        }
+        conditions.extend(self.conditions.iter().cloned());
+        conditions.join(" ")
+    }
+}
+
+/// Counts exactly what a draft stands for. `None` when there is nothing after all, or it could not be counted.
+fn measured(
+    inquiry: &mut Inquiry<'_>,
+    spans: &Snapshot,
+    draft: Draft,
+    releases: &[Release],
+) -> Result<Option<Fault>, QueryError> {
+    let (grid, window) = (inquiry.grid, inquiry.window());
+    let question = draft.question();
+    let Some(filter) = inquiry.parse(&question, Signal::Spans) else { return Ok(None) };
+    let during = TimeRange {
+        start: grid.time_of(draft.episode.from),
+        end: grid.time_of(draft.episode.until).min(inquiry.request.range.end),
+    };
+    let measure = Measure { during, slow_nanos: draft.slow_nanos, is_about_failures: draft.has_failures };
+    let scan = scan_all(spans, &filter, window, inquiry.guard, || Ok(Measuring::new(measure)))?;
+    if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
+        return Ok(None);
+    }
+    let mut measured = Measured::default();
+    scan.outputs.iter().for_each(|kept| measured.absorb(kept));
+    // Traces of an episode may also lead to what is always so.
+    let times = measured.first.zip(measured.last).filter(|_| is_clear(measured.within, measured.outside));
+    // It may have ended in the range's first cell, and yet before the range.
+    let times = times.filter(|(_, last)| *last >= inquiry.request.range.start.0);
+    let Some((first, last)) = times else { return Ok(None) };
+    let (bad, good) = match draft.slow_nanos.filter(|_| !draft.has_failures) {
+        Some(slow) => {
+            let slow = Amount::of_nanos(slow);
+            (format!("{question} duration>={slow}"), format!("{question} duration<{slow}"))
+        }
+        None => (format!("{question} status:error"), format!("{question} NOT status:error")),
+    };
+    let since = Timestamp(first);
+    let cases = if draft.has_failures { measured.during.requests.figures().errors } else { measured.during.slow };
+    let goes_on = inquiry.goes_on(draft.episode, (since, Timestamp(last)), cases);
+    let mut ask = |question: &str, range| -> Result<Vec<Record>, QueryError> {
+        let filter = inquiry.parse(question, Signal::Spans).unwrap_or(Filter::Or(Vec::new()));
+        Ok(inquiry.newest(spans, filter, range, SAMPLE_RECORDS)?.records)
+    };
+    let those = ask(&bad, during)?;
+    let mut others = ask(&good, during)?;
+    others.extend(ask(&good, TimeRange { start: window.start, end: during.start })?);
+    let figures = |side: &Side| FaultFigures { figures: side.requests.figures(), slow: side.slow };
+    let near = since.saturating_sub(AFTER_RELEASE)..=since;
+    Ok(Some(Fault {
+        kind: if draft.has_failures { FaultKind::Failure } else { FaultKind::Delay },
+        since,
+        until: Some(Timestamp(last)).filter(|_| !goes_on),
+        during: figures(&measured.during),
+        before: figures(&measured.before),
+        slow_nanos: draft.slow_nanos,
+        release: releases.iter().rfind(|one| one.service == draft.service && near.contains(&one.time)).cloned(),
+        service: draft.service,
+        called: draft.called,
+        caller: draft.caller,
+        operations: draft.names.into_iter().collect(),
+        passed_on_by: draft.passed_on_by,
+        shared: shared(&those, &others, &question),
+        query: bad,
+    }))
+}

@@ -1,0 +1,64 @@
+//! Writes questions in the search language, as a person would, so that every fact can be looked up.
+
+use query::engine::UNNAMED_SERVICE;
+use text_index::PLACEHOLDER;
+
+/// Most characters of a message that stand in a question: enough to tell it from others.
+const FIXED_CHARACTERS_MAX: usize = 160;
+
+/// The records of a service.
+pub(super) fn of_service(service: &str) -> String {
+    if service == UNNAMED_SERVICE { "NOT service:*".to_owned() } else { equals("service", service) }
+}
+
+/// `field=value`.
+pub(super) fn equals(field: &str, value: &str) -> String {
+    format!("{field}={}", word(value))
+}
+
+/// `field=value`, or `field in (…)` for several.
+pub(super) fn one_of<'a>(field: &str, values: impl ExactSizeIterator<Item = &'a str>) -> String {
+    let only = values.len() == 1;
+    let values: Vec<String> = values.map(word).collect();
+    if only { format!("{field}={}", values.concat()) } else { format!("{field} in ({})", values.join(", ")) }
+}
+
+/// A value; in quotes unless it is a plain word.
+fn word(value: &str) -> String {
+    let is_plain = value.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-' | b'.'))
+        && value.starts_with(|first: char| first.is_ascii_alphanumeric())
+        && !["AND", "OR", "NOT", "TO"].contains(&value);
+    if is_plain { value.to_owned() } else { quoted(value) }
+}
+
+fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\""))
+}
+
+/// The messages of a shape: what stands between its variables, piece by piece.
+pub(super) fn of_shape(shape: &str) -> String {
+    let mut left = FIXED_CHARACTERS_MAX;
+    let mut pieces = Vec::new();
+    // Line breaks and colours are written in many ways; what stands between them is not.
+    for piece in shape.split(|character: char| character == PLACEHOLDER || character.is_control()) {
+        let words: Vec<&str> = piece.split_whitespace().collect();
+        let mut text = words.join(" ");
+        if text.chars().count() > left {
+            let kept: String = text.chars().take(left).collect();
+            // A word that is cut is none.
+            text = kept.rsplit_once(' ').map_or("", |(whole, _)| whole).to_owned();
+            left = 0;
+        }
+        if text.chars().any(char::is_alphabetic) {
+            left = left.saturating_sub(text.chars().count());
+            pieces.push(format!("body:{}", quoted(&text)));
+        }
+        if left == 0 {
+            break;
+        }
+    }
+    if pieces.is_empty() { "body:*".to_owned() } else { pieces.join(" ") }
+}
+
+#[cfg(test)]
+mod tests;

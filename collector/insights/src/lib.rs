@@ -1,0 +1,26 @@
+//! Draws conclusions from records: how services are doing and which calls which, what went wrong and where, which way a
+//! request took, and why a search found nothing.
+//!
+//! All reading goes through the scan of `query`, so its rules on deadlines, memory and damage hold here too.
+//!
+//! Start at [`services`], [`findings`], [`journey`] and [`nothing`].
+
+mod findings;
+mod journey;
+mod limits;
+mod nothing;
+mod services;
+
+pub use findings::{
+    Called, Caller, Fault, FaultFigures, FaultKind, FindingsAnswer, FindingsRequest, NewPattern, Release, Shared,
+    findings,
+};
+pub use journey::{Step, StepKind, journey};
+pub use nothing::{Counted, Near, NothingAnswer, NothingRequest, nothing};
+pub use services::{
+    Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ServicesAnswer, ServicesRequest, operations,
+    service_graph, services,
+};
+
+#[cfg(test)]
+mod tests;
