@@ -9,9 +9,9 @@ mod asking;
 mod counting_disk;
 mod tenants;
 
-use crate::limits::OPEN_GROUPS_MAX;
 use asking::Asking;
 use counting_disk::CountingDisk;
+use evaluate::limits::OPEN_GROUPS_MAX;
 use tenants::Tenant;
 
 use basics::{Disk, Timestamp};
