@@ -4,7 +4,7 @@
 //! one for each server, and get what an agent and a service would add: a resource, ten attributes, a trace. Both builds get the
 //! same requests, one build after the other, each with files of its own and the default configuration but for the age of heads.
 //!
-//! docs/decisions/part-format-spike/corpus/servers.sh makes such files. Lines differ from run to run, so figures of two runs
+//! bench/corpus/servers.sh makes such files. Lines differ from run to run, so figures of two runs
 //! do not compare; the ratios of one do.
 //!
 //! Start at [`run`], and at [`Lines`] for what is sent.

@@ -69,6 +69,12 @@ pub fn missing_for_tracing() -> Option<&'static str> {
     (scope.trim() == "3").then_some("ptrace (kernel.yama.ptrace_scope is 3)")
 }
 
+/// Why Valkey cannot be started here; `None` when it can.
+pub fn missing_valkey() -> Option<&'static str> {
+    let is_installed = real_input_dir().join("cache/valkey-server").is_file();
+    (!is_installed).then_some("Valkey is not installed; `cargo xtask ready` needs micromamba for it")
+}
+
 /// Panics when a program that `cargo xtask ready` installs is not there.
 pub fn require_program(name: &str) {
     let paths = env::var_os("PATH").unwrap_or_default();

@@ -13,6 +13,7 @@ mod judging;
 mod not_run;
 mod page;
 mod ready;
+mod size;
 mod stage;
 mod test_command;
 mod tidy;
@@ -44,6 +45,12 @@ const COMMANDS: &[Command] = &[
         arguments: "",
         summary: "checks who may import whom and how code is laid out",
         run: tidy::run,
+    },
+    Command {
+        name: "size",
+        arguments: "[CHECKOUT]",
+        summary: "counts the lines of product code, of this checkout or another",
+        run: size::run,
     },
     Command {
         name: "bench",

@@ -19,7 +19,7 @@ mod tree;
 use std::fmt;
 
 use crate::failure::Failure;
-use tree::Tree;
+pub(crate) use tree::Tree;
 
 /// A place that breaks a rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,6 +66,7 @@ const RULES: &[Rule] = &[
     Rule { name: "a guest has its hosts", check: guests::hosted },
     Rule { name: "a crate is named after its folder", check: manifests::names },
     Rule { name: "versions and features live in the root", check: manifests::versions },
+    Rule { name: "every dependency is used", check: manifests::used },
     Rule { name: "every member takes the workspace's lints and package fields", check: manifests::inherited },
     Rule { name: "the build needs no flags of its own", check: manifests::no_build_flags },
     Rule { name: "banned crates are absent", check: lock_file::banned },

@@ -2,6 +2,7 @@
 
 use super::Finding;
 use super::floors::folder_name;
+use super::manifest::DependencyKind;
 use super::tree::Tree;
 
 /// Package fields that come from `[workspace.package]`.
@@ -41,6 +42,37 @@ pub(super) fn versions(tree: &Tree) -> Vec<Finding> {
         }
     }
     findings
+}
+
+/// A member names only crates that its code uses, and under `[dependencies]` only those that more than its tests use.
+pub(super) fn used(tree: &Tree) -> Vec<Finding> {
+    let files = tree.rust_files();
+    let mut findings = Vec::new();
+    for member in tree.members() {
+        // The crate `tests` has nothing but tests.
+        let own: Vec<_> = files.iter().filter(|file| file.crate_name == member.name()).collect();
+        let has_product = own.iter().any(|file| !file.is_test);
+        for dependency in member.manifest.dependencies() {
+            let path = format!("{}::", dependency.name.replace('-', "_"));
+            let users: Vec<_> = own.iter().filter(|file| has_path(&file.code, &path)).collect();
+            let message = if users.is_empty() {
+                format!("no code uses `{}`; remove the line", dependency.name)
+            } else if has_product && dependency.kind == DependencyKind::Product && users.iter().all(|file| file.is_test)
+            {
+                format!("only tests use `{}`; move it to `[dev-dependencies]`", dependency.name)
+            } else {
+                continue;
+            };
+            findings.push(Finding::at(member.manifest_path(), dependency.line, message));
+        }
+    }
+    findings
+}
+
+/// Tells whether a path in `code` starts with `start`: `wal::` starts neither `crate::wal::Log` nor `renewal::Log`.
+fn has_path(code: &str, start: &str) -> bool {
+    let continues = |character: char| character.is_alphanumeric() || character == '_';
+    code.match_indices(start).any(|(at, _)| !code[..at].trim_end_matches("::").ends_with(continues))
 }
 
 /// Every member inherits the lints and the package fields.

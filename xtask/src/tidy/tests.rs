@@ -106,6 +106,17 @@ fn sound() -> Tree {
         "base/service/src/tasks.rs",
         "//! Tasks.\nuse tokio::sync::mpsc;\nfn f() { mpsc::channel(LINES_MAX); oneshot::channel(); }\n",
     );
+    with_uses(tree)
+}
+
+/// Gives each member code that uses its dependencies, except one that is called `unused`.
+fn with_uses(mut tree: Tree) -> Tree {
+    for member in tree.members() {
+        let names = member.manifest.dependencies().into_iter().map(|dependency| dependency.name.replace('-', "_"));
+        let uses: String = names.filter(|name| name != "unused").map(|name| format!("use {name}::Item;\n")).collect();
+        tree.files
+            .insert(format!("{}/src/uses.rs", member.folder), format!("//! Uses.\n{uses}use crate::unused::Item;\n"));
+    }
     tree
 }
 
@@ -122,6 +133,7 @@ mod tests;
 
 /// Rule, plant, and the file that must be named.
 const PLANTS: &[(&str, Plant, &str)] = &[
+    ("every dependency is used", Append("base/wal/Cargo.toml", "unused.workspace = true"), "base/wal/Cargo.toml"),
     (
         "members are known and listed floor by floor",
         Swap(
@@ -406,7 +418,15 @@ fn plant(plant: &Plant) -> Tree {
             tree.files.remove(path);
         }
     }
-    tree
+    with_uses(tree)
+}
+
+#[test]
+fn a_dependency_of_tests_alone_is_no_dependency_of_the_product() {
+    let mut tree = plant(&Append("collector/wire/Cargo.toml", "unused.workspace = true"));
+    tree.files.insert("collector/wire/src/properties.rs".to_string(), "use unused::Item;\n".to_string());
+    let messages: Vec<_> = manifests::used(&tree).into_iter().map(|finding| finding.message).collect();
+    assert_eq!(messages, ["only tests use `unused`; move it to `[dev-dependencies]`"]);
 }
 
 #[test]
