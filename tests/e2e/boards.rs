@@ -25,10 +25,10 @@ fn board_files() -> Vec<PathBuf> {
 }
 
 /// A question of a panel, or of a variable.
-struct Question {
+pub(crate) struct Question {
     /// Board and panel.
     place: String,
-    expression: String,
+    pub(crate) expression: String,
     /// True for a table, which shows one moment.
     is_of_now: bool,
     /// Where clicks lead.
@@ -36,7 +36,7 @@ struct Question {
 }
 
 /// All questions of a board, with every variable at "All".
-fn questions(path: &Path) -> Vec<Question> {
+pub(crate) fn questions(path: &Path) -> Vec<Question> {
     let board: Value = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
     let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
     let variables = list(&board["templating"]["list"]);

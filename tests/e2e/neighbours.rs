@@ -1,12 +1,14 @@
 //! Nobody stops anybody: witnesses ask ten times a second, while one caller after the other does the worst that its scope allows.
 //!
 //! The process has a budget of 256 MiB and a hard limit of 1,024 open files, and everybody has tokens. In the same run a destination of
-//! telemetry and a webhook refuse what they get, for now and for good.
+//! telemetry, a webhook and a RabbitMQ refuse what they get, for now and for good.
 //!
 //! The test command runs a short form and asks only that everybody is answered, that memory is bounded and that nothing is lost.
 //! `cargo xtask soak neighbours` takes 30 seconds for each attack and holds the figures to their bounds.
 
 mod attacks;
+mod crowds;
+mod generated;
 mod refusers;
 mod witnesses;
 
@@ -15,14 +17,16 @@ use crate::tokens::{new_token, write_tokens};
 use attacks::ATTACKS;
 use refusers::Refusers;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::fs;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 use testkit::http_client::{HttpAnswer, HttpConnection};
 use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
+use tests::surroundings::is_soak;
 use witnesses::Witnesses;
 
 /// Series of the metric that attacks ask about.
@@ -44,9 +48,15 @@ pub(crate) struct Place {
     cache_token: String,
     queue_token: String,
     is_over: Arc<AtomicBool>,
+    /// The answers to the present attack, counted by status.
+    answers: Arc<Mutex<BTreeMap<String, usize>>>,
 }
 
 impl Place {
+    fn count_answer(&self, status: String) {
+        *self.answers.lock().unwrap().entry(status).or_default() += 1;
+    }
+
     fn is_over(&self) -> bool {
         self.is_over.load(Ordering::Acquire)
     }
@@ -73,6 +83,8 @@ fn ask_on(
 struct Lengths {
     quiet: Duration,
     attack: Duration,
+    /// Log records that four connections send as fast as they can.
+    record_count: u64,
 }
 
 struct Figures {
@@ -84,16 +96,24 @@ struct Figures {
 
 #[test]
 fn the_worst_that_one_caller_may_do_costs_that_caller() {
-    let is_soak = std::env::var_os("OUTRIGGER_SOAK").is_some();
-    let lengths = match is_soak {
-        true => Lengths { quiet: Duration::from_secs(60), attack: Duration::from_secs(30) },
-        false => Lengths { quiet: Duration::from_secs(2), attack: Duration::from_secs(2) },
+    let lengths = match is_soak() {
+        true => Lengths { quiet: Duration::from_secs(60), attack: Duration::from_secs(30), record_count: 2_000_000 },
+        false => Lengths { quiet: Duration::from_secs(2), attack: Duration::from_secs(2), record_count: 100_000 },
     };
     let dir = tempfile::tempdir().unwrap();
-    let refusers = Refusers::start();
+    let refusers = Refusers::start(dir.path());
     let (process, place) = start(dir.path(), &refusers);
     prepare(&place, &refusers);
-    let figures = run(&process, &place, &lengths);
+    let senders = crowds::send_records(&place, lengths.record_count);
+    println!(
+        "ack_wait_ms_max {}\nack_refused {} of {}",
+        senders.worst_wait.as_millis(),
+        senders.refusals.len(),
+        senders.requests
+    );
+    let board = crowds::open_board(&place);
+    println!("board_refused {} of {}", board.refusals.len(), board.requests);
+    let figures = run(&process, &place, &lengths, &refusers);
     let Figures { quiet_ms, worst_ms, peak_mib, unanswered } = figures;
     let lost = refusers.lost(&place, dir.path());
     println!(
@@ -103,8 +123,10 @@ fn the_worst_that_one_caller_may_do_costs_that_caller() {
     );
     assert!(unanswered.is_empty(), "witnesses were not served: {unanswered:#?}\n{}", process.printed());
     assert!(lost.is_empty(), "accepted, and neither there, delivered nor kept with a reason: {lost:?}");
+    assert_eq!((senders.refusals.first(), board.refusals.first()), (None, None), "senders, and people at the board");
     assert!(peak_mib <= 512, "{peak_mib} MiB were resident");
-    if is_soak {
+    if is_soak() {
+        assert!(senders.worst_wait.as_millis() <= 500, "a sender waited for {:?}", senders.worst_wait);
         assert!(worst_ms.saturating_sub(quiet_ms) <= 500, "a witness waited for {worst_ms} ms");
     }
     assert!(process.terminate(PATIENCE).unwrap().success());
@@ -122,8 +144,9 @@ fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Place
         "memory: {{ budget: 256MiB }}\n\
          security: {{ token_file: \"{}\" }}\n\
          cache: {{ resp: {{ listen: \"{cache}\" }}, http: {{ listen: \"{cache_http}\" }} }}\n\
-         queue: {{ http: {{ listen: \"{queue}\" }}, webhooks: {{ allow_private: true }} }}\n",
-        file.display()
+         queue: {{ http: {{ listen: \"{queue}\" }}, webhooks: {{ allow_private: true }}, rabbitmq: {} }}\n",
+        file.display(),
+        refusers.broker_config()
     );
     plan.collector_yaml = format!(
         "  forward: [{{ name: moody, endpoint: \"http://{}\", signals: [logs], tenants: [good] }}]\n",
@@ -149,6 +172,7 @@ fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Place
         cache_token: cache_token.secret,
         queue_token: queue_token.secret,
         is_over: Arc::default(),
+        answers: Arc::default(),
     };
     (process, place)
 }
@@ -168,17 +192,21 @@ fn prepare(place: &Place, refusers: &Refusers) {
         let answer = ask(place.otlp_http, &place.ingest, "POST", "/v1/metrics", body.to_string().as_bytes()).unwrap();
         assert_eq!(answer.status, 200, "{}", answer.text());
     }
+    crowds::send_spans(place);
     refusers.subscribe(place);
 }
 
-fn run(process: &OutriggerProcess, place: &Place, lengths: &Lengths) -> Figures {
+fn run(process: &OutriggerProcess, place: &Place, lengths: &Lengths, refusers: &Refusers) -> Figures {
     let witnesses = Witnesses::begin(place);
     thread::sleep(lengths.quiet);
     let quiet = witnesses.take();
     println!("{:<34} {}", "quiet", quiet);
     let (mut worst_ms, mut unanswered) = (0, quiet.unanswered());
-    for (name, threads, attack) in ATTACKS {
-        let place = Place { is_over: Arc::default(), ..place.clone() };
+    for (number, (name, threads, attack)) in ATTACKS.iter().enumerate() {
+        if number == 3 || number == 5 {
+            refusers.set_broker_alarm(number == 3);
+        }
+        let place = Place { is_over: Arc::default(), answers: Arc::default(), ..place.clone() };
         let begun = Instant::now();
         thread::scope(|scope| {
             for number in 0..*threads {
@@ -193,17 +221,23 @@ fn run(process: &OutriggerProcess, place: &Place, lengths: &Lengths) -> Figures 
             place.is_over.store(true, Ordering::Release);
         });
         let seen = witnesses.take();
-        println!("{name:<34} {seen}  {} MiB", peak_mib(process));
+        let answers = place.answers.lock().unwrap();
+        println!("{name:<34} {seen}{} MiB  {answers:?}", peak_mib(process));
+        if is_soak() && name.ends_with("generated") {
+            assert!(answers.contains_key("200") || answers.contains_key("+OK"), "{name}: no input was valid");
+        }
         worst_ms = worst_ms.max(seen.worst_ms());
         unanswered.extend(seen.unanswered().into_iter().map(|what| format!("{name}: {what}")));
     }
-    witnesses.end();
+    let last = witnesses.end();
+    worst_ms = worst_ms.max(last.worst_ms());
+    unanswered.extend(last.unanswered());
     Figures { quiet_ms: quiet.worst_ms(), worst_ms, peak_mib: peak_mib(process), unanswered }
 }
 
 /// The most that was resident so far. The id is that of the process itself: `prlimit` becomes what it starts.
 fn peak_mib(process: &OutriggerProcess) -> u64 {
-    let status = fs::read_to_string(format!("/proc/{}/status", process.id())).unwrap_or_default();
+    let status = fs::read_to_string(format!("/proc/{}/status", process.id())).unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or_default();
-    line.split_whitespace().next().and_then(|kib| kib.parse::<u64>().ok()).unwrap_or_default() / 1_024
+    line.split_whitespace().next().and_then(|kib| kib.parse::<u64>().ok()).unwrap() / 1_024
 }

@@ -4,8 +4,12 @@
 //! the disk is done, and everybody would stand still for the rest of that time. So while a head is being written, requests are let in such
 //! that the next one is full just when the disk is done: many short waits instead of a long one.
 //!
+//! Small requests of a tenant that sends little wait for nobody ([`Pacer::exempts`]): they are not what fills the head.
+//!
 //! Decides only; whoever has the request waits. Start at [`Pacer::wait`].
 
+use basics::TenantId;
+use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -19,6 +23,11 @@ const NEWEST_SHARE: f64 = 0.5;
 const OVERTIME_SHARE: f64 = 0.1;
 /// The last part of the room in a head is given out as slowly as this part of it, so that there is always some.
 const LAST_SHARE: f64 = 0.05;
+/// A request is small when a head takes this many of them: 256 KiB with the default head.
+const SMALL_REQUESTS_PER_HEAD: u64 = 512;
+/// The exempt bytes of one tenant in a second, and of all tenants, counted in the largest small requests.
+const EXEMPT_PER_TENANT: u64 = 4;
+const EXEMPT_OF_ALL: u64 = 16;
 
 /// How the store stands when a request comes.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -52,9 +61,34 @@ struct State {
     bytes_per_second: Option<f64>,
     /// When the next request may go on.
     next_at: Duration,
+    exempt: ExemptBytes,
+}
+
+/// Bytes that did not have to wait, within one second.
+#[derive(Debug, Default)]
+struct ExemptBytes {
+    second: u64,
+    of_all: u64,
+    by_tenant: BTreeMap<TenantId, u64>,
 }
 
 impl Pacer {
+    /// Tells whether a request of `bytes` may pass those that wait, and counts it if so.
+    pub(crate) fn exempts(&self, (tenant, bytes): (TenantId, u64), head_bytes_max: u64, now: Duration) -> bool {
+        let small = head_bytes_max / SMALL_REQUESTS_PER_HEAD;
+        let exempt = &mut self.state.lock().unwrap_or_else(PoisonError::into_inner).exempt;
+        if exempt.second < now.as_secs() {
+            *exempt = ExemptBytes { second: now.as_secs(), ..ExemptBytes::default() };
+        }
+        let own = exempt.by_tenant.entry(tenant).or_default();
+        if bytes > small || *own + bytes > small * EXEMPT_PER_TENANT || exempt.of_all + bytes > small * EXEMPT_OF_ALL {
+            return false;
+        }
+        *own += bytes;
+        exempt.of_all += bytes;
+        true
+    }
+
     /// How long a request of `bytes` waits before it goes on.
     pub(crate) fn wait(&self, bytes: u64, store: StoreState, now: Duration) -> Duration {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);

@@ -41,7 +41,7 @@ fn long_commands_of_one_tenant_hold_up_neither_other_tenants_nor_requests_over_h
         assert_eq!(ask(&cache, "GET", "/v1/cache/a/b", &[("authorization", &bearer)], "").0, 404);
         assert_eq!(ask(&cache, "GET", "/healthz", &[], "").0, 200);
     }
-    assert!(large.is_silent(), "the transaction has ended before the others were answered");
+    assert!(large.ends_silent(), "the transaction has ended before the others were answered");
 }
 
 #[test]

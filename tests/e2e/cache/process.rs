@@ -165,7 +165,7 @@ impl Typist {
     }
 
     /// Whether nothing has come so far. Ends the connection.
-    pub(crate) fn is_silent(mut self) -> bool {
+    pub(crate) fn ends_silent(mut self) -> bool {
         self.0.get_ref().set_nonblocking(true).unwrap();
         self.0.fill_buf().is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
     }

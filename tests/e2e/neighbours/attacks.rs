@@ -1,13 +1,13 @@
 //! What a caller may do with the least scope that allows it: valid requests that nest, repeat and enlarge what everybody sends.
 //!
-//! Each attack is one round that its threads repeat until the time is over. Answers do not matter; who is refused has been dealt with.
+//! Each attack is one round that its threads repeat until the time is over. Their answers are counted by status, which
+//! shows that an attack reached what it aims at.
 
-use super::{BIG_SERIES, Place};
+use super::{Place, generated};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::thread;
 use std::time::Duration;
-use testkit::faulty_disk::Chance;
 use testkit::http_client::percent_encoded;
 use testkit::log_load::LogLoad;
 use tests::senders::start_time;
@@ -17,11 +17,16 @@ type Attack = fn(&Place, usize);
 
 /// Name, threads, round.
 pub(super) const ATTACKS: &[(&str, usize, Attack)] = &[
+    // These two come first, so that the queries have data to read.
+    ("otlp: as fast as it goes", 16, flood),
+    ("otlp: generated", 4, |place, _| otlp_generated(place)),
     ("promql: labels that grow", 2, |place, _| promql(place, &growing_labels(9))),
     ("promql: large expressions", 4, |place, _| promql(place, &large_patterns(60))),
     ("promql: a long subquery", 4, |place, _| promql(place, "sum_over_time(big[1h:1ms])")),
-    ("promql: generated", 4, |place, number| promql(place, &generated(number))),
-    ("search: generated", 4, search),
+    ("promql: generated", 4, |place, _| promql(place, &generated::promql())),
+    ("search: generated", 4, |place, _| search(place)),
+    ("other queries: generated", 4, |place, _| other_routes(place)),
+    ("cache: generated", 3, |place, _| cache_generated(place)),
     ("cache: a key against a pattern", 2, |place, _| cache_pattern(place)),
     ("cache: long commands", 3, cache_long),
     ("cache: batches of large values", 3, |place, _| cache_batches(place)),
@@ -38,11 +43,8 @@ pub(super) const ATTACKS: &[(&str, usize, Attack)] = &[
         slow_readers(place, place.web, &place.query, "/api/v1/logs/export?since=1h")
     }),
     ("queue: large batches", 3, |place, _| queue_batches(place)),
-    ("otlp: as fast as it goes", 4, flood),
+    ("queue: generated", 3, |place, _| queue_generated(place)),
 ];
-
-/// Seeds what is generated. The same in each run, so that what hurts once hurts again.
-const SEED: u64 = 25;
 
 /// One request whose answer nobody waits for any longer than the attack lasts.
 fn send(place: &Place, at: SocketAddr, token: &str, method: &str, path: &str, body: &[u8]) {
@@ -64,9 +66,15 @@ fn send(place: &Place, at: SocketAddr, token: &str, method: &str, path: &str, bo
 fn read_until_over(place: &Place, stream: &mut TcpStream) {
     basics::carry_on(stream.set_read_timeout(Some(Duration::from_millis(100))), "it then ends with its connection");
     let mut bytes = vec![0; 64 * 1024];
+    let mut is_first = true;
     while !place.is_over() {
         match stream.read(&mut bytes) {
             Ok(0) => return,
+            Ok(count) if std::mem::take(&mut is_first) => {
+                // The status of HTTP, or the `+OK` of a login.
+                let start = bytes[..count].strip_prefix(b"HTTP/1.1 ").unwrap_or(&bytes[..count]);
+                place.count_answer(String::from_utf8_lossy(&start[..start.len().min(3)]).into_owned());
+            }
             Ok(_) => {}
             Err(error) if matches!(error.kind(), std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut) => {}
             Err(_) => return,
@@ -90,47 +98,30 @@ fn large_patterns(count: usize) -> String {
     format!("{{x=\"y\"{matchers}}}")
 }
 
-/// A valid query of random parts, up to eight deep.
-fn generated(number: usize) -> String {
-    // Another one for each thread and round.
-    static ROUND: std::sync::atomic::AtomicU64 = std::sync::atomic::AtomicU64::new(0);
-    let round = ROUND.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-    let mut chance = Chance::new(SEED + round * 64 + number as u64);
-    let mut query = "big".to_owned();
-    for _ in 0..8 {
-        query = match chance.index(12) {
-            0 => format!("sum by (id) ({query})"),
-            1 => format!("count_values(\"v\", {query})"),
-            2 => format!("({query} or {query})"),
-            3 => format!("({query} + on (id) group_left () {query})"),
-            4 => format!("max_over_time(({query})[1h:1s])"),
-            5 => format!("label_join({query}, \"j\", \"-\", \"id\", \"j\", \"id\")"),
-            6 => format!("topk({BIG_SERIES}, {query})"),
-            7 => format!("sort_desc({query})"),
-            8 => format!("({query} unless on (id) {query})"),
-            9 => format!("quantile_over_time(0.9, ({query})[30m:500ms])"),
-            10 => format!("label_replace({query}, \"r\", \"$1$1$1\", \"id\", \"(.*)\")"),
-            _ => format!("abs(-({query}))"),
-        };
-        if query.len() > 20_000 {
-            break;
-        }
-    }
-    query
+fn search(place: &Place) {
+    let body = serde_json::json!({ "q": generated::search(), "since": "30d" }).to_string();
+    send(place, place.web, &place.query, "POST", "/api/v1/logs/query", body.as_bytes());
 }
 
-fn search(place: &Place, number: usize) {
-    let questions = [
-        format!("({})", vec!["witness"; 1_000].join(" OR ")),
-        format!("{}witness{}", "(".repeat(50), ")".repeat(50)),
-        "/(a|b|c|d)*(e|f)+[a-z]{1,200}x/".to_owned(),
-        "* | stats count() by body, service, host | sort by count() desc".to_owned(),
-        "NOT (NOT (NOT *a*b*c*d*e*f*g*h*)) | stats count() by body".to_owned(),
-    ];
-    for question in questions.iter().cycle().skip(number).take(questions.len()) {
-        let path = format!("/api/v1/logs/query?since=30d&q={}", percent_encoded(question));
-        send(place, place.web, &place.query, "GET", &path, b"");
+fn other_routes(place: &Place) {
+    send(place, place.web, &place.query, "GET", &generated::query_path(), b"");
+}
+
+fn cache_generated(place: &Place) {
+    let lines = generated::cache_commands();
+    let words = lines.iter().map(|line| line.split_whitespace().map(str::as_bytes).collect::<Vec<_>>());
+    cache(place, &words.map(|words| command(&words)).collect::<Vec<_>>());
+}
+
+fn queue_generated(place: &Place) {
+    for (method, path, body) in generated::queue_requests() {
+        send(place, place.queue, &place.queue_token, method, &path, body.to_string().as_bytes());
     }
+}
+
+fn otlp_generated(place: &Place) {
+    let (path, body) = generated::otlp_request();
+    send(place, place.otlp_http, &place.ingest, "POST", path, body.as_bytes());
 }
 
 /// A command in the protocol of Redis.
@@ -147,6 +138,8 @@ fn command(words: &[&[u8]]) -> Vec<u8> {
 /// Commands on one connection, whose replies are read and forgotten.
 fn cache(place: &Place, commands: &[Vec<u8>]) {
     let Ok(mut stream) = TcpStream::connect_timeout(&place.cache, Duration::from_secs(2)) else { return };
+    // The proxy stops reading from a client that reads no replies.
+    stream.set_write_timeout(Some(Duration::from_secs(2))).unwrap();
     let login = command(&[b"AUTH", place.cache_token.as_bytes()]);
     let sent = stream.write_all(&login).and_then(|()| commands.iter().try_for_each(|bytes| stream.write_all(bytes)));
     if sent.and_then(|()| stream.write_all(&command(&[b"QUIT"]))).is_ok() {
@@ -297,5 +290,5 @@ fn ask_protobuf(place: &Place, body: &[u8]) -> std::io::Result<()> {
     let mut connection = testkit::http_client::HttpConnection::connect(place.otlp_http, Duration::from_secs(10))?;
     let bearer = format!("Bearer {}", place.ingest);
     let headers = [("content-type", "application/x-protobuf"), ("authorization", bearer.as_str())];
-    connection.request("POST", "/v1/logs", &headers, body).map(|_| ())
+    connection.request("POST", "/v1/logs", &headers, body).map(|answer| place.count_answer(answer.status.to_string()))
 }

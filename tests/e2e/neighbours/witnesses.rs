@@ -1,5 +1,6 @@
 //! Callers that do nothing unusual, ten times a second, and note how long they wait.
 
+use super::refusers::{TOPIC, message};
 use super::{Place, ask_on};
 use serde_json::json;
 use std::fmt;
@@ -35,6 +36,9 @@ pub(super) struct Witnesses {
 /// Records that the witness of OTLP has sent, of all tests of this process.
 pub(super) static SENT: AtomicUsize = AtomicUsize::new(0);
 
+/// Messages that the witness of the queue has published.
+pub(super) static PUBLISHED: AtomicUsize = AtomicUsize::new(0);
+
 impl Witnesses {
     pub(super) fn begin(place: &Place) -> Witnesses {
         let waits: Arc<[Mutex<Waits>; NAMES.len()]> = Arc::default();
@@ -65,9 +69,11 @@ impl Witnesses {
         Seen(std::array::from_fn(|number| std::mem::take(&mut *self.waits[number].lock().unwrap())))
     }
 
-    pub(super) fn end(self) {
+    /// Waits for the calls that are under way, and returns what they saw.
+    pub(super) fn end(mut self) -> Seen {
         self.is_over.store(true, Ordering::Release);
-        self.threads.into_iter().for_each(|thread| thread.join().unwrap());
+        self.threads.drain(..).for_each(|thread| thread.join().unwrap());
+        self.take()
     }
 }
 
@@ -114,7 +120,9 @@ fn call(number: usize, place: &Place) -> io::Result<()> {
         1 => http(place.web, "GET", "/healthz", ""),
         2 => http(place.web, "GET", "/api/v1/logs/search?q=witness&limit=5", ""),
         3 => cache(place),
-        _ => http(place.queue, "POST", "/api/v1/queue/topics/witness/messages", "{\"order\": 1}"),
+        _ => {
+            http(place.queue, "POST", &format!("{TOPIC}/messages"), &message(PUBLISHED.fetch_add(1, Ordering::Relaxed)))
+        }
     }
 }
 

@@ -87,3 +87,15 @@ fn the_wait_for_the_disk_is_shared_out_among_all_senders() {
         assert!(taken >= usize::try_from(possible * 8 / 10).unwrap(), "{taken} of {possible}, {write} ms a head");
     }
 }
+
+#[test]
+fn a_tenant_that_sends_little_does_not_wait_behind_one_that_floods() {
+    let pacer = Pacer::default();
+    let exempts =
+        |tenant, bytes, second| pacer.exempts((TenantId(tenant), bytes), 512_000, Duration::from_secs(second));
+    assert!(!exempts(16, 1_001, 0), "a large request");
+    assert_eq!((0..1_000).filter(|_| exempts(16, 100, 0)).count(), 40, "a flood of small ones");
+    assert!(exempts(17, 1_000, 0), "another tenant");
+    assert_eq!((18..1_000).filter(|tenant| exempts(*tenant, 1_000, 0)).count(), 11, "all tenants together");
+    assert!(exempts(16, 100, 1), "the next second");
+}
