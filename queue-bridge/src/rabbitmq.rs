@@ -150,6 +150,8 @@ struct Route {
     suspects: AtomicUsize,
     /// The last connection ended at a message that the library cannot parse.
     has_unreadable: AtomicBool,
+    /// Searches for that message since the last one that came to its end.
+    failed_searches: AtomicUsize,
 }
 
 #[derive(Debug, Clone)]
@@ -177,7 +179,19 @@ impl RabbitMq {
             let (state, routes, counts) = (self.state.clone(), self.state.broker_routes.clone(), self.counts.clone());
             let teller = Teller { routes, index, counts, name };
             let (suspects, has_unreadable) = (AtomicUsize::new(0), AtomicBool::new(false));
-            running.spawn(Route { state, tenant, topic, way, teller, suspects, has_unreadable }.supervise());
+            running.spawn(
+                Route {
+                    state,
+                    tenant,
+                    topic,
+                    way,
+                    teller,
+                    suspects,
+                    has_unreadable,
+                    failed_searches: AtomicUsize::new(0),
+                }
+                .supervise(),
+            );
         }
         while running.join_next().await.is_some() {}
     }

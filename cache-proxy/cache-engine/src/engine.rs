@@ -185,7 +185,8 @@ impl Engine {
                 || self.databases.get(id.0).is_some_and(|database| database.keys().contains(key))
         };
         for place in command.keys(request) {
-            queues.note(DatabaseId(caller.database), request.arg(place), is_used);
+            let (id, name) = (DatabaseId(caller.database), request.arg(place));
+            if command.flags().blocks() { queues.note(id, name, is_used) } else { queues.note_polled(id, name) }
         }
     }
 

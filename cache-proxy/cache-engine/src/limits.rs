@@ -37,7 +37,7 @@ pub const PATTERN_BYTES_MAX: usize = 1024;
 pub const DISCARDED_ELEMENTS_MIN: usize = 1_000;
 /// See [`DISCARDED_ELEMENTS_MIN`].
 pub const DISCARDED_BYTES_MIN: usize = 1024 * 1024;
-/// Names of lists and sorted sets that clients pop from, which are never evicted. When there are more, no list and no
+/// Names of lists and sorted sets that clients pop from, which are never evicted. When more are waited for, no list and no
 /// sorted set is.
 pub const QUEUE_NAMES_BYTES_MAX: usize = 1024 * 1024;
 /// Keys that one turn evicts to give memory back for other tenants: about half a millisecond.

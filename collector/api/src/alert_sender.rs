@@ -293,7 +293,13 @@ impl Receiver {
             if !is_well {
                 return Err(reason);
             }
-            self.keep(alert, reason);
+            // An outage may have ended since this alert failed, so it gets one more attempt.
+            let one = std::slice::from_ref(alert);
+            match self.send(one, patience).await {
+                Heard::Yes => self.note_sent(one),
+                Heard::Later(problem) => return Err(problem),
+                Heard::Refused(reason) | Heard::Failed(reason) => self.keep(alert, reason),
+            }
         }
         Ok(())
     }

@@ -199,8 +199,11 @@ impl Selection<'_> {
             let Some(subscription) = self.changes.state.subscriptions.get(&self.id) else { return Stop::End };
             let (due, cursor) = (subscription.first_due(self.now), subscription.next);
             let open_count = subscription.open_count();
+            // Those that hold few go on, so that the dead letters of one subscription do not stop the others.
+            let few = self.open_max / 4 / self.changes.state.subscriptions.len() as u64;
             let is_full = open_count >= OPEN_PER_SUBSCRIPTION_MAX
                 || (open_count >= OPEN_SHARE
+                    && open_count as u64 >= few
                     && !self.changes.state.open.admits(&subscription.tenant, 1, self.open_max));
             let found = match self.changes.state.next_message(self.topic, due.unwrap_or(cursor)) {
                 Next::Unread(part, index) => return Stop::Unread(UnreadGroup { part, index }),

@@ -77,9 +77,16 @@ pub(super) async fn run(route: &Route, config: &ConsumeConfig, connection: &Conn
     let parking = Parking::new(connection, &route.teller, &config.queue);
     parking.count().await?;
     if route.has_unreadable.load(Ordering::Relaxed) {
+        // Each search counts against the delivery limit of the healthy messages that it passes, so the pause doubles, up to nine hours.
+        let failures = route.failed_searches.fetch_add(1, Ordering::Relaxed);
+        tokio::select! {
+            () = tokio::time::sleep(Duration::from_secs((1 << failures.min(15)) - 1)) => {}
+            () = route.state.waiters.stop.requested() => return Ok(()),
+        }
         // Further than the prefetch, so that the next connection gets well ahead before it can meet another one.
         unreadable::park_among_first(2 * PREFETCH_MAX, &route.state.broker_routes.config.url, &config.queue, &parking)
             .await?;
+        route.failed_searches.store(0, Ordering::Relaxed);
     }
     let events = connection.events_listener();
     let mut inbound = Inbound { route, connection, known: KnownIds::default(), parking };

@@ -102,9 +102,16 @@ pub(super) fn spop(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
             popped.push(member);
             set.pack();
         }
-        popped
+        // Members return to their set when there is no memory to send them.
+        if let Err(error) = world.borrow_memory(popped.iter().map(|member| member.len()).sum()) {
+            for member in &popped {
+                set.insert_new(member, ());
+            }
+            return Err(error);
+        }
+        Ok(popped)
     })?;
-    let popped = popped.unwrap_or_default();
+    let popped = popped.transpose()?.unwrap_or_default();
     match count {
         None => call.reply.bulk_or_null(popped.first().map(|member| &**member)),
         Some(_) => {

@@ -19,18 +19,17 @@ enum Side {
 type Popped = Vec<(Box<[u8]>, f64)>;
 
 fn take(call: &mut Call<'_, '_, '_>, key: &[u8], side: Side, count: usize) -> Result<Popped, CommandError> {
-    let popped = call.db.edit::<SortedSet, _>(call.world, key, Missing::Leave, |set, _| {
+    let popped = call.db.edit::<SortedSet, _>(call.world, key, Missing::Leave, |set, world| {
         let count = count.min(set.len());
-        match side {
-            Side::Lowest => set.remove_ranks(0, count),
-            Side::Highest => {
-                let mut popped = set.remove_ranks(set.len() - count, set.len());
-                popped.reverse();
-                popped
-            }
-        }
+        let begin = if side == Side::Lowest { 0 } else { set.len() - count };
+        // Members stay in their set when there is no memory to send them.
+        world.borrow_memory(set.range(begin, begin + count).map(|(member, _)| member.len()).sum())?;
+        Ok::<_, CommandError>(set.remove_ranks(begin, begin + count))
     })?;
-    let popped = popped.unwrap_or_default();
+    let mut popped = popped.transpose()?.unwrap_or_default();
+    if side == Side::Highest {
+        popped.reverse();
+    }
     if !popped.is_empty() {
         call.changed(key, Class::Sorted, if side == Side::Lowest { "zpopmin" } else { "zpopmax" });
         call.note_if_gone(key);

@@ -159,6 +159,7 @@ pub(super) fn getdel(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let key = call.key();
     let old = call.db.read::<Vec<u8>>(call.world, key)?;
     let is_there = old.is_some();
+    call.world.borrow_memory(old.map_or(0, Vec::len))?;
     call.reply.bulk_or_null(old.map(Vec::as_slice));
     if is_there {
         call.db.remove(call.world, key);

@@ -12,6 +12,9 @@ pub(crate) struct Queues {
     bytes: usize,
     /// There are more than can be told apart, so each list may be one.
     is_full: bool,
+    /// Names that clients pop from without waiting. Many programs do that with lists that are no queues.
+    polled: HashMap<DatabaseId, HashSet<Box<[u8]>>>,
+    polled_bytes: usize,
 }
 
 fn bytes_of(name: &[u8]) -> usize {
@@ -19,9 +22,9 @@ fn bytes_of(name: &[u8]) -> usize {
 }
 
 impl Queues {
-    /// Notes a name. `is_there` tells which of the others are worth to be kept when there is no room.
+    /// Notes a name that a client waits for. `is_there` tells which of the others are worth to be kept when there is no room.
     pub(crate) fn note(&mut self, id: DatabaseId, name: &[u8], is_there: impl Fn(DatabaseId, &[u8]) -> bool) {
-        if self.contains(id, name) {
+        if self.is_awaited(id, name) {
             return;
         }
         if self.bytes + bytes_of(name) > QUEUE_NAMES_BYTES_MAX {
@@ -36,12 +39,28 @@ impl Queues {
         }
     }
 
+    /// Notes a name that a client pops from without waiting. At the ceiling all are forgotten: a worker soon polls its queue again.
+    pub(crate) fn note_polled(&mut self, id: DatabaseId, name: &[u8]) {
+        if self.contains(id, name) || bytes_of(name) > QUEUE_NAMES_BYTES_MAX {
+            return;
+        }
+        self.polled_bytes += bytes_of(name);
+        if self.polled_bytes > QUEUE_NAMES_BYTES_MAX {
+            (self.polled, self.polled_bytes) = (HashMap::new(), bytes_of(name));
+        }
+        self.polled.entry(id).or_default().insert(name.into());
+    }
+
     /// Whether a database holds queues.
     pub(crate) fn is_any_in(&self, id: DatabaseId) -> bool {
-        self.is_full || self.names.contains_key(&id)
+        self.is_full || self.names.contains_key(&id) || self.polled.contains_key(&id)
     }
 
     pub(crate) fn contains(&self, id: DatabaseId, name: &[u8]) -> bool {
+        self.is_awaited(id, name) || self.polled.get(&id).is_some_and(|names| names.contains(name))
+    }
+
+    fn is_awaited(&self, id: DatabaseId, name: &[u8]) -> bool {
         self.is_full || self.names.get(&id).is_some_and(|names| names.contains(name))
     }
 }

@@ -49,7 +49,7 @@ fn webhook() -> Webhook {
     let is_well = Arc::new(AtomicBool::new(true));
     let well = Arc::clone(&is_well);
     std::thread::spawn(move || {
-        for stream in socket.incoming() {
+        for (number, stream) in socket.incoming().enumerate() {
             let mut reader = BufReader::new(stream.unwrap());
             let mut length = 0;
             loop {
@@ -67,7 +67,9 @@ fn webhook() -> Webhook {
             let status = match (well.load(Ordering::Acquire), body.contains("poison")) {
                 (false, _) => "503 Service Unavailable",
                 (true, true) => "400 Bad Request",
-                (true, false) if body.contains("crash") => "500 Internal Server Error",
+                (true, false) if body.contains("crash") || (body.contains("early") && number < 2) => {
+                    "500 Internal Server Error"
+                }
                 (true, false) => "200 OK",
             };
             let answer = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
@@ -147,4 +149,12 @@ fn refused_alerts_expire_by_bytes_and_by_age() {
     }
     assert_eq!((refused.expire(Instant::now()), refused.count()), (1, 2));
     assert_eq!((refused.expire(Instant::now() + 2 * refused::KEPT_FOR), refused.count()), (2, 0));
+}
+
+#[test]
+fn an_alert_that_failed_just_before_the_end_of_an_outage_is_not_taken_for_refused() {
+    service::tls::install_crypto_provider();
+    let hook = webhook();
+    tell(vec![hook.url.clone()], vec![news(&["early", "late"])]).join().unwrap();
+    assert_eq!([hook.next(), hook.next()], [["late"], ["early"]]);
 }

@@ -55,6 +55,13 @@ fn delayed_messages_of_one_tenant_take_bounded_memory_and_hold_up_no_other() {
 }
 
 #[test]
+fn a_subscription_that_holds_all_open_messages_leaves_a_share_to_its_neighbour() {
+    let queue = small(&FaultyDisk::new(1));
+    queue.publish("orders", &vec![message("a"); 1_000]).unwrap();
+    assert_eq!([queue.pull("billing", 1_000).len(), queue.pull("mailing", 1_000).len()], [320, 40]);
+}
+
+#[test]
 fn a_flood_of_idempotency_keys_evicts_only_the_oldest_of_its_own_topic() {
     let queue = small(&FaultyDisk::new(1));
     let once = |id: u32| NewMessage { is_id_idempotent: true, ..message(&id.to_string()) };

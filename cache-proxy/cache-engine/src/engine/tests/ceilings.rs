@@ -118,3 +118,26 @@ fn a_short_request_that_causes_much_work_is_known_to_be_long() {
         assert!(table.engine.effort(&CALLER, command, &request.borrow()) > LONG_EFFORT, "{line:.40}");
     }
 }
+
+#[test]
+fn no_command_removes_what_it_has_no_memory_to_send() {
+    for (write, take) in
+        [("zadd k 1", "zpopmin k"), ("zadd k 1", "bzpopmax k 0"), ("sadd k", "spop k"), ("set k", "getdel k")]
+    {
+        let mut table = small();
+        table.say(1, &format!("{write} {}", "x".repeat(1_000_000)));
+        let unread = table.engine.in_flight().try_reserve(1_500_000).unwrap();
+        assert!(table.say(1, take).starts_with("-OOM"), "{take}");
+        drop(unread);
+        assert!(table.say(1, take).len() > 1_000_000, "{take}");
+    }
+}
+
+#[test]
+fn lists_that_were_popped_long_ago_are_evicted_again() {
+    let (mut table, name) = (small(), "x".repeat(1_000));
+    for user in 0..10_000 {
+        assert_eq!(table.say(1, &format!("rpush {name}{user} a b")), ":2");
+        table.say(1, &format!("lpop {name}{user}"));
+    }
+}
