@@ -74,7 +74,9 @@ impl WebApp {
             None if [receivers::REMOTE_WRITE_PATH, receivers::MARKS_PATH].contains(&parts.uri.path()) => {
                 self.face.handle_on_web(Request::from_parts(parts, body)).await
             }
-            None if parts.uri.path().starts_with(FORWARD_PATH) => self.forward.answer(&Request::from_parts(parts, body)),
+            None if parts.uri.path().starts_with(FORWARD_PATH) => {
+                self.forward.answer(&Request::from_parts(parts, body))
+            }
             None if Bridges::are_meant(parts.uri.path()) => self.bridges.answer(Request::from_parts(parts, body)).await,
             None => self.api.answer(Request::from_parts(parts, body)).await,
         }

@@ -114,6 +114,12 @@ impl MemoryBudget {
         self.shared.used_bytes.load(Ordering::Acquire)
     }
 
+    /// Bytes that can be reserved at the moment without touching the part that is left to small holders.
+    pub fn free_bytes(&self) -> u64 {
+        let above = self.shared.parent.as_ref().map_or(u64::MAX, MemoryBudget::free_bytes);
+        self.limit_bytes().saturating_sub(self.used_bytes()).min(above.saturating_sub(self.shared.leaves_bytes))
+    }
+
     /// The most that this budget would have held had a refused reservation been granted; 0 when none was refused.
     pub fn refused_bytes(&self) -> u64 {
         self.shared.refused_bytes.load(Ordering::Relaxed)
@@ -198,6 +204,11 @@ impl Reservation {
         let moved = bytes.min(self.bytes);
         self.bytes -= moved;
         Reservation { budget: self.budget.clone(), bytes: moved }
+    }
+
+    /// Like [`Reservation::try_grow_to`], for memory that the holder can do without: a lack of it counts as no refusal.
+    pub fn grow_if_free_to(&mut self, bytes: u64) -> bool {
+        bytes.saturating_sub(self.bytes) <= self.budget.free_bytes() && self.try_grow_to(bytes)
     }
 
     /// Moves the bytes out of their share: from here on they count only against the budget that it is a share of.

@@ -8,6 +8,7 @@
 //! Start at [`Disk`] for storage, at [`MemoryBudget`] for overload, at [`ErrorClass`] for failures.
 
 mod budget;
+mod byte_reader;
 mod contain;
 mod disk;
 mod error_class;
@@ -18,13 +19,14 @@ mod tenant;
 mod text_hash;
 mod time;
 
-pub use budget::{MemoryBudget, Reservation};
+pub use budget::{MemoryBudget, Reservation, SharedBytes};
+pub use byte_reader::ByteReader;
 pub use contain::{contain_panic, is_panic_contained};
 pub use disk::{Disk, DiskEntry, DiskFile, OpenMode};
 pub use error_class::{ErrorClass, carry_on, error_chain};
 pub use os_disk::OsDisk;
 pub use size::{ByteSize, GIB, KIB, MIB};
-pub use state_file::{Found, StateFile};
+pub use state_file::{StateError, StateFile, StateFormat, StateLayout, sync_ancestors};
 pub use tenant::{TenantId, TenantName, TenantNameError};
 pub use text_hash::{TextHash, TextHasher};
 pub use time::{Clock, Timestamp};

@@ -1,187 +1,273 @@
-//! A small state that is kept whole: a position, a list of names, a few settings.
+//! The one way to keep a state that is written whole: a position, a list of tenants, a manifest.
 //!
-//! The file has two slots of one size. A write goes to the slot that is older and is synced, so the last state that was
-//! reported durable is never touched. Slots are overwritten where they lie: a full disk keeps nobody from writing that
-//! something may go. A state that outgrows its slot, and the first write after a start, get a new file that takes the place of
-//! the old one: nobody knows whether a sync of the old one has failed in an earlier process.
+//! [`StateFormat::write`] replaces a file. [`StateFile`] overwrites a mirrored file in place, which needs no free space: on a
+//! full disk, data can only be deleted after a state says so.
 //!
 //! Always true:
-//! - after [`StateFile::write`] returned `Ok`, a crash or power cut leaves that state or a later one;
-//! - damage is told apart from absence: [`Found::Damaged`] is never read as "nothing was kept yet".
+//! - after a write returned `Ok`, a crash or power cut leaves that state or a later one;
+//! - both slots of a mirrored file hold that state, so damage to one slot never brings an older state back;
+//! - a file is not written to again after a failed write or sync;
+//! - a damaged file is an error, never an absent one.
 //!
-//! docs/formats/state-file.md draws the slots. Start at [`StateFile::open`].
+//! docs/formats/state-file.md draws the bytes and names the proofs. Start at [`StateFormat`].
+
+mod slot;
 
 use crate::disk::{Disk, DiskFile, OpenMode};
-use crate::error_class::carry_on;
-use crc32c::crc32c;
-use std::io::{self, IoSlice};
+use crate::error_class::{ErrorClass, carry_on};
+use slot::{FoundSlot, NewSlot};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Slots begin at multiples of what disks write at once.
-const SLOT_STEP_BYTES: usize = 4096;
-/// Magic, generation, length, checksum.
-const HEADER_BYTES: usize = 24;
-/// Largest state. It is written whole each time, so what grows belongs elsewhere.
-const STATE_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// The two slots share no page, so a torn write cannot reach both.
+const PAGE_BYTES: u64 = 4096;
 
-/// A small state on disk.
+/// One kind of state file.
+#[derive(Debug, Clone, Copy)]
+pub struct StateFormat {
+    /// Tells this kind from others.
+    pub magic: [u8; 8],
+    /// The version of the state's layout. Files of other versions are refused.
+    pub version: u32,
+    /// The longest state. A longer one is neither written nor read.
+    pub bytes_max: u64,
+    /// How often the file holds the state.
+    pub layout: StateLayout,
+}
+
+/// How often a file holds its state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StateLayout {
+    /// Once. The file never changes after it got its name, so a backup may link to it.
+    Single,
+    /// Twice, in two slots of one size.
+    Mirrored {
+        /// Room for the state to grow on a full disk; see [`StateFile::write_keeping_spare`].
+        spare_bytes: u64,
+    },
+}
+
+/// Why a state cannot be read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum StateError {
+    /// The disk failed.
+    #[error("cannot {action} {}", path.display())]
+    Disk {
+        /// What was attempted.
+        action: &'static str,
+        /// The file or directory.
+        path: PathBuf,
+        /// What the system said.
+        source: io::Error,
+    },
+    /// The file holds no intact copy of the state.
+    #[error("{} is damaged: {reason}", path.display())]
+    Damaged {
+        /// The file.
+        path: PathBuf,
+        /// What was found, and where.
+        reason: String,
+    },
+    /// The file is intact, and another version of the program wrote it.
+    #[error("{} has format {version} and this program reads format {supported}; use the version that wrote it", path.display())]
+    OtherVersion {
+        /// The file.
+        path: PathBuf,
+        /// Its version.
+        version: u32,
+        /// The version that this program reads.
+        supported: u32,
+    },
+}
+
+impl StateError {
+    /// Who must act.
+    pub fn class(&self) -> ErrorClass {
+        match self {
+            StateError::Disk { .. } | StateError::OtherVersion { .. } => ErrorClass::Unavailable,
+            StateError::Damaged { .. } => ErrorClass::Corrupt,
+        }
+    }
+
+    /// Reports a state that its owner cannot decode.
+    pub fn damaged(path: &Path, reason: impl Into<String>) -> StateError {
+        StateError::Damaged { path: path.to_owned(), reason: reason.into() }
+    }
+
+    fn disk(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> StateError {
+        move |source| StateError::Disk { action, path: path.to_owned(), source }
+    }
+
+    fn is_disk_full(&self) -> bool {
+        use io::ErrorKind::{QuotaExceeded, StorageFull};
+        matches!(self, StateError::Disk { source, .. } if matches!(source.kind(), StorageFull | QuotaExceeded))
+    }
+}
+
+impl StateFormat {
+    /// Reads the state at `path` and changes nothing; `None` when there is no file.
+    pub fn read(&self, disk: &dyn Disk, path: &Path) -> Result<Option<Vec<u8>>, StateError> {
+        let Some(file) = open_existing(disk, path, OpenMode::Read)? else { return Ok(None) };
+        slot::read_newest(self, &*file, path).map(|found| Some(found.state))
+    }
+
+    /// Replaces the file at `path` with one whose state is `pieces`, joined. Its directory must exist.
+    ///
+    /// After an error a restart finds the old state or the new one.
+    pub fn write(&self, disk: &dyn Disk, path: &Path, pieces: &[&[u8]]) -> Result<(), StateError> {
+        let slot = NewSlot::new(self, 1, pieces).map_err(StateError::disk("write", path))?;
+        self.write_temporary(disk, path, &slot)?;
+        rename_into_place(disk, path)
+    }
+
+    /// Writes and syncs the file that will replace `path`.
+    fn write_temporary(&self, disk: &dyn Disk, path: &Path, slot: &NewSlot<'_>) -> Result<OpenFile, StateError> {
+        let path = temporary_of(path);
+        carry_on(disk.remove_file(&path), "usually there is none; if one stays, creating it fails below");
+        let file = disk.open(&path, OpenMode::CreateNew).map_err(StateError::disk("create", &path))?;
+        let (slot_count, slot_bytes) = match self.layout {
+            StateLayout::Single => (1, slot.bytes()),
+            StateLayout::Mirrored { spare_bytes } => (2, (slot.bytes() + 2 * spare_bytes).next_multiple_of(PAGE_BYTES)),
+        };
+        let written = (0..slot_count)
+            .try_for_each(|number| slot.write(&*file, number * slot_bytes, slot_bytes))
+            .map_err(StateError::disk("write", &path))
+            .and_then(|()| file.sync_all().map_err(StateError::disk("sync", &path)));
+        if written.is_err() {
+            carry_on(disk.remove_file(&path), "the next write removes it");
+        }
+        written.map(|()| OpenFile { file, slot_bytes, intact_slot: 1, is_inherited: false })
+    }
+}
+
+/// A mirrored file that is kept open and overwritten in place.
 pub struct StateFile {
     disk: Arc<dyn Disk>,
     path: PathBuf,
-    /// Tells one kind of state from another.
-    magic: [u8; 8],
+    format: StateFormat,
+    spare_bytes: u64,
     generation: u64,
-    slots: Option<Slots>,
-    /// The names of the directories on the way to it are durable.
-    has_durable_dirs: bool,
+    open: Option<OpenFile>,
+    is_in_doubt: bool,
 }
 
-/// The file that the next write goes to.
-struct Slots {
+struct OpenFile {
     file: Box<dyn DiskFile>,
-    bytes: usize,
-    /// Written and synced by this process, without a failure since.
-    is_trusted: bool,
-}
-
-/// What a start finds.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Found {
-    /// There is no file: nothing was ever kept.
-    Nothing,
-    /// There is a file, and neither of its slots can be believed.
-    Damaged,
-    /// The last state. It may lie in the system's memory only: write it again before something is given up on its word.
-    State(Vec<u8>),
+    slot_bytes: u64,
+    /// A slot that holds the current state. It is overwritten last.
+    intact_slot: u64,
+    /// An earlier process wrote the file, and one of its syncs may have failed. It is used only while the disk is full.
+    is_inherited: bool,
 }
 
 impl StateFile {
-    /// Reads the state at `path`.
-    ///
-    /// # Errors
-    /// When the file is there and cannot be opened.
-    pub fn open(disk: Arc<dyn Disk>, path: &Path, magic: [u8; 8]) -> io::Result<(StateFile, Found)> {
-        let path = path.to_owned();
-        let mut state = StateFile { disk, path, magic, generation: 0, slots: None, has_durable_dirs: false };
-        let file = match state.disk.open(&state.path, OpenMode::ReadWrite) {
-            Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok((state, Found::Nothing)),
-            Err(error) => return Err(error),
+    /// Names the file without touching the disk. The format must be mirrored, and the directory must exist before a write.
+    pub fn new(disk: Arc<dyn Disk>, path: PathBuf, format: StateFormat) -> StateFile {
+        let StateLayout::Mirrored { spare_bytes } = format.layout else {
+            panic!("only a mirrored file is overwritten")
         };
-        let bytes = usize::try_from(file.len()? / 2).unwrap_or(usize::MAX);
-        if !(HEADER_BYTES..=STATE_BYTES_MAX + SLOT_STEP_BYTES).contains(&bytes) {
-            return Ok((state, Found::Damaged));
-        }
-        let read = |slot: usize| {
-            // A second read tells a bad bit on the way from a bad bit on the disk.
-            (0..2).find_map(|_| state.read_slot(&*file, slot, bytes))
-        };
-        let newest = [read(0), read(1)].into_iter().flatten().max_by_key(|(generation, _)| *generation);
-        let Some((generation, found)) = newest else { return Ok((state, Found::Damaged)) };
-        state.generation = generation;
-        state.slots = Some(Slots { file, bytes, is_trusted: false });
-        Ok((state, Found::State(found)))
+        StateFile { disk, path, format, spare_bytes, generation: 0, open: None, is_in_doubt: false }
     }
 
-    /// Makes `state` durable. After an error a start finds this one or the one before.
+    /// Reads the state at a start; `None` when there is no file. After an error the file can still be written.
     ///
-    /// # Errors
-    /// When the disk refuses, or the state is beyond 16 MiB.
-    pub fn write(&mut self, state: &[u8]) -> io::Result<()> {
-        if state.len() > STATE_BYTES_MAX {
-            return Err(io::Error::new(io::ErrorKind::FileTooLarge, "a small state has at most 16 MiB"));
-        }
-        self.generation += 1;
-        let slot = self.encode(state);
-        let slots = self.slots.take().filter(|slots| slot.len() <= slots.bytes);
-        let written = match slots {
-            Some(slots) if slots.is_trusted => self.overwrite(slots, &slot),
-            // The old file has its blocks. On a full disk, and only there, it has to do.
-            Some(slots) => match self.replace(&slot) {
-                Err(error) if error.kind() == io::ErrorKind::StorageFull => self.overwrite(slots, &slot),
-                replaced => replaced,
+    /// The state may be in the page cache only. Write it again before deleting anything because of it.
+    pub fn read(&mut self) -> Result<Option<Vec<u8>>, StateError> {
+        let Some(file) = open_existing(&*self.disk, &self.path, OpenMode::ReadWrite)? else { return Ok(None) };
+        let FoundSlot { number, slot_bytes, generation, state } = slot::read_newest(&self.format, &*file, &self.path)?;
+        self.generation = generation;
+        self.open = Some(OpenFile { file, slot_bytes, intact_slot: number, is_inherited: true });
+        Ok(Some(state))
+    }
+
+    /// Makes `state` durable. Needs no free space while it fits its slot. After an error, see [`StateFile::is_in_doubt`].
+    pub fn write(&mut self, state: &[u8]) -> Result<(), StateError> {
+        self.write_with_room(state, 0)
+    }
+
+    /// Like [`StateFile::write`], but fails on a full disk rather than use the spare bytes of the slot.
+    pub fn write_keeping_spare(&mut self, state: &[u8]) -> Result<(), StateError> {
+        self.write_with_room(state, self.spare_bytes)
+    }
+
+    /// Tells whether a restart may find the state of a write that failed. The next successful write ends the doubt.
+    pub fn is_in_doubt(&self) -> bool {
+        self.is_in_doubt
+    }
+
+    fn write_with_room(&mut self, state: &[u8], room_bytes: u64) -> Result<(), StateError> {
+        self.generation = self.generation.wrapping_add(1);
+        let pieces = [state];
+        let slot =
+            NewSlot::new(&self.format, self.generation, &pieces).map_err(StateError::disk("write", &self.path))?;
+        let fits = |open: &OpenFile| slot.bytes() + room_bytes <= open.slot_bytes;
+        let open = match self.open.take_if(|open| fits(open) && !open.is_inherited) {
+            Some(open) => self.overwrite(open, &slot)?,
+            None => match self.format.write_temporary(&*self.disk, &self.path, &slot) {
+                Ok(new) => {
+                    (self.open, self.is_in_doubt) = (None, true);
+                    rename_into_place(&*self.disk, &self.path)?;
+                    new
+                }
+                Err(error) => {
+                    let open = self.open.take_if(|open| fits(open) && error.is_disk_full()).ok_or(error)?;
+                    // The intact slot and the file's name have to be on the disk before the other slot is touched.
+                    open.file.sync_all().map_err(StateError::disk("sync", &self.path))?;
+                    sync_parent(&*self.disk, &self.path)?;
+                    self.overwrite(open, &slot)?
+                }
             },
-            None => self.replace(&slot),
         };
-        self.slots = Some(written?);
-        self.has_durable_dirs = true;
+        (self.open, self.is_in_doubt) = (Some(open), false);
         Ok(())
     }
 
-    fn overwrite(&self, slots: Slots, slot: &[u8]) -> io::Result<Slots> {
-        let at = if self.generation.is_multiple_of(2) { 0 } else { slots.bytes as u64 };
-        slots.file.write_all_at(&mut [IoSlice::new(slot)], at)?;
-        slots.file.sync_data()?;
-        Ok(slots)
-    }
-
-    /// Writes a new file with the state in both slots, and gives it the name.
-    fn replace(&self, slot: &[u8]) -> io::Result<Slots> {
-        let dir = self.path.parent().unwrap_or(Path::new("."));
-        self.disk.create_dir_all(dir)?;
-        let new_path = self.path.with_added_extension("new");
-        carry_on(self.disk.remove_file(&new_path), "usually there is none; one that stays cannot be created below");
-        let file = self.disk.open(&new_path, OpenMode::CreateNew)?;
-        let bytes = slot.len().next_multiple_of(SLOT_STEP_BYTES);
-        let filler = vec![0; bytes - slot.len()];
-        let mut both = [IoSlice::new(slot), IoSlice::new(&filler), IoSlice::new(slot), IoSlice::new(&filler)];
-        file.write_all_at(&mut both, 0)?;
-        file.sync_all()?;
-        self.disk.rename(&new_path, &self.path)?;
-        self.disk.sync_dir(dir)?;
-        if !self.has_durable_dirs {
-            self.sync_above(dir)?;
+    fn overwrite(&mut self, open: OpenFile, slot: &NewSlot<'_>) -> Result<OpenFile, StateError> {
+        self.is_in_doubt = true;
+        for number in [1 - open.intact_slot, open.intact_slot] {
+            slot.write(&*open.file, number * open.slot_bytes, slot.bytes())
+                .map_err(StateError::disk("write", &self.path))?;
+            open.file.sync_data().map_err(StateError::disk("sync", &self.path))?;
         }
-        Ok(Slots { file, bytes, is_trusted: true })
-    }
-
-    /// Makes the names of directories durable that this or an earlier process may have created.
-    fn sync_above(&self, dir: &Path) -> io::Result<()> {
-        for above in dir.ancestors().skip(1) {
-            let above = if above.as_os_str().is_empty() { Path::new(".") } else { above };
-            match self.disk.sync_dir(above) {
-                // It belongs to others, or to a file system without such a call, and was there before us.
-                Err(error) if is_of_others(&error) => break,
-                synced => synced?,
-            }
-        }
-        Ok(())
-    }
-
-    fn encode(&self, state: &[u8]) -> Vec<u8> {
-        let length = u32::try_from(state.len()).expect("a state has at most 16 MiB");
-        let mut slot = Vec::with_capacity(HEADER_BYTES + state.len());
-        slot.extend_from_slice(&self.magic);
-        slot.extend_from_slice(&self.generation.to_le_bytes());
-        slot.extend_from_slice(&length.to_le_bytes());
-        let checksum = crc32c::crc32c_append(crc32c(&slot), state);
-        slot.extend_from_slice(&checksum.to_le_bytes());
-        slot.extend_from_slice(state);
-        slot
-    }
-
-    /// The generation and state of a slot; `None` when it is torn, damaged or of another kind.
-    fn read_slot(&self, file: &dyn DiskFile, slot: usize, slot_bytes: usize) -> Option<(u64, Vec<u8>)> {
-        let at = (slot * slot_bytes) as u64;
-        let mut header = [0; HEADER_BYTES];
-        file.read_exact_at(&mut header, at).ok()?;
-        let (magic, rest) = header.split_first_chunk::<8>()?;
-        let (generation, rest) = rest.split_first_chunk::<8>()?;
-        let (length, rest) = rest.split_first_chunk::<4>()?;
-        let checksum = u32::from_le_bytes(*rest.first_chunk::<4>()?);
-        let length = usize::try_from(u32::from_le_bytes(*length)).ok()?;
-        if *magic != self.magic || length > slot_bytes - HEADER_BYTES {
-            return None;
-        }
-        let mut state = vec![0; length];
-        file.read_exact_at(&mut state, at + HEADER_BYTES as u64).ok()?;
-        let covered = crc32c(header.get(..HEADER_BYTES - 4)?);
-        (crc32c::crc32c_append(covered, &state) == checksum).then(|| (u64::from_le_bytes(*generation), state))
+        Ok(open)
     }
 }
 
-fn is_of_others(error: &io::Error) -> bool {
+/// Makes the name of `dir` durable, and those of the directories above it: an earlier start may have created them and crashed.
+pub fn sync_ancestors(disk: &dyn Disk, dir: &Path) -> Result<(), StateError> {
     use io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem, Unsupported};
-    matches!(error.kind(), PermissionDenied | InvalidInput | Unsupported | ReadOnlyFilesystem)
+    for path in dir.ancestors().filter(|path| path.parent().is_some()) {
+        match sync_parent(disk, path) {
+            // This program did not create that directory: it belongs to another user, or to another kind of file system.
+            Err(StateError::Disk { source, .. })
+                if matches!(source.kind(), PermissionDenied | InvalidInput | Unsupported | ReadOnlyFilesystem) =>
+            {
+                break;
+            }
+            synced => synced?,
+        }
+    }
+    Ok(())
+}
+
+fn open_existing(disk: &dyn Disk, path: &Path, mode: OpenMode) -> Result<Option<Box<dyn DiskFile>>, StateError> {
+    match disk.open(path, mode) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        opened => opened.map(Some).map_err(StateError::disk("open", path)),
+    }
+}
+
+fn temporary_of(path: &Path) -> PathBuf {
+    path.with_added_extension("new")
+}
+
+fn rename_into_place(disk: &dyn Disk, path: &Path) -> Result<(), StateError> {
+    disk.rename(&temporary_of(path), path).map_err(StateError::disk("replace", path))?;
+    sync_parent(disk, path)
+}
+
+fn sync_parent(disk: &dyn Disk, path: &Path) -> Result<(), StateError> {
+    let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    disk.sync_dir(dir).map_err(StateError::disk("sync", dir))
 }

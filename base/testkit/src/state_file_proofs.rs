@@ -1,133 +1,178 @@
-//! Proofs of `basics::StateFile` on a disk that lies. They stand here because `basics` cannot use this crate.
+//! Proofs of state files on a disk that lies. They are here because `basics` cannot use this crate.
 
 use crate::faulty_disk::{Fault, FaultyDisk, Unsynced};
-use basics::{Found, StateFile};
+use basics::{Disk, StateError, StateFile, StateFormat, StateLayout, sync_ancestors};
 use std::path::Path;
 use std::sync::Arc;
 
-const MAGIC: [u8; 8] = *b"ORPROOF1";
+const SINGLE: StateFormat =
+    StateFormat { magic: *b"ORPROOFS", version: 1, bytes_max: 20_000, layout: StateLayout::Single };
+const MIRRORED: StateFormat = StateFormat { layout: StateLayout::Mirrored { spare_bytes: 100 }, ..SINGLE };
 const STATES: u8 = 9;
+const CUTS: [Unsynced; 3] = [Unsynced::Lost, Unsynced::Kept, Unsynced::ByLot];
 
-fn open(disk: &FaultyDisk) -> std::io::Result<(StateFile, Found)> {
-    StateFile::open(Arc::new(disk.clone()), Path::new("/data/state"), MAGIC)
+fn path() -> &'static Path {
+    Path::new("/data/store/state")
 }
 
-/// The state with this number. Some are longer than a slot, so that the file is made anew.
+fn new_disk(seed: usize) -> FaultyDisk {
+    let (disk, dir) = (FaultyDisk::new(seed as u64), path().parent().unwrap());
+    disk.create_dir_all(dir).unwrap();
+    sync_ancestors(&disk, dir).unwrap();
+    disk
+}
+
+fn open(disk: &FaultyDisk) -> StateFile {
+    let mut file = StateFile::new(Arc::new(disk.clone()), path().to_owned(), MIRRORED);
+    basics::carry_on(file.read(), "a file that cannot be read is replaced");
+    file
+}
+
+/// The state with this number. Each spans several sectors, and some outgrow their slot.
 fn state(number: u8) -> Vec<u8> {
-    vec![number; if number % 4 == 3 { 9_000 } else { usize::from(number) }]
+    vec![number; if number % 4 == 3 { 9_000 } else { 3_000 + usize::from(number) }]
 }
 
-/// What was acknowledged and what was tried last.
-#[derive(Debug, Default, Clone, Copy)]
-struct Told {
-    durable: u8,
-    tried: u8,
-}
-
-/// Writes states one after the other, with a start in the middle, until the disk ends the program.
-fn work(disk: &FaultyDisk) -> Told {
-    let mut told = Told::default();
-    let mut file = None;
+/// Writes states, with a restart in the middle, until `more` writes after the first fault. Returns those that may be found.
+fn work(disk: &FaultyDisk, format: StateFormat, mut more: usize) -> Vec<u8> {
+    let (mut possible, mut file) = (vec![0], open(disk));
     for number in 1..=STATES {
-        if number % 5 == 0 {
-            file = None;
+        if number == 5 {
+            file = open(disk);
         }
-        let opened = match file.take() {
-            Some(file) => file,
-            None => match open(disk) {
-                Ok((opened, _)) => opened,
-                Err(_) => continue,
-            },
+        let (written, is_in_doubt) = match format.layout {
+            StateLayout::Single => (format.write(disk, path(), &[&state(number)]), true),
+            StateLayout::Mirrored { .. } => (file.write(&state(number)), file.is_in_doubt()),
         };
-        let written = { file.insert(opened).write(&state(number)) };
-        told.tried = number;
-        if written.is_ok() {
-            told.durable = number;
+        match written {
+            Ok(()) => possible = vec![number],
+            Err(_) => possible.extend(is_in_doubt.then_some(number)),
+        }
+        if !disk.faults().is_empty() {
+            let Some(fewer) = more.checked_sub(1) else { break };
+            more = fewer;
         }
     }
-    told
+    possible
 }
 
 #[track_caller]
-fn check(disk: &FaultyDisk, told: Told, case: &str) {
-    let number = match open(disk).unwrap().1 {
-        Found::Nothing => 0,
-        Found::Damaged => panic!("{case}: {told:?}, and the file is damaged"),
-        Found::State(bytes) => {
-            let number = *bytes.first().unwrap();
-            assert_eq!(bytes, state(number), "{case}: the state is whole");
-            number
-        }
-    };
-    assert!((told.durable..=told.tried.max(told.durable)).contains(&number), "{case}: {told:?}, found {number}");
+fn check(disk: &FaultyDisk, format: StateFormat, possible: &[u8], case: &str) {
+    disk.fail_no_more();
+    let found = format.read(disk, path()).unwrap_or_else(|error| panic!("{case}: {error}"));
+    let number = found.as_ref().map_or(0, |bytes| bytes[0]);
+    assert!(possible.contains(&number), "{case}: found {number}, not one of {possible:?}");
+    assert!(found.is_none_or(|bytes| bytes == state(number)), "{case}: the state is not whole");
 }
 
-#[test]
-fn the_last_state_survives_a_power_cut_at_every_call() {
-    let calls = FaultyDisk::new(1);
-    work(&calls);
-    for (call, kind) in calls.calls().into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
-        for (fault, unsynced) in [Fault::StopBefore, Fault::StopAfter]
-            .into_iter()
-            .flat_map(|fault| [Unsynced::Lost, Unsynced::Kept, Unsynced::ByLot].map(|unsynced| (fault, unsynced)))
-        {
-            let disk = FaultyDisk::new(call as u64);
-            disk.fail_at(call, fault);
-            let told = work(&disk);
-            disk.cut_power(unsynced);
-            disk.fail_no_more();
-            check(&disk, told, &format!("{kind:?} {call} {fault:?} {unsynced:?}"));
+/// Runs the workload once for each call and each of `faults` that can hit it.
+fn for_each_fault(format: StateFormat, faults: &[Fault], more: usize, judge: impl Fn(FaultyDisk, Vec<u8>, &str)) {
+    let quiet = new_disk(0);
+    let first = quiet.call_count();
+    work(&quiet, format, 0);
+    for (call, kind) in quiet.calls().into_iter().enumerate().skip(first) {
+        for fault in faults.iter().filter(|fault| fault.befalls(kind)) {
+            let disk = new_disk(call);
+            disk.fail_at(call, *fault);
+            let possible = work(&disk, format, more);
+            judge(disk, possible, &format!("{:?}: {fault:?} at call {call} ({kind:?})", format.layout));
         }
     }
 }
 
 #[test]
-fn the_last_state_survives_every_call_going_wrong() {
-    let calls = FaultyDisk::new(1);
-    work(&calls);
-    for (call, kind) in calls.calls().into_iter().enumerate() {
-        for fault in Fault::OF_CALLS.into_iter().filter(|fault| fault.befalls(kind) && !fault.is_silent()) {
-            let disk = FaultyDisk::new(call as u64);
-            disk.fail_at(call, fault);
-            let told = work(&disk);
-            disk.cut_power(Unsynced::Lost);
-            disk.fail_no_more();
-            check(&disk, told, &format!("{kind:?} {call} {fault:?}"));
+fn the_last_state_survives_every_call_going_wrong_and_a_power_cut() {
+    let faults = [&Fault::OF_CALLS[..], &[Fault::StopBefore, Fault::StopAfter]].concat();
+    for format in [SINGLE, MIRRORED] {
+        for (unsynced, more) in CUTS.into_iter().flat_map(|unsynced| [(unsynced, 0), (unsynced, 1)]) {
+            for_each_fault(format, &faults, more, |disk, possible, case| {
+                disk.cut_power(unsynced);
+                check(&disk, format, &possible, case);
+            });
         }
     }
 }
 
 #[test]
-fn a_full_disk_does_not_stop_small_changes() {
-    let disk = FaultyDisk::new(1);
-    open(&disk).unwrap().0.write(b"first").unwrap();
-    disk.set_capacity(Some(2 * 4096));
-    let (mut file, found) = open(&disk).unwrap();
-    assert_eq!(found, Found::State(b"first".to_vec()));
-    for text in [b"other", b"third"] {
-        file.write(text).unwrap();
+fn the_last_state_survives_a_crash_and_then_a_power_cut_on_a_full_disk() {
+    for (is_killed, later) in (0..20).flat_map(|later| [(true, later), (false, later)]) {
+        for_each_fault(MIRRORED, &[Fault::StopAfter], 0, |disk, mut possible, case| {
+            if is_killed {
+                disk.start_again()
+            } else {
+                disk.cut_power(Unsynced::ByLot)
+            }
+            disk.set_capacity(Some(0));
+            let mut file = open(&disk);
+            disk.fail_at(disk.call_count() + later, Fault::StopAfter);
+            if file.write(&state(100)).is_ok() {
+                possible.clear();
+            }
+            possible.push(100);
+            disk.cut_power(Unsynced::ByLot);
+            check(&disk, MIRRORED, &possible, case);
+        });
     }
-    assert_eq!(open(&disk).unwrap().1, Found::State(b"third".to_vec()));
 }
 
 #[test]
-fn a_flipped_bit_costs_one_slot_and_damage_of_both_is_told_apart_from_absence() {
-    let disk = FaultyDisk::new(1);
-    let path = Path::new("/data/state");
-    assert_eq!(open(&disk).unwrap().1, Found::Nothing);
-    let (mut file, _) = open(&disk).unwrap();
-    file.write(b"before").unwrap();
-    file.write(b"behind").unwrap();
-    let length = disk.bytes_of(path).len();
-    for slot in 0..2 {
-        for byte in 0..30 {
+fn a_full_disk_takes_states_that_fit_and_keeps_the_spare_bytes_when_asked() {
+    let disk = new_disk(1);
+    open(&disk).write(b"first").unwrap();
+    disk.set_capacity(Some(0));
+    let mut file = open(&disk);
+    file.write_keeping_spare(b"second").unwrap();
+    assert!(file.write_keeping_spare(&[7; 4_000]).is_err() && !file.is_in_doubt());
+    file.write(&[7; 4_000]).unwrap();
+    assert_eq!(MIRRORED.read(&disk, path()).unwrap().unwrap(), [7; 4_000]);
+    assert_eq!(disk.paths().len(), 1, "no temporary file is left");
+}
+
+#[test]
+fn a_flipped_bit_in_either_slot_costs_nothing_and_one_in_both_is_damage() {
+    let disk = new_disk(1);
+    let mut file = open(&disk);
+    file.write(b"older").unwrap();
+    file.write(b"newer").unwrap();
+    disk.cut_power(Unsynced::Lost);
+    for (first, second) in (0..37).flat_map(|byte| [(byte, 4096 + byte), (4096 + byte, byte)]) {
+        for bit in 0..8 {
             let copy = disk.copy();
-            copy.flip(path, (slot * length / 2 + byte) as u64, 3);
-            let found = open(&copy).unwrap().1;
-            assert!([Found::State(b"before".to_vec()), Found::State(b"behind".to_vec())].contains(&found), "{found:?}");
+            copy.flip(path(), first, bit);
+            assert_eq!(MIRRORED.read(&copy, path()).unwrap().unwrap(), b"newer");
+            copy.flip(path(), second, 7 - bit);
+            assert!(matches!(MIRRORED.read(&copy, path()), Err(StateError::Damaged { .. })));
         }
     }
-    disk.flip(path, 25, 0);
-    disk.flip(path, (length / 2 + 25) as u64, 0);
-    assert_eq!(open(&disk).unwrap().1, Found::Damaged);
+}
+
+#[test]
+fn every_flipped_bit_and_every_cut_of_a_single_copy_is_damage_and_a_misread_bit_is_not() {
+    let disk = new_disk(1);
+    SINGLE.write(&disk, path(), &[b"two ", b"pieces"]).unwrap();
+    for later in 0..4 {
+        disk.fail_at(disk.call_count() + later, Fault::FlippedRead);
+        assert_eq!(SINGLE.read(&disk, path()).unwrap().unwrap(), b"two pieces");
+    }
+    let whole = disk.bytes_of(path());
+    assert_eq!(whole[..28], *b"ORPROOFS\x01\0\0\0\x01\0\0\0\0\0\0\0\x0a\0\0\0\0\0\0\0", "as it is drawn");
+    for bit in 0..whole.len() * 8 {
+        let mut flipped = whole.clone();
+        flipped[bit / 8] ^= 1 << (bit % 8);
+        for bytes in [&flipped, &whole[..bit / 8]] {
+            disk.put(path(), bytes);
+            assert!(matches!(SINGLE.read(&disk, path()), Err(StateError::Damaged { .. })), "bit {bit}");
+        }
+    }
+}
+
+#[test]
+fn another_version_and_a_state_that_is_too_long_are_refused() {
+    for format in [SINGLE, MIRRORED] {
+        let disk = new_disk(1);
+        StateFormat { version: 2, ..format }.write(&disk, path(), &[b"state"]).unwrap();
+        assert!(format.write(&disk, path(), &[&[0; 20_001]]).is_err());
+        let want = "/data/store/state has format 2 and this program reads format 1; use the version that wrote it";
+        assert_eq!(format.read(&disk, path()).unwrap_err().to_string(), want);
+    }
 }

@@ -63,6 +63,9 @@ pub enum WalError {
         /// The newest format that is understood.
         newest: u16,
     },
+    /// The position file cannot be used.
+    #[error(transparent)]
+    State(basics::StateError),
     /// The settings contradict each other.
     #[error("write-ahead log cannot be opened: {0}")]
     Settings(&'static str),
@@ -79,6 +82,15 @@ pub enum WalError {
     },
 }
 
+impl From<basics::StateError> for WalError {
+    fn from(error: basics::StateError) -> WalError {
+        match error {
+            basics::StateError::Disk { action, path, source } => WalError::Disk { action, path, source },
+            other => WalError::State(other),
+        }
+    }
+}
+
 impl WalError {
     /// Who must act.
     pub fn class(&self) -> ErrorClass {
@@ -91,6 +103,7 @@ impl WalError {
             | WalError::Disk { .. }
             | WalError::TooNew { .. } => ErrorClass::Unavailable,
             WalError::Lost { .. } => ErrorClass::Corrupt,
+            WalError::State(error) => error.class(),
             WalError::Settings(_) => ErrorClass::Invalid,
         }
     }
@@ -114,6 +127,7 @@ impl WalError {
             | WalError::Closed
             | WalError::Lost { .. }
             | WalError::TooNew { .. }
+            | WalError::State(_)
             | WalError::Settings(_) => false,
         }
     }

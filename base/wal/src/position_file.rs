@@ -1,31 +1,22 @@
-//! Keeps the position up to which the log was trimmed, and how replays went, in two slots. The one that is older is
-//! written and synced, and then copied to the other one without a sync.
+//! Keeps the position up to which the log was trimmed, and how replays went.
 //!
-//! The slots are overwritten where they lie, so that a full disk never stops the log from forgetting: trimming is the
-//! way out of a full disk and must not need room itself. After a failed sync the file is not believed any more and the
-//! next write puts a new one in its place.
-//!
-//! Always true: one of the two slots holds the last position that was reported durable, whatever a crash does to the
-//! other.
+//! The file is a mirrored [`StateFile`]: trimming is the way out of a full disk, so it must not need free space itself.
 
 use crate::error::WalError;
-use crate::format::{MIN_READER, Out, PAGE, SEQUENCE_MAX, VERSION, array};
+use crate::format::SEQUENCE_MAX;
 use crate::limits::{ATTEMPTS_KEPT_MAX, REPLAY_ATTEMPTS_MAX};
 use crate::protection::{Protection, is_off};
-use basics::{Disk, DiskEntry, DiskFile, OpenMode, carry_on};
-use crc32c::crc32c;
-use std::io::{self, IoSlice};
-use std::path::{Path, PathBuf};
+use basics::{ByteReader, Disk, DiskEntry, StateError, StateFile, StateFormat, StateLayout};
+use std::path::Path;
 use std::sync::Arc;
 
-const MAGIC: [u8; 8] = *b"ORWALPOS";
 const NAME: &str = "position";
-pub(crate) const NEW_NAME: &str = "position.new";
-const SLOT_USED: usize = 192;
-const ATTEMPTS_AT: usize = 32;
-const SLOT_COUNT: u64 = 2;
-
-const _: () = assert!(ATTEMPTS_AT + 16 * ATTEMPTS_KEPT_MAX + 4 <= SLOT_USED);
+const FORMAT: StateFormat = StateFormat {
+    magic: *b"ORWALPOS",
+    version: 2,
+    bytes_max: 8 + 12 * ATTEMPTS_KEPT_MAX as u64,
+    layout: StateLayout::Mirrored { spare_bytes: 0 },
+};
 
 /// What is remembered beside the segments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,10 +98,9 @@ impl Attempts {
 
 /// The file with the position.
 pub(crate) struct PositionFile {
-    disk: Arc<dyn Disk>,
-    dir: PathBuf,
-    file: Option<Box<dyn DiskFile>>,
-    generation: u64,
+    file: StateFile,
+    /// The last write succeeded.
+    is_written: bool,
     /// What is durable.
     remembered: Remembered,
 }
@@ -118,41 +108,20 @@ pub(crate) struct PositionFile {
 impl PositionFile {
     /// Reads the file; `None` beside it when there is none that can be believed.
     pub(crate) fn open(disk: Arc<dyn Disk>, dir: &Path) -> Result<(PositionFile, Option<Remembered>), WalError> {
-        let path = dir.join(NAME);
-        let mut position =
-            PositionFile { disk, dir: dir.to_path_buf(), file: None, generation: 0, remembered: Remembered::NOTHING };
-        let file = match position.disk.open(&path, OpenMode::ReadWrite) {
-            Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok((position, None)),
-            Err(error) => return Err(WalError::disk("open", &path)(error)),
+        let mut file = StateFile::new(disk, dir.join(NAME), FORMAT);
+        let found = match file.read() {
+            // The headers of the segments know a position too.
+            Err(StateError::Damaged { .. } | StateError::Disk { action: "read", .. }) => None,
+            state => state?.and_then(|state| decode(&state)),
         };
-        let mut found: Option<(u64, Remembered)> = None;
-        for slot in 0..SLOT_COUNT {
-            found = found.into_iter().chain(read_slot(file.as_ref(), slot, &path)?).max_by_key(|found| found.0);
+        let mut position = PositionFile { file, is_written: true, remembered: Remembered::NOTHING };
+        match found {
+            Some(found) if is_off(Protection::PositionSyncAtOpen) => position.remembered = found,
+            // Segments are deleted because of this position, and it may be in the page cache only.
+            Some(found) => position.write(found)?,
+            None => position.is_written = false,
         }
-        let Some((generation, remembered)) = found else { return Ok((position, None)) };
-        position.generation = generation;
-        position.remembered = remembered;
-        position.file = Some(file);
-        if !is_off(Protection::PositionSyncAtOpen) {
-            position.renew()?;
-        }
-        Ok((position, Some(remembered)))
-    }
-
-    /// Makes what was found durable in a new file, since segments are given up on its word. What was read may be in the
-    /// system's memory only, and nobody knows whether a sync of the old file has failed in an earlier process.
-    fn renew(&mut self) -> Result<(), WalError> {
-        match self.write_new(&encode(self.generation, self.remembered)) {
-            Ok(file) => {
-                self.put_into_place()?;
-                self.file = Some(file);
-                Ok(())
-            }
-            // The old file has its blocks. On a full disk, and only there, writing to it again has to do.
-            Err(error) if error.is_disk_full() => self.write(self.remembered),
-            Err(error) => Err(error),
-        }
+        Ok((position, found))
     }
 
     /// What was last made durable.
@@ -162,35 +131,16 @@ impl PositionFile {
 
     /// Makes `remembered` durable. After an error the old or the new one is found at the next start.
     pub(crate) fn write(&mut self, remembered: Remembered) -> Result<(), WalError> {
-        self.generation += 1;
-        let slot = encode(self.generation, remembered);
-        match self.file.take() {
-            Some(file) => {
-                let path = self.dir.join(NAME);
-                let at = self.generation % SLOT_COUNT * PAGE as u64;
-                file.write_all_at(&mut [IoSlice::new(slot.as_slice())], at).map_err(WalError::disk("write", &path))?;
-                if !is_off(Protection::PositionSync) {
-                    file.sync_data().map_err(WalError::disk("sync", &path))?;
-                }
-                // The other slot is not needed while this one is durable. A copy there outlives a bit that flips here.
-                let copy_at = (self.generation + 1) % SLOT_COUNT * PAGE as u64;
-                let copied = file.write_all_at(&mut [IoSlice::new(slot.as_slice())], copy_at);
-                carry_on(copied, "one slot is enough; the next write goes to the other one first");
-                self.file = Some(file);
-            }
-            None => {
-                let file = self.write_new(&slot)?;
-                self.put_into_place()?;
-                self.file = Some(file);
-            }
-        }
+        let written = self.file.write(&encode(remembered));
+        self.is_written = written.is_ok();
+        written?;
         self.remembered = remembered;
         Ok(())
     }
 
     /// Makes what a start has found out durable, unless the disk is full: then the next start finds it out again.
     pub(crate) fn write_if_there_is_room(&mut self, remembered: Remembered) -> Result<(), WalError> {
-        if self.remembered == remembered && self.file.is_some() {
+        if self.remembered == remembered && self.is_written {
             return Ok(());
         }
         match self.write(remembered) {
@@ -201,29 +151,6 @@ impl PositionFile {
             result => result,
         }
     }
-
-    /// Writes a new file beside the old one, with the slot in it twice.
-    fn write_new(&self, slot: &[u8; PAGE]) -> Result<Box<dyn DiskFile>, WalError> {
-        let path = self.dir.join(NEW_NAME);
-        carry_on(self.disk.remove_file(&path), "usually there is none; one that cannot be removed cannot be created");
-        let file = self.disk.open(&path, OpenMode::CreateNew).map_err(WalError::disk("create", &path))?;
-        let mut both = [IoSlice::new(slot), IoSlice::new(slot)];
-        file.write_all_at(&mut both, 0).map_err(WalError::disk("write", &path))?;
-        if !is_off(Protection::PositionFileSync) {
-            file.sync_all().map_err(WalError::disk("sync", &path))?;
-        }
-        Ok(file)
-    }
-
-    /// Gives the new file its name. When that fails nobody knows which of the two has it.
-    fn put_into_place(&self) -> Result<(), WalError> {
-        let (path, new_path) = (self.dir.join(NAME), self.dir.join(NEW_NAME));
-        self.disk.rename(&new_path, &path).map_err(WalError::disk("put into place", &new_path))?;
-        if !is_off(Protection::PositionDirSync) {
-            self.disk.sync_dir(&self.dir).map_err(WalError::disk("sync", &self.dir))?;
-        }
-        Ok(())
-    }
 }
 
 /// Tells whether there is a position file, however it is.
@@ -231,61 +158,23 @@ pub(crate) fn is_among(listing: &[DiskEntry]) -> bool {
     listing.iter().any(|entry| entry.name == NAME)
 }
 
-/// Reads a slot; `None` when it is torn, damaged, unreadable or not there. The other one then counts.
-fn read_slot(file: &dyn DiskFile, slot: u64, path: &Path) -> Result<Option<(u64, Remembered)>, WalError> {
-    let reads = if is_off(Protection::SecondRead) { 1 } else { 2 };
-    for _ in 0..reads {
-        let mut bytes = [0u8; SLOT_USED];
-        if file.read_exact_at(&mut bytes, slot * PAGE as u64).is_ok()
-            && let Some(found) = decode(&bytes, path)?
-        {
-            return Ok(Some(found));
-        }
-    }
-    Ok(None)
-}
-
-fn encode(generation: u64, remembered: Remembered) -> Box<[u8; PAGE]> {
-    let mut page = Box::new([0u8; PAGE]);
-    let mut out = Out { bytes: page.as_mut_slice(), at: 0 };
-    out.put(&MAGIC);
-    out.put(&VERSION.to_le_bytes());
-    out.put(&MIN_READER.to_le_bytes());
-    out.put(&[0; 4]);
-    out.put(&generation.to_le_bytes());
-    out.put(&remembered.kept_from.to_le_bytes());
+fn encode(remembered: Remembered) -> Vec<u8> {
+    let mut bytes = remembered.kept_from.to_le_bytes().to_vec();
     for kept in remembered.attempts {
-        out.put(&kept.segment_id.to_le_bytes());
-        out.put(&kept.count.to_le_bytes());
-        out.put(&[0; 4]);
+        bytes.extend(kept.segment_id.to_le_bytes());
+        bytes.extend(kept.count.to_le_bytes());
     }
-    let crc = crc32c(&page[..SLOT_USED - 4]);
-    page[SLOT_USED - 4..SLOT_USED].copy_from_slice(&crc.to_le_bytes());
-    page
+    bytes
 }
 
-fn decode(bytes: &[u8; SLOT_USED], path: &Path) -> Result<Option<(u64, Remembered)>, WalError> {
-    let stored = u32::from_le_bytes(array(bytes, SLOT_USED - 4));
-    let is_whole = stored == crc32c(&bytes[..SLOT_USED - 4]) || is_off(Protection::PositionChecksum);
-    if bytes[..8] != MAGIC || !is_whole {
-        return Ok(None);
-    }
-    let (version, min_reader) = (u16::from_le_bytes(array(bytes, 8)), u16::from_le_bytes(array(bytes, 10)));
-    if min_reader > VERSION {
-        return Err(WalError::TooNew { path: path.to_path_buf(), version, newest: VERSION });
-    }
-    let kept_from = u64::from_le_bytes(array(bytes, 24));
-    if kept_from > SEQUENCE_MAX {
-        return Ok(None);
-    }
+fn decode(bytes: &[u8]) -> Option<Remembered> {
+    let mut input = ByteReader(bytes);
+    let kept_from = input.u64().filter(|position| *position <= SEQUENCE_MAX)?;
     let mut attempts = [Attempts::default(); ATTEMPTS_KEPT_MAX];
-    for (index, kept) in attempts.iter_mut().enumerate() {
-        let at = ATTEMPTS_AT + 16 * index;
-        kept.segment_id = u64::from_le_bytes(array(bytes, at));
-        kept.count = u32::from_le_bytes(array(bytes, at + 8));
+    for kept in &mut attempts {
+        *kept = Attempts { segment_id: input.u64()?, count: input.u32()? };
     }
-    let remembered = Remembered { kept_from: kept_from.max(1), attempts };
-    Ok(Some((u64::from_le_bytes(array(bytes, 16)), remembered)))
+    Some(Remembered { kept_from: kept_from.max(1), attempts })
 }
 
 #[cfg(test)]

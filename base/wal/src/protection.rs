@@ -16,18 +16,10 @@ pub(crate) enum Protection {
     SpareDirSync,
     /// The sync of the directories above the log's own, until a start has come as far as its position file.
     ParentDirSync,
-    /// The sync of the position before segments below it are given up.
-    PositionSync,
     /// The position is written before segments below it are given up, not after.
     PositionFirst,
-    /// The rename that puts a new position file into place comes after its sync.
-    PositionFileSync,
-    /// The sync of the directory after that rename.
-    PositionDirSync,
     /// What was found at the end of the log is synced before anything builds on it.
     SyncAtOpen,
-    /// The names that were found are synced before anything builds on them.
-    DirSyncAtOpen,
     /// The position that was found is made durable, in a new file, before anything builds on it.
     PositionSyncAtOpen,
     /// The checksum of a segment's header is compared when it comes back.
@@ -38,8 +30,6 @@ pub(crate) enum Protection {
     EntryChecksum,
     /// The checksum of an entry's body is compared when it comes back.
     BodyChecksum,
-    /// The checksum of the position is compared when it comes back.
-    PositionChecksum,
     /// A batch must carry the id and salt of its segment and the sequence that is due.
     IdentityCheck,
     /// A batch must continue the checksum of the batch before it.

@@ -16,7 +16,7 @@ use crate::format::PAGE;
 use crate::limits::unused_bytes_max;
 use crate::log::{Health, Segment, Shared, State, Wal};
 use crate::lost_ranges::LostRanges;
-use crate::position_file::{self, NEW_NAME, PositionFile, Remembered};
+use crate::position_file::{self, PositionFile, Remembered};
 use crate::preparer::SegmentPreparer;
 use crate::protection::{Protection, is_off};
 use crate::quarantine;
@@ -24,7 +24,7 @@ use crate::recovery::segment_files::{Candidate, SegmentFiles};
 use crate::scan::{Found, ScanStart, SegmentScan};
 use crate::writer::{Start, WalWriter};
 use crate::{Position, WalSettings};
-use basics::{ByteSize, Disk, OpenMode, carry_on};
+use basics::{ByteSize, Disk, OpenMode};
 use std::collections::VecDeque;
 use std::fmt;
 use std::io;
@@ -119,9 +119,8 @@ pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Resul
     settings.check()?;
     let dir = &settings.dir;
     make_dir(disk.as_ref(), dir)?;
-    if !is_off(Protection::DirSyncAtOpen) {
-        disk.sync_dir(dir).map_err(WalError::disk("sync", dir))?;
-    }
+    // Writing the position below syncs these names too, but not when that file is lost and the disk is full.
+    disk.sync_dir(dir).map_err(WalError::disk("sync", dir))?;
     let (mut position, remembered) = PositionFile::open(disk.clone(), dir)?;
     let mut files =
         SegmentFiles::read(disk.as_ref(), &settings, remembered.map_or(1, |remembered| remembered.kept_from))?;
@@ -155,7 +154,6 @@ pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Resul
         recovery.quarantined_bytes += segment.file_bytes.load(Ordering::Acquire);
     }
     position.write_if_there_is_room(Remembered { kept_from, ..remembered.unwrap_or(Remembered::NOTHING) })?;
-    carry_on(disk.remove_file(&dir.join(NEW_NAME)), "usually there is none");
 
     let next = recovery.next.0;
     let mut lost = LostRanges::default();
@@ -213,27 +211,7 @@ fn make_dir(disk: &dyn Disk, dir: &Path) -> Result<(), WalError> {
     if position_file::is_among(&listing) || is_off(Protection::ParentDirSync) {
         return Ok(());
     }
-    for above in dir.ancestors().skip(1) {
-        let above = if above.as_os_str().is_empty() { Path::new(".") } else { above };
-        match disk.sync_dir(above) {
-            Ok(()) => {}
-            Err(error) if is_of_others(&error) => break,
-            Err(error) => return Err(WalError::disk("sync", above)(error)),
-        }
-    }
-    Ok(())
-}
-
-/// Tells from a failed sync that the directory was not created here: it cannot be opened, or lies on a file system that
-/// is only read or knows no syncs of directories.
-fn is_of_others(error: &io::Error) -> bool {
-    matches!(
-        error.kind(),
-        io::ErrorKind::PermissionDenied
-            | io::ErrorKind::InvalidInput
-            | io::ErrorKind::Unsupported
-            | io::ErrorKind::ReadOnlyFilesystem
-    )
+    Ok(basics::sync_ancestors(disk, dir)?)
 }
 
 /// Where the log begins. Each header knows a position that was durable when the segment was begun, so that an old or

@@ -8,15 +8,14 @@
 //! Start at [`ViewStore::save`].
 
 use crate::limits::{VIEW_NAME_CHARS_MAX, VIEW_PATH_BYTES_MAX, VIEWS_BYTES_MAX, VIEWS_PER_TENANT_MAX};
-use basics::{Disk, ErrorClass, OpenMode, TenantName, error_chain};
+use basics::{ByteReader, Disk, ErrorClass, StateError, StateFormat, StateLayout, TenantName, error_chain};
 use std::collections::BTreeMap;
-use std::io::{self, IoSlice};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-const MAGIC: &[u8; 8] = b"OTRVIEWS";
-const VERSION: u32 = 1;
-const CHECKSUM_BYTES: usize = 4;
+const FORMAT: StateFormat =
+    StateFormat { magic: *b"OTRVIEWS", version: 2, bytes_max: VIEWS_BYTES_MAX as u64, layout: StateLayout::Single };
 /// Where the page lives.
 const PAGE: &str = "/ui/";
 
@@ -104,9 +103,18 @@ impl ViewError {
             ViewError::Disk { .. } => ErrorClass::Unavailable,
         }
     }
+}
 
-    fn disk(action: &'static str) -> impl FnOnce(io::Error) -> ViewError {
-        move |source| ViewError::Disk { action, source: Arc::new(source) }
+/// Leaves the path out, since callers of the API see these errors.
+impl From<StateError> for ViewError {
+    fn from(error: StateError) -> ViewError {
+        match error {
+            StateError::Disk { action, source, .. } => ViewError::Disk { action, source: Arc::new(source) },
+            StateError::Damaged { reason, .. } => ViewError::Unreadable(reason),
+            StateError::OtherVersion { version, .. } => {
+                ViewError::Unreadable(format!("this program does not read format {version}"))
+            }
+        }
     }
 }
 
@@ -184,26 +192,9 @@ impl ViewStore {
         if bytes.len() > VIEWS_BYTES_MAX {
             return Err(ViewError::Full);
         }
-        self.write(&bytes)?;
+        FORMAT.write(&*self.disk, &self.path, &[&bytes])?;
         *self.lock() = Ok(Arc::new(all));
         Ok(changed)
-    }
-
-    /// Writes a new file, syncs it, renames it over the old one, syncs the directory.
-    fn write(&self, bytes: &[u8]) -> Result<(), ViewError> {
-        let temporary = self.path.with_extension("new");
-        match self.disk.remove_file(&temporary) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                return Err(ViewError::disk("clear the way for")(error));
-            }
-            Ok(()) | Err(_) => {}
-        }
-        let file = self.disk.open(&temporary, OpenMode::CreateNew).map_err(ViewError::disk("create"))?;
-        file.write_all_at(&mut [IoSlice::new(bytes)], 0).map_err(ViewError::disk("write"))?;
-        file.sync_data().map_err(ViewError::disk("sync"))?;
-        self.disk.rename(&temporary, &self.path).map_err(ViewError::disk("rename"))?;
-        let dir = self.path.parent().unwrap_or(Path::new("."));
-        self.disk.sync_dir(dir).map_err(ViewError::disk("sync the directory of"))
     }
 
     fn all(&self) -> Result<Arc<AllViews>, ViewError> {
@@ -216,25 +207,12 @@ impl ViewStore {
 }
 
 fn read_file(disk: &dyn Disk, path: &Path) -> Result<AllViews, ViewError> {
-    let file = match disk.open(path, OpenMode::Read) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(AllViews::new()),
-        Err(error) => return Err(ViewError::disk("open")(error)),
-    };
-    let length = usize::try_from(file.len().map_err(ViewError::disk("measure"))?).unwrap_or(usize::MAX);
-    if length > VIEWS_BYTES_MAX {
-        return Err(ViewError::Unreadable(format!("{length} bytes are more than {VIEWS_BYTES_MAX}")));
-    }
-    let mut bytes = vec![0; length];
-    file.read_exact_at(&mut bytes, 0).map_err(ViewError::disk("read"))?;
-    parse(&bytes)
+    FORMAT.read(disk, path)?.map_or(Ok(AllViews::new()), |bytes| parse(&bytes))
 }
 
 fn render(all: &AllViews) -> Vec<u8> {
     let mut bytes = Vec::new();
     let count = all.values().map(BTreeMap::len).sum::<usize>();
-    bytes.extend_from_slice(MAGIC);
-    bytes.extend_from_slice(&VERSION.to_le_bytes());
     bytes.extend_from_slice(&u32::try_from(count).expect("all views fit into VIEWS_BYTES_MAX").to_le_bytes());
     for (tenant, views) in all {
         for (name, path) in views {
@@ -245,28 +223,16 @@ fn render(all: &AllViews) -> Vec<u8> {
             }
         }
     }
-    let checksum = crc32c::crc32c(&bytes);
-    bytes.extend_from_slice(&checksum.to_le_bytes());
     bytes
 }
 
 fn parse(bytes: &[u8]) -> Result<AllViews, ViewError> {
     let damaged = |what: &str| ViewError::Unreadable(what.to_owned());
-    let (content, checksum) =
-        bytes.split_last_chunk::<CHECKSUM_BYTES>().ok_or_else(|| damaged("the file is cut short"))?;
-    let mut rest = content.strip_prefix(MAGIC).ok_or_else(|| damaged("the file does not begin with OTRVIEWS"))?;
-    let version = take_u32(&mut rest).ok_or_else(|| damaged("the file is cut short"))?;
-    if version > VERSION {
-        return Err(ViewError::Unreadable(format!("version {version} is newer than this program understands")));
-    }
-    let (expected, found) = (u32::from_le_bytes(*checksum), crc32c::crc32c(content));
-    if found != expected {
-        return Err(ViewError::Unreadable(format!("the checksum is {found:08x} where {expected:08x} was written")));
-    }
-    let count = take_u32(&mut rest).ok_or_else(|| damaged("the file is cut short"))?;
+    let mut input = ByteReader(bytes);
+    let count = input.u32().ok_or_else(|| damaged("the file is cut short"))?;
     let mut all = AllViews::new();
     for _ in 0..count {
-        let mut next = || take_text(&mut rest).ok_or_else(|| damaged("an entry is cut short or no text"));
+        let mut next = || input.text().ok_or_else(|| damaged("an entry is cut short or no text"));
         let (tenant, name, path) = (next()?, next()?, next()?);
         let tenant = match tenant {
             "_self" => TenantName::self_tenant(),
@@ -278,20 +244,7 @@ fn parse(bytes: &[u8]) -> Result<AllViews, ViewError> {
             return Err(damaged("a name stands twice"));
         }
     }
-    if rest.is_empty() { Ok(all) } else { Err(damaged("bytes follow the last entry")) }
-}
-
-fn take_u32(rest: &mut &[u8]) -> Option<u32> {
-    let (number, after) = rest.split_first_chunk::<4>()?;
-    *rest = after;
-    Some(u32::from_le_bytes(*number))
-}
-
-fn take_text<'a>(rest: &mut &'a [u8]) -> Option<&'a str> {
-    let (length, after) = rest.split_first_chunk::<2>()?;
-    let (text, after) = after.split_at_checked(usize::from(u16::from_le_bytes(*length)))?;
-    *rest = after;
-    std::str::from_utf8(text).ok()
+    if input.0.is_empty() { Ok(all) } else { Err(damaged("bytes follow the last entry")) }
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 
 /// For `explain`: what was passed over and why, and what was read.
 pub(crate) fn render(work: &Work) -> Json {
-    let Work { parts, parts_outside, parts_without_words, groups, groups_outside, groups_without_words, .. } = *work;
+    let Work { parts, parts_outside, groups, groups_outside, groups_without_words, .. } = *work;
     let behind =
         groups.saturating_sub(groups_outside + groups_without_words + work.groups_counted + work.groups_opened);
     json!({
@@ -13,7 +13,6 @@ pub(crate) fn render(work: &Work) -> Json {
         "parts": {
             "all": parts,
             "skipped_by_time": parts_outside,
-            "skipped_by_words": parts_without_words,
         },
         "row_groups": {
             "all": groups,

@@ -183,6 +183,11 @@ impl QueryGuard {
         !self.is_cancelled()
     }
 
+    /// Memory that can be reserved at the moment.
+    pub fn free_bytes(&self) -> u64 {
+        self.memory.free_bytes()
+    }
+
     /// Reserves memory for an answer.
     pub fn reserve(&self, bytes: u64) -> Result<Reservation, Stop> {
         self.memory.try_reserve(bytes).ok_or(Stop::OUT_OF_MEMORY)

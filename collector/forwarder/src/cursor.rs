@@ -3,12 +3,13 @@
 //! Always true: a position that cannot be read or cannot be right makes the destination begin with the oldest request of the log. That
 //! sends some requests twice and loses none. Only a destination without a file is new, and begins with what comes now.
 
-use basics::{Disk, Found, StateFile, error_chain};
+use basics::{Disk, StateFile, StateFormat, StateLayout, error_chain, sync_ancestors};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-const MAGIC: [u8; 8] = *b"ORFWDPOS";
+const FORMAT: StateFormat =
+    StateFormat { magic: *b"ORFWDPOS", version: 1, bytes_max: 8, layout: StateLayout::Mirrored { spare_bytes: 0 } };
 
 /// Where the log begins and ends.
 #[derive(Debug, Clone, Copy)]
@@ -19,8 +20,9 @@ pub(crate) struct LogRange {
 
 /// A position of the write-ahead log.
 pub(crate) struct Cursor {
-    /// None where the file cannot even be opened.
-    file: Option<StateFile>,
+    disk: Arc<dyn Disk>,
+    dir: PathBuf,
+    file: StateFile,
     position: u64,
     saved: Option<u64>,
 }
@@ -36,22 +38,19 @@ impl Cursor {
             );
             log.first
         };
-        let (file, position) = match StateFile::open(disk, path, MAGIC) {
-            Ok((file, Found::Nothing)) => (Some(file), log.next),
-            Ok((file, Found::Damaged)) => (Some(file), begin_again("the file is damaged")),
-            Ok((file, Found::State(state))) => {
-                let position = <[u8; 8]>::try_from(state.as_slice()).map(u64::from_le_bytes);
-                let position = match position {
-                    Ok(position) if position <= log.next => position,
-                    // The data directory, or the log alone, was put back to an earlier state.
-                    Ok(_) => begin_again("it lies behind the end of the log"),
-                    Err(_) => begin_again("the file holds no position"),
-                };
-                (Some(file), position)
-            }
-            Err(error) => (None, begin_again(&error_chain(&error))),
+        let mut file = StateFile::new(disk.clone(), path.to_owned(), FORMAT);
+        let position = match file.read() {
+            Ok(None) => log.next,
+            Ok(Some(state)) => match state.try_into().map(u64::from_le_bytes) {
+                Ok(position) if position <= log.next => position,
+                // The data directory, or the log alone, was put back to an earlier state.
+                Ok(_) => begin_again("it lies behind the end of the log"),
+                Err(_) => begin_again("the file holds no position"),
+            },
+            Err(error) => begin_again(&error_chain(&error)),
         };
-        Cursor { file, position, saved: None }
+        let dir = path.parent().unwrap_or(Path::new(".")).to_owned();
+        Cursor { disk, dir, file, position, saved: None }
     }
 
     pub(crate) fn position(&self) -> u64 {
@@ -67,8 +66,11 @@ impl Cursor {
         if self.saved == Some(self.position) {
             return Ok(());
         }
-        let file = self.file.as_mut().ok_or_else(|| io::Error::other("its file could not be opened at the start"))?;
-        file.write(&self.position.to_le_bytes())?;
+        if self.saved.is_none() {
+            self.disk.create_dir_all(&self.dir)?;
+            sync_ancestors(&*self.disk, &self.dir).map_err(io::Error::other)?;
+        }
+        self.file.write(&self.position.to_le_bytes()).map_err(io::Error::other)?;
         self.saved = Some(self.position);
         Ok(())
     }

@@ -11,7 +11,7 @@ use crate::limits::{
 use crate::log_view::LogView;
 use crate::pace::{Pacer, StoreState};
 use crate::quota::{Cost, Quotas};
-use crate::retries::{Done, Known, RequestKey, Retries, RetriesError, RetriesFile, Standing, Waiter};
+use crate::retries::{Done, Known, RequestKey, Retries, RetriesFile, Standing, Waiter};
 use crate::store_queue::{Doubt, Pending, StoreQueue};
 use crate::tenant_directory::TenantDirectory;
 use basics::{Clock, Disk, MemoryBudget, Reservation, TenantId, Timestamp, error_chain};
@@ -158,7 +158,7 @@ impl Ingest {
     pub fn remembering_retries(mut self, disk: Arc<dyn Disk>, dir: &Path) -> Ingest {
         let file = RetriesFile::in_dir(disk, dir, self.signal);
         if let Err(error) = file.load(&self.retries) {
-            tracing::warn!(error = %error_chain(&error), "requests of before the start are not known");
+            tracing::warn!(error = %error_chain(&error), "requests that are repeated from before the start may be stored twice");
         }
         self.retries_file = Some(file);
         self
@@ -176,7 +176,7 @@ impl Ingest {
     }
 
     /// Writes down what retries are known by whose entries stand before `trimmed`. Call before the log is trimmed.
-    pub fn save_retries(&self, trimmed: u64) -> Result<(), RetriesError> {
+    pub fn save_retries(&self, trimmed: u64) -> Result<(), basics::StateError> {
         self.retries_file.as_ref().map_or(Ok(()), |file| file.save(&self.retries, trimmed, self.clock.now()))
     }
 
@@ -197,8 +197,9 @@ impl Ingest {
     }
 
     /// How long a request of `bytes` waits before it is handed in, so that the wait for the disk is shared out among all senders.
-    pub fn turn_of(&self, bytes: u64) -> Duration {
-        let Some(Pace { store, head_bytes, pacer }) = &self.pace else { return Duration::ZERO };
+    /// `None` for a small request of a tenant that sends little: it does not wait even while the store is behind.
+    pub fn turn_of(&self, tenant: TenantId, bytes: u64) -> Option<Duration> {
+        let Some(Pace { store, head_bytes, pacer }) = &self.pace else { return Some(Duration::ZERO) };
         // Sizes of heads are far below what a double counts exactly.
         let counted = |bytes: u64| bytes as f64;
         let state = StoreState {
@@ -207,7 +208,9 @@ impl Ingest {
             head_bytes: counted(store.parts().active_stats().memory_bytes),
             head_bytes_max: counted(*head_bytes),
         };
-        pacer.wait(bytes, state, self.clock.monotonic())
+        let now = self.clock.monotonic();
+        let wait = pacer.wait(bytes, state, now);
+        (!pacer.exempts((tenant, bytes), *head_bytes, now)).then_some(wait)
     }
 
     /// Counts a request that waited in vain for the store.

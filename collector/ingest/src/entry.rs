@@ -19,9 +19,9 @@ pub fn entry_kind(signal: Telemetry) -> u8 {
 }
 
 const VERSION: u8 = 2;
-/// What all versions begin with.
+/// The fields before the length of the message.
 const HEADER_BYTES: usize = 32;
-/// The length of the message, which follows from version 2 on.
+/// The length of the message.
 const LENGTH_BYTES: usize = 4;
 /// A record has no time of its own.
 const FLAG_UNTIMED: u8 = 1;
@@ -58,8 +58,8 @@ pub struct IngestEntry {
 /// Why an entry cannot be read although its checksum is right.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
-    /// Written by a newer program.
-    #[error("the entry has version {0}, which is newer than this program understands")]
+    /// Written by another version of the program.
+    #[error("the entry has version {0}, which this program does not read")]
     TooNew(u8),
     /// A bug of the program that wrote it.
     #[error("the entry is malformed: {0}")]
@@ -96,7 +96,7 @@ impl IngestEntry {
         let (header, rest) = entry.split_first_chunk::<HEADER_BYTES>().ok_or(cut_short.clone())?;
         let mut header = Cursor(header);
         let version = header.byte();
-        if version == 0 || version > VERSION {
+        if version != VERSION {
             return Err(EntryError::TooNew(version));
         }
         let format = format_of(header.byte()).ok_or(EntryError::Malformed("unknown format"))?;
@@ -110,13 +110,8 @@ impl IngestEntry {
         if count > received {
             return Err(EntryError::Malformed("more rejections than records"));
         }
-        let (message_bytes, rest) = match version {
-            1 => (0, rest),
-            _ => {
-                let (length, rest) = rest.split_first_chunk::<LENGTH_BYTES>().ok_or(cut_short.clone())?;
-                (usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX), rest)
-            }
-        };
+        let (length, rest) = rest.split_first_chunk::<LENGTH_BYTES>().ok_or(cut_short.clone())?;
+        let message_bytes = usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX);
         let rejections_bytes = usize::try_from(count).ok().and_then(|count| count.checked_mul(REJECTION_BYTES));
         let (rejections, rest) =
             rejections_bytes.and_then(|length| rest.split_at_checked(length)).ok_or(cut_short.clone())?;
@@ -135,9 +130,8 @@ impl IngestEntry {
             head_bytes,
             rejections,
             message: message.to_owned(),
-            // Of version 1 nobody knows, and what is no retry is stored.
-            has_untimed: version == 1 || flags & FLAG_UNTIMED != 0,
-            is_doubtful: version != 1 && flags & FLAG_DOUBTFUL != 0,
+            has_untimed: flags & FLAG_UNTIMED != 0,
+            is_doubtful: flags & FLAG_DOUBTFUL != 0,
         };
         Ok((entry, request))
     }
@@ -202,8 +196,6 @@ fn coding_of(code: u8) -> Option<Coding> {
 /// A code is never given to another reason: it stands in logs that later versions read.
 fn reason_code(reason: RejectReason) -> u8 {
     match reason {
-        RejectReason::BadTraceId => 1,
-        RejectReason::BadSpanId => 2,
         RejectReason::TooDeep => 3,
         RejectReason::RecordTooLarge => 4,
         RejectReason::TooManyAttributes => 5,

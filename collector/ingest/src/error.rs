@@ -118,6 +118,7 @@ fn reason_for_sender(error: &WalError) -> String {
         | WalError::Disk { .. }
         | WalError::Lost { .. }
         | WalError::TooNew { .. }
+        | WalError::State(_)
         | WalError::Settings(_) => "the disk of the write-ahead log fails; try again".to_owned(),
     }
 }
@@ -136,6 +137,7 @@ fn refuse_reason_of(error: &WalError) -> RefuseReason {
         | WalError::Disk { .. }
         | WalError::Lost { .. }
         | WalError::TooNew { .. }
+        | WalError::State(_)
         | WalError::Settings(_) => RefuseReason::ReadOnly,
     }
 }

@@ -47,7 +47,6 @@ pub use log_view::LogView;
 pub use model::{Signal, Telemetry};
 pub use quota::{Allowance, OverQuota, Quota, QuotaSettings};
 pub use refused_requests::{RefusedLine, RefusedRequest, RefusedRequests};
-pub use retries::RetriesError;
 pub use tenant_directory::{TenantDirectory, TenantDirectoryError};
 pub use writer::{ReplayReport, StoreWriter};
 

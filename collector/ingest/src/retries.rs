@@ -16,7 +16,7 @@
 mod file;
 
 pub(crate) use file::RetriesFile;
-pub use file::{RetriesError, fuzz_retries};
+pub use file::fuzz_retries;
 
 use crate::admission::Receipt;
 use crate::error::IngestError;

@@ -186,9 +186,12 @@ impl SeriesSource for SeriesSnapshot {
             };
             for group in 0..finder.groups() {
                 watch.worked(0)?;
-                if let Err(error) = finder.find(group, &mut found) {
-                    self.miss_part(part, &error)?;
-                    break;
+                match finder.find(group, &mut found, &|bytes| watch.worked(bytes)) {
+                    Ok(searched) => searched?,
+                    Err(error) => {
+                        self.miss_part(part, &error)?;
+                        break;
+                    }
                 }
                 // Before they are.
                 hold(watch, found.len())?;

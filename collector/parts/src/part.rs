@@ -27,7 +27,6 @@ mod group;
 mod group_facts;
 pub(crate) mod index_file;
 pub(crate) mod keeper;
-mod known_words;
 mod left_out;
 mod list_column;
 mod merge_parts;

@@ -543,7 +543,7 @@ fn entry_of(id: PartId, tenant: TenantId, day: i32, written: &WrittenPart) -> Pa
 
 /// See [`PartStore::reached`].
 fn reached(state: &ManifestState) -> u64 {
-    let hidden = state.tombstones().filter_map(|tombstone| tombstone.file).map(|file| file.settled_at);
+    let hidden = state.tombstones().map(|tombstone| tombstone.settled_at);
     hidden.chain([state.sealed()]).max().unwrap_or(0)
 }
 

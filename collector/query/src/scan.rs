@@ -153,7 +153,7 @@ impl Scan {
         guard: &QueryGuard,
         run: impl Fn(Worker<'_>) -> Result<T, QueryError> + Sync,
     ) -> Result<Vec<T>, QueryError> {
-        let workers = guard.workers(self.sources.workers_wanted(guard.groups_per_worker()));
+        let workers = guard.workers(self.sources.workers_wanted(guard));
         let guards = guard.for_workers(workers.count());
         if let [guard] = &guards[..] {
             return Ok(vec![run(self.own_worker(guard))?]);

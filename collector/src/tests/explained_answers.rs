@@ -122,8 +122,7 @@ async fn an_explanation_says_what_was_passed_over_and_what_was_read() {
     // A word with a digit stands in no shape: the words of the parts tell that nothing has it.
     let answer = get(&house, &explained("trace77xyz")).await;
     let explain = &answer["explain"];
-    let skipped = explain["parts"]["skipped_by_words"].as_u64().unwrap()
-        + explain["row_groups"]["skipped_by_words"].as_u64().unwrap();
+    let skipped = explain["row_groups"]["skipped_by_words"].as_u64().unwrap();
     assert_eq!((skipped, &explain["row_groups"]["read"]), (2, &json!(0)), "{explain}");
     // A word that stands in no shape of a part needs none of its texts.
     let answer = get(&house, &explained("unheard")).await;

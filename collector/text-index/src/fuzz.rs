@@ -1,6 +1,6 @@
 //! Entry points for fuzzing: any stored bytes are safe to read, and any text is safe to split.
 
-use crate::{LetterTrigrams, Needle, ShapeForms, ShapeIndex, ShapeMatcher, ShapeText, Splitter, WordBloom, WordSet};
+use crate::{LetterTrigrams, Needle, ShapeForms, ShapeIndex, ShapeMatcher, ShapeText, Splitter, WordSet};
 
 /// Reads any bytes as stored shapes, once as they are and once with checksums that fit, so that what lies behind the
 /// checksums is reached.
@@ -33,13 +33,8 @@ fn read_shapes(bytes: Vec<u8>) {
     }
 }
 
-/// Reads any bytes as a bloom, as a set of words, as trigrams and as forms of variables.
-pub fn word_bloom(data: &[u8]) {
-    if let Ok(bloom) = WordBloom::read(data) {
-        let mut again = Vec::new();
-        bloom.write_to(&mut again);
-        assert_eq!(again, data, "a bloom that can be read is written alike");
-    }
+/// Reads any bytes as a set of words, as trigrams and as forms of variables.
+pub fn word_set(data: &[u8]) {
     let mut mended = data.to_vec();
     crate::word_set::mend_checksum(&mut mended);
     if let Ok(set) = WordSet::read(mended) {

@@ -15,7 +15,7 @@
 //!
 //! A text is split into its *shape* and its *variables* ([`Splitter`]). Shapes are few and are indexed as texts
 //! ([`ShapeTable`], [`ShapeIndex`]); variables are many and leave only their words in a set per row group
-//! ([`WordSet`], older parts: [`WordBloom`]), their letters in a small bitmap ([`LetterTrigrams`]), and for each shape of a part what its variables have
+//! ([`WordSet`]), their letters in a small bitmap ([`LetterTrigrams`]), and for each shape of a part what its variables have
 //! in common ([`ShapeForms`]). [`ShapeMatcher`] is the rule that brings all of it together.
 //!
 //! No record, field or query syntax is known here, and any text and any needle are valid. Stored forms are read from
@@ -41,7 +41,6 @@ mod shape_table;
 mod shape_text;
 mod splitter;
 mod variable_form;
-mod word_bloom;
 mod word_index;
 mod word_keys;
 mod word_set;
@@ -61,7 +60,6 @@ pub use shape_table::{ShapeTable, SortedShapes};
 pub use shape_text::{ShapePiece, ShapeText};
 pub use splitter::{PLACEHOLDER, SPLITTER_VERSION, Split, Splitter};
 pub use variable_form::{CharacterSet, VariableForm};
-pub use word_bloom::WordBloom;
 pub use word_keys::{
     for_each_key_in_variables, for_each_word_key, for_each_word_key_as_written, key_of_plain_word, required_word_keys,
 };

@@ -9,8 +9,6 @@ pub(crate) const IN_PLACE_NEEDLE_BYTES_MAX: usize = 64;
 /// the text repeats.
 pub(crate) const RESTARTS_MAX: usize = 32;
 
-/// Largest word bloom that is read: that of an older part.
-pub const BLOOM_BYTES_MAX: usize = 4 << 20;
 /// Largest set of words of a row group. One that would need more has none, and counts as holding every word.
 pub const WORD_SET_BYTES_MAX: usize = 1 << 20;
 /// Of so many absent words, one is let through by the words of a row group's messages.

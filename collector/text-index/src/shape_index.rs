@@ -138,8 +138,7 @@ impl ShapeIndex {
     /// The only shapes that are worth a look, as far as the index of words can tell.
     fn candidates(&self, matcher: &ShapeMatcher) -> Result<Option<Vec<u32>>, StoredError> {
         let wanted = matcher.words();
-        let is_of_use = !wanted.is_empty() && (self.layout.knows_escapes || !matcher.looks_behind_escapes());
-        let Some(place) = self.layout.words.as_ref().filter(|_| is_of_use) else { return Ok(None) };
+        let Some(place) = self.layout.words.as_ref().filter(|_| !wanted.is_empty()) else { return Ok(None) };
         let words = match self.words.get() {
             Some(words) => words,
             None => {

@@ -35,12 +35,7 @@ pub(crate) fn told(explained: &Value, scanned: u64, took_ms: f64) -> String {
     };
     line(format_args!("{scanned} records were tested in {took_ms:.1} ms"));
     line(format_args!("in memory: {} batches, all looked at", explained["batches_in_memory"].as_u64().unwrap_or(0)));
-    line(format_args!(
-        "on disk: {} parts, {} passed over by their times, {} by their words",
-        parts("all"),
-        parts("skipped_by_time"),
-        parts("skipped_by_words")
-    ));
+    line(format_args!("on disk: {} parts, {} passed over by their times", parts("all"), parts("skipped_by_time")));
     line(format_args!(
         "row groups of the others: {}, {} passed over by their times, {} by their words, {} counted in advance, {} not reached",
         groups("all"),

@@ -71,7 +71,7 @@ pub enum QueueError {
         reason: &'static str,
     },
     /// Written by a newer program.
-    #[error("{} has format {version}, which needs a newer program", path.display())]
+    #[error("{} has format {version}, which this program does not read; use the version that wrote it", path.display())]
     TooNew {
         /// The file.
         path: PathBuf,

@@ -92,3 +92,12 @@ fn one_holder_of_two_overlapping_shares_leaves_room_in_both() {
     }
     assert!(kinds.iter().all(|kind| kind.fair_share().try_reserve(20).is_some()), "beside {} bytes", held.len());
 }
+
+#[test]
+fn optional_memory_stays_out_of_the_spared_part_and_its_lack_is_no_refusal() {
+    let share = MemoryBudget::new(800).fair_share().share(u64::MAX);
+    let mut held = share.try_reserve(100).unwrap();
+    assert_eq!(share.free_bytes(), 600);
+    assert!(!held.grow_if_free_to(701) && held.grow_if_free_to(700));
+    assert_eq!(share.refused_bytes(), 0);
+}

@@ -116,30 +116,6 @@ pub(crate) fn nearest<'a>(wrong: &str, allowed: impl Iterator<Item = &'a str>) -
     let wrong = wrong.to_lowercase();
     let is_longer_form =
         |word: &str| word.len() > 2 && wrong.len() > 2 && (wrong.starts_with(word) || word.starts_with(&wrong));
-    let ranked = allowed.map(|word| (if is_longer_form(word) { 1 } else { distance(&wrong, word) }, word));
+    let ranked = allowed.map(|word| (if is_longer_form(word) { 1 } else { strsim::osa_distance(&wrong, word) }, word));
     ranked.filter(|(distance, _)| *distance <= budget).min().map(|(_, word)| word)
-}
-
-/// Insertions, deletions, replacements and swaps of neighbours that lead from one word to the other.
-// Quadratic in the lengths; keys are short, and a longer text than 64 is nobody's typing mistake.
-fn distance(left: &str, right: &str) -> usize {
-    let left: Vec<char> = left.chars().collect();
-    let right: Vec<char> = right.chars().collect();
-    if left.len() > 64 || right.len() > 64 {
-        return usize::MAX;
-    }
-    let mut rows: Vec<Vec<usize>> = vec![(0..=right.len()).collect()];
-    for (i, from) in left.iter().enumerate() {
-        let mut row = vec![i + 1];
-        for (j, to) in right.iter().enumerate() {
-            let mut best = (rows[i][j] + usize::from(from != to)).min(rows[i][j + 1] + 1).min(row[j] + 1);
-            let is_swap = i > 0 && j > 0 && left[i - 1] == *to && left[i] == right[j - 1];
-            if is_swap {
-                best = best.min(rows[i - 1][j - 1] + 1);
-            }
-            row.push(best);
-        }
-        rows.push(row);
-    }
-    rows[left.len()][right.len()]
 }

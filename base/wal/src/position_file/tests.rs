@@ -1,4 +1,4 @@
-use super::{Attempts, PositionFile, Remembered, SLOT_USED, Verdict, decode, encode};
+use super::{Attempts, PositionFile, Remembered, Verdict, decode, encode};
 use crate::limits::ATTEMPTS_KEPT_MAX;
 use basics::Disk;
 use std::path::Path;
@@ -6,6 +6,8 @@ use std::sync::Arc;
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 
 const DIR: &str = "log";
+/// A slot is written, and its header and state are read back.
+const CALLS_BEFORE_SYNC: usize = 3;
 const FILE: &str = "log/position";
 
 fn kept_from(position: u64) -> Remembered {
@@ -18,36 +20,17 @@ fn open(disk: &FaultyDisk) -> (PositionFile, Option<Remembered>) {
     PositionFile::open(Arc::new(disk.clone()), Path::new(DIR)).unwrap()
 }
 
-fn slot(remembered: Remembered) -> [u8; SLOT_USED] {
-    let page = encode(5, remembered);
-    page[..SLOT_USED].try_into().unwrap()
-}
-
-#[test]
-fn a_slot_is_read_as_it_was_written_and_a_damaged_one_is_none() {
-    let mut remembered = kept_from(77);
-    remembered.attempts[0] = Attempts { segment_id: 9, count: 2 };
-    remembered.attempts[7] = Attempts { segment_id: 4, count: 3 };
-    let bytes = slot(remembered);
-    assert_eq!(decode(&bytes, Path::new(FILE)).unwrap(), Some((5, remembered)));
-    for bit in 0..SLOT_USED * 8 {
-        let mut flipped = bytes;
-        flipped[bit / 8] ^= 1 << (bit % 8);
-        assert_eq!(decode(&flipped, Path::new(FILE)).unwrap(), None, "bit {bit}");
-    }
-}
-
 /// The bytes of docs/formats/wal.md, spelled out.
 #[test]
-fn a_slot_is_laid_out_as_drawn() {
+fn the_state_is_laid_out_as_drawn() {
     let mut remembered = kept_from(0x0102);
     remembered.attempts[1] = Attempts { segment_id: 0x0304, count: 2 };
-    let mut want = b"ORWALPOS\x01\0\x01\0\0\0\0\0\x05\0\0\0\0\0\0\0\x02\x01\0\0\0\0\0\0".to_vec();
-    want.extend([0; 16]);
-    want.extend(b"\x04\x03\0\0\0\0\0\0\x02\0\0\0\0\0\0\0");
-    want.resize(SLOT_USED - 4, 0);
-    want.extend(crc32c::crc32c(&want).to_le_bytes());
-    assert_eq!(slot(remembered).as_slice(), want);
+    let mut want = b"\x02\x01\0\0\0\0\0\0".to_vec();
+    want.extend([0; 12]);
+    want.extend(b"\x04\x03\0\0\0\0\0\0\x02\0\0\0");
+    want.resize(104, 0);
+    assert_eq!(encode(remembered), want);
+    assert_eq!(decode(&want), Some(remembered));
 }
 
 #[test]
@@ -95,7 +78,7 @@ fn after_a_failed_sync_the_file_is_replaced() {
     let disk = FaultyDisk::new(0);
     let (mut position, _) = open(&disk);
     position.write(kept_from(2)).unwrap();
-    disk.fail_at(disk.call_count() + 1, Fault::LyingSync);
+    disk.fail_at(disk.call_count() + CALLS_BEFORE_SYNC, Fault::LyingSync);
     assert!(position.write(kept_from(3)).is_err());
     assert_eq!(position.remembered(), kept_from(2));
     position.write(kept_from(4)).unwrap();
@@ -109,7 +92,7 @@ fn a_start_makes_what_it_found_durable_in_a_new_file() {
     let disk = FaultyDisk::new(0);
     let (mut position, _) = open(&disk);
     position.write(kept_from(2)).unwrap();
-    disk.fail_at(disk.call_count() + 1, Fault::LyingSync);
+    disk.fail_at(disk.call_count() + CALLS_BEFORE_SYNC, Fault::LyingSync);
     assert!(position.write(kept_from(3)).is_err());
     disk.start_again();
     let (mut position, found) = open(&disk);
@@ -127,7 +110,7 @@ fn a_start_on_a_full_disk_makes_do_with_the_old_file() {
     let disk = FaultyDisk::new(0);
     let (mut position, _) = open(&disk);
     position.write(kept_from(2)).unwrap();
-    disk.fail_at(disk.call_count() + 1, Fault::StopBefore);
+    disk.fail_at(disk.call_count() + CALLS_BEFORE_SYNC, Fault::StopBefore);
     assert!(position.write(kept_from(3)).is_err());
     disk.start_again();
     disk.set_capacity(Some(8192));
@@ -182,4 +165,15 @@ fn of_too_many_troubled_segments_the_oldest_is_tried_again() {
     }
     assert!(matches!(remembered.replay_comes_to(count, None), Verdict::PassOver(_)));
     assert!(matches!(remembered.replay_comes_to(1, None), Verdict::Read(_)));
+}
+
+#[test]
+fn the_position_of_another_version_stops_the_start_and_is_left_as_it_is() {
+    let disk = FaultyDisk::new(0);
+    let mut slot = b"ORWALPOS\x01".to_vec();
+    slot.resize(4096, 0);
+    disk.put(Path::new(FILE), &slot.repeat(2));
+    let error = PositionFile::open(Arc::new(disk.clone()), Path::new(DIR)).err().unwrap();
+    assert!(error.to_string().starts_with("log/position has format 1 and"), "{error}");
+    assert_eq!(disk.bytes_of(Path::new(FILE)), slot.repeat(2));
 }

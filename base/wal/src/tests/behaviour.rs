@@ -244,8 +244,8 @@ fn a_start_removes_what_is_not_worth_keeping() {
     for number in 0..6 {
         log.add(number, 9_000);
     }
-    // Trimmed, and the process ended before it removed anything.
-    log.disk.fail_at(log.disk.call_count() + 3, Fault::StopBefore);
+    // Trimmed, and the process ended before it removed anything. Each of the position's two slots takes four calls.
+    log.disk.fail_at(log.disk.call_count() + 8, Fault::StopBefore);
     log.opened.wal.trim(Position(6)).unwrap();
     assert!(log.disk.is_stopped());
     assert_eq!(log.files().len(), 6);

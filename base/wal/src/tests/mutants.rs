@@ -4,7 +4,7 @@
 //! other.
 
 use super::witness::Verdict;
-use super::{flips, quarantine, replay_guard, splices, stops, trims, troubles};
+use super::{flips, quarantine, replay_guard, splices, stops, troubles};
 use crate::protection::{Protection, without};
 use testkit::faulty_disk::Fault;
 
@@ -60,18 +60,13 @@ mutants! {
     DirSync, without_the_sync_of_the_directory_a_segment_is_lost, stops::power_cuts;
     SpareDirSync, without_the_sync_of_the_directory_a_prepared_segment_is_lost, stops::power_cuts;
     ParentDirSync, without_the_sync_of_the_parents_the_log_is_lost, stops::power_cuts;
-    PositionSync, without_the_sync_of_the_position_what_was_forgotten_comes_back, stops::power_cuts;
     PositionFirst, when_the_position_is_written_last_a_trim_that_failed_has_forgotten, failed_writes_and_syncs;
-    PositionFileSync, without_the_sync_of_a_new_position_file_the_position_is_lost, stops::power_cuts;
-    PositionDirSync, without_the_sync_of_the_directory_a_new_position_file_is_lost, trims::hindered_trims;
     SyncAtOpen, without_a_sync_at_the_start_entries_that_were_replayed_are_lost, stops::kills;
-    DirSyncAtOpen, without_a_sync_of_names_at_the_start_a_spare_is_lost_with_its_entries, stops::kills;
     PositionSyncAtOpen, without_a_sync_of_the_position_at_the_start_it_goes_back, stops::kills;
     SegmentChecksum, without_the_checksum_of_a_segment_a_flip_in_its_header_is_believed, flips::flips;
     BatchChecksum, without_the_checksum_of_a_batch_a_flip_goes_unnoticed, flips::flips_in_a_batch;
     EntryChecksum, without_the_checksum_of_an_entry_its_kind_is_served_wrong, flips::flips;
     BodyChecksum, without_the_checksum_of_a_body_it_is_served_wrong, flips::flips;
-    PositionChecksum, without_the_checksum_of_the_position_a_flip_in_it_is_believed, flips::flips;
     IdentityCheck, without_the_check_of_identity_a_recycled_file_brings_its_past_back, stops::power_cuts;
     ChainCheck, without_the_chain_another_history_is_served, splices::splice;
     SyncFailure, when_a_failed_sync_is_tried_again_entries_are_lost, lost_syncs;

@@ -1,3 +1,5 @@
+#![expect(clippy::disallowed_methods, reason = "callers are tasks that each test joins or aborts")]
+
 use super::*;
 use service::SystemClock;
 use std::fs;

@@ -3,6 +3,9 @@ use service::SystemClock;
 use std::sync::mpsc;
 use std::time::Instant;
 
+/// More than any test sends through a channel.
+const MESSAGES_MAX: usize = 10_000;
+
 fn turns(count: usize) -> Arc<Turns> {
     Arc::new(Turns::new(count, Arc::new(SystemClock::new())))
 }
@@ -25,7 +28,7 @@ fn meet(met: &AtomicUsize, count: usize, helpers: &Helpers) {
 #[test]
 fn pieces_are_done_side_by_side_while_nobody_waits_and_one_by_one_otherwise() {
     let turns = turns(3);
-    let (sender, receiver) = mpsc::channel();
+    let (sender, receiver) = mpsc::sync_channel(MESSAGES_MAX);
     turns.ask(&tenant(), Duration::ZERO, move |question| {
         let helpers = Helpers(question);
         assert_eq!((helpers.free(2), helpers.free(8)), (2, 3));
@@ -45,8 +48,8 @@ fn pieces_are_done_side_by_side_while_nobody_waits_and_one_by_one_otherwise() {
 #[test]
 fn helpers_give_their_turns_back_when_somebody_waits() {
     let turns = turns(2);
-    let (sender, receiver) = mpsc::channel();
-    let (begun, seen) = mpsc::channel();
+    let (sender, receiver) = mpsc::sync_channel(MESSAGES_MAX);
+    let (begun, seen) = mpsc::sync_channel(MESSAGES_MAX);
     let (answered, is_answered) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
     let until = answered.clone();
     turns.ask(&tenant(), Duration::ZERO, move |question| {
@@ -80,7 +83,7 @@ fn a_panic_gives_the_turn_back() {
         let piece = || panic!("this is a test");
         Helpers(question).run(vec![Box::new(piece)]);
     });
-    let (sender, receiver) = mpsc::channel();
+    let (sender, receiver) = mpsc::sync_channel(MESSAGES_MAX);
     turns.ask(&tenant(), Duration::ZERO, move |_| sender.send(()).unwrap());
     receiver.recv_timeout(Duration::from_secs(10)).unwrap();
 }

@@ -6,55 +6,19 @@
 use super::{Known, RequestKey, Retries};
 use crate::admission::Receipt;
 use crate::limits::{MESSAGE_BYTES_MAX, RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX};
-use basics::{Disk, ErrorClass, OpenMode, TenantId, Timestamp};
+use basics::{ByteReader, Disk, StateError, StateFormat, StateLayout, TenantId, Timestamp};
 use model::Telemetry;
-use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-const MAGIC: &[u8; 8] = b"OTRRETRY";
-const VERSION: u32 = 1;
-/// Magic, version and both counts.
-const HEADER_BYTES: usize = 20;
+/// Both counts.
+const HEADER_BYTES: usize = 8;
 /// A request without its message.
 const REQUEST_BYTES: usize = 46;
-const CHECKSUM_BYTES: usize = 4;
 /// Beyond the ceilings in memory there may be what came since some was forgotten last.
-const FILE_BYTES_MAX: usize =
-    HEADER_BYTES + 2 * (RETRIES_MAX * (REQUEST_BYTES + 8) + RETRY_MESSAGE_BYTES_MAX) + CHECKSUM_BYTES;
-
-/// Why the file cannot be read or written.
-#[derive(Debug, thiserror::Error)]
-pub enum RetriesError {
-    /// It is damaged, or of a newer version.
-    #[error("read {}: {reason}; requests that are repeated from before the start may be stored twice", path.display())]
-    Unreadable {
-        /// The file.
-        path: PathBuf,
-        /// What does not fit.
-        reason: &'static str,
-    },
-    /// A read or write failed.
-    #[error("{action} {}", path.display())]
-    Disk {
-        /// What was attempted.
-        action: &'static str,
-        /// On which file.
-        path: PathBuf,
-        /// What the system said.
-        source: io::Error,
-    },
-}
-
-impl RetriesError {
-    /// Who must act.
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            RetriesError::Unreadable { .. } => ErrorClass::Corrupt,
-            RetriesError::Disk { .. } => ErrorClass::Unavailable,
-        }
-    }
-}
+const STATE_BYTES_MAX: usize = HEADER_BYTES + 2 * (RETRIES_MAX * (REQUEST_BYTES + 8) + RETRY_MESSAGE_BYTES_MAX);
+const FORMAT: StateFormat =
+    StateFormat { magic: *b"OTRRETRY", version: 2, bytes_max: STATE_BYTES_MAX as u64, layout: StateLayout::Single };
 
 /// Where it lies.
 pub(crate) struct RetriesFile {
@@ -73,55 +37,23 @@ impl RetriesFile {
     }
 
     /// Reads the file into `retries`; there may be none.
-    pub(crate) fn load(&self, retries: &Retries) -> Result<(), RetriesError> {
-        let file = match self.disk.open(&self.path, OpenMode::Read) {
-            Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            Err(error) => return Err(self.fault("open")(error)),
-        };
-        let length = usize::try_from(file.len().map_err(self.fault("measure"))?).unwrap_or(usize::MAX);
-        let unreadable = |reason| RetriesError::Unreadable { path: self.path.clone(), reason };
-        if length > FILE_BYTES_MAX {
-            return Err(unreadable("it is longer than any valid file"));
-        }
-        let mut bytes = vec![0; length];
-        file.read_exact_at(&mut bytes, 0).map_err(self.fault("read"))?;
-        let (requests, repeats) = parse(&bytes).map_err(unreadable)?;
+    pub(crate) fn load(&self, retries: &Retries) -> Result<(), StateError> {
+        let Some(bytes) = FORMAT.read(&*self.disk, &self.path)? else { return Ok(()) };
+        let (requests, repeats) = parse(&bytes).map_err(|reason| StateError::damaged(&self.path, reason))?;
         retries.restore(requests, repeats);
         Ok(())
     }
 
-    /// Writes what a start must know once the log has no entry before `trimmed`: a new file, synced, renamed over the
-    /// old one, the directory synced.
-    pub(crate) fn save(&self, retries: &Retries, trimmed: u64, now: Timestamp) -> Result<(), RetriesError> {
+    /// Writes what a start must know once the log has no entry before `trimmed`.
+    pub(crate) fn save(&self, retries: &Retries, trimmed: u64, now: Timestamp) -> Result<(), StateError> {
         let (requests, repeats) = retries.kept(trimmed, now);
-        let bytes = render(&requests, &repeats);
-        let temporary = self.path.with_extension("new");
-        match self.disk.remove_file(&temporary) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                return Err(self.fault("clear the way for")(error));
-            }
-            Ok(()) | Err(_) => {}
-        }
-        let file = self.disk.open(&temporary, OpenMode::CreateNew).map_err(self.fault("create"))?;
-        file.write_all_at(&mut [IoSlice::new(&bytes)], 0).map_err(self.fault("write"))?;
-        file.sync_data().map_err(self.fault("sync"))?;
-        self.disk.rename(&temporary, &self.path).map_err(self.fault("rename"))?;
-        let dir = self.path.parent().unwrap_or(Path::new("."));
-        self.disk.sync_dir(dir).map_err(self.fault("sync the directory of"))
-    }
-
-    fn fault(&self, action: &'static str) -> impl FnOnce(io::Error) -> RetriesError + use<> {
-        let path = self.path.clone();
-        move |source| RetriesError::Disk { action, path, source }
+        FORMAT.write(&*self.disk, &self.path, &[&render(&requests, &repeats)])
     }
 }
 
 fn render(requests: &[(RequestKey, Known)], repeats: &[u64]) -> Vec<u8> {
     let count = |length: usize| u32::try_from(length).expect("requests are limited").to_le_bytes();
     let mut bytes = Vec::with_capacity(HEADER_BYTES + requests.len() * REQUEST_BYTES + repeats.len() * 8);
-    bytes.extend_from_slice(MAGIC);
-    bytes.extend_from_slice(&VERSION.to_le_bytes());
     bytes.extend_from_slice(&count(requests.len()));
     bytes.extend_from_slice(&count(repeats.len()));
     for (key, known) in requests {
@@ -136,8 +68,6 @@ fn render(requests: &[(RequestKey, Known)], repeats: &[u64]) -> Vec<u8> {
         bytes.extend_from_slice(message.as_bytes());
     }
     repeats.iter().for_each(|position| bytes.extend_from_slice(&position.to_le_bytes()));
-    let checksum = crc32c::crc32c(&bytes);
-    bytes.extend_from_slice(&checksum.to_le_bytes());
     bytes
 }
 
@@ -145,49 +75,32 @@ type Content = (Vec<(RequestKey, Known)>, Vec<u64>);
 
 fn parse(bytes: &[u8]) -> Result<Content, &'static str> {
     const SHORT: &str = "it is cut short";
-    let (content, checksum) = bytes.split_last_chunk::<CHECKSUM_BYTES>().ok_or(SHORT)?;
-    let mut rest = content.strip_prefix(MAGIC).ok_or("it does not begin as a list of requests")?;
-    let version = u32::from_le_bytes(take(&mut rest).ok_or(SHORT)?);
-    if version != VERSION {
-        return Err("its version is another than this program writes");
-    }
-    if crc32c::crc32c(content) != u32::from_le_bytes(*checksum) {
-        return Err("its checksum does not fit");
-    }
-    let request_count = u32::from_le_bytes(take(&mut rest).ok_or(SHORT)?);
-    let repeat_count = u32::from_le_bytes(take(&mut rest).ok_or(SHORT)?);
+    let mut input = ByteReader(bytes);
+    let request_count = input.u32().ok_or(SHORT)?;
+    let repeat_count = input.u32().ok_or(SHORT)?;
     let mut requests = Vec::new();
     for _ in 0..request_count {
-        requests.push(take_request(&mut rest).ok_or(SHORT)?);
+        requests.push(take_request(&mut input).ok_or(SHORT)?);
     }
     let mut repeats = Vec::new();
     for _ in 0..repeat_count {
-        repeats.push(u64::from_le_bytes(take(&mut rest).ok_or(SHORT)?));
+        repeats.push(input.u64().ok_or(SHORT)?);
     }
-    if rest.is_empty() { Ok((requests, repeats)) } else { Err("bytes follow its last entry") }
+    if input.0.is_empty() { Ok((requests, repeats)) } else { Err("bytes follow its last entry") }
 }
 
-fn take_request(rest: &mut &[u8]) -> Option<(RequestKey, Known)> {
-    let hash = u128::from_le_bytes(take(rest)?);
-    let tenant = TenantId(u32::from_le_bytes(take(rest)?));
-    let position = u64::from_le_bytes(take(rest)?);
-    let received_at = Timestamp(i64::from_le_bytes(take(rest)?));
-    let received = u32::from_le_bytes(take(rest)?);
-    let rejected = u32::from_le_bytes(take(rest)?);
-    let length = usize::from(u16::from_le_bytes(take(rest)?));
-    let (message, after) = rest.split_at_checked(length.min(MESSAGE_BYTES_MAX))?;
-    *rest = after;
-    let message = std::str::from_utf8(message).ok()?.to_owned();
+fn take_request(input: &mut ByteReader<'_>) -> Option<(RequestKey, Known)> {
+    let hash = input.u128()?;
+    let tenant = TenantId(input.u32()?);
+    let position = input.u64()?;
+    let received_at = Timestamp(input.i64()?);
+    let received = input.u32()?;
+    let rejected = input.u32()?;
+    let message = input.text().filter(|message| message.len() <= MESSAGE_BYTES_MAX)?.to_owned();
     Some((
         RequestKey { hash, tenant },
         Known { position, received_at, receipt: Receipt { received, rejected, message } },
     ))
-}
-
-fn take<const COUNT: usize>(rest: &mut &[u8]) -> Option<[u8; COUNT]> {
-    let (taken, after) = rest.split_first_chunk::<COUNT>()?;
-    *rest = after;
-    Some(*taken)
 }
 
 /// For fuzzers: reads any bytes as the file.

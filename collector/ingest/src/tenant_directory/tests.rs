@@ -1,6 +1,7 @@
 use super::*;
-use basics::{DiskEntry, DiskFile, OsDisk};
+use basics::{DiskEntry, DiskFile, OpenMode, OsDisk};
 use proptest::prelude::*;
+use std::io;
 use std::sync::mpsc;
 use std::time::Duration;
 
@@ -127,20 +128,6 @@ fn a_leftover_of_a_broken_write_is_no_obstacle() {
 }
 
 #[test]
-fn every_flipped_bit_is_found() {
-    let names = BTreeMap::from([(name("shop"), TenantId(16)), (name("a"), TenantId(17))]);
-    let good = render(&names);
-    assert!(parse(&good).is_ok_and(|read| read == names));
-    for byte in 0..good.len() {
-        for bit in 0..8 {
-            let mut bad = good.clone();
-            bad[byte] ^= 1 << bit;
-            assert!(parse(&bad).is_err(), "byte {byte} bit {bit}");
-        }
-    }
-}
-
-#[test]
 fn a_number_belongs_to_one_name() {
     for names in [
         vec![(name("shop"), TenantId(16)), (name("team"), TenantId(16))],
@@ -151,7 +138,8 @@ fn a_number_belongs_to_one_name() {
         assert!(parse(&render(&BTreeMap::from_iter(names.clone()))).is_err(), "{names:?}");
     }
     let dir = tempfile::tempdir().unwrap();
-    std::fs::write(dir.path().join("tenants"), render(&BTreeMap::from([(name("last"), TenantId(u32::MAX))]))).unwrap();
+    let state = render(&BTreeMap::from([(name("last"), TenantId(u32::MAX))]));
+    FORMAT.write(&OsDisk, &dir.path().join("tenants"), &[&state]).unwrap();
     let error = open(dir.path()).unwrap().ensure(&name("shop")).unwrap_err();
     assert!(matches!(error, TenantDirectoryError::Full { .. }), "{error}");
 }
@@ -166,7 +154,7 @@ fn a_damaged_directory_says_which_file_and_what_to_do() {
     std::fs::write(&path, bytes).unwrap();
     let error = open(dir.path()).err().unwrap();
     assert_eq!(error.class(), ErrorClass::Corrupt);
-    assert!(error.to_string().contains("tenants: its checksum"), "{error}");
+    assert!(error.to_string().contains("tenants is damaged") && error.to_string().contains("backup"), "{error}");
 }
 
 proptest! {
@@ -175,6 +163,6 @@ proptest! {
     #[test]
     fn any_bytes_are_safe_to_read(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
         fuzz_tenant_directory(&bytes);
-        fuzz_tenant_directory(&[MAGIC.as_slice(), &bytes].concat());
+        fuzz_tenant_directory(&[[1, 0, 0, 0].as_slice(), &bytes].concat());
     }
 }

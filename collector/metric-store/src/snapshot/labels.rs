@@ -64,7 +64,9 @@ impl SeriesSnapshot {
                     if let Err(stopped) = watch.worked(0) {
                         return Ok(Err(stopped));
                     }
-                    finder.find(group, &mut found)?;
+                    if let Err(stopped) = finder.find(group, &mut found, &|bytes| watch.worked(bytes))? {
+                        return Ok(Err(stopped));
+                    }
                     each(&mut finder, &found);
                 }
                 Ok(Ok(()))

@@ -1,7 +1,7 @@
 //! What can go wrong with a manifest, what then is true, and who must act.
 
 use super::state::Broken;
-use basics::ErrorClass;
+use basics::{ErrorClass, StateError};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -18,14 +18,6 @@ pub enum ManifestError {
         edit: usize,
         /// What is wrong with it.
         broken: Broken,
-    },
-    /// The edits need more than one record may have. Nothing was written.
-    #[error("commit of {bytes} bytes is too large for a manifest, which takes {limit_bytes}")]
-    TooLarge {
-        /// Bytes that they need.
-        bytes: usize,
-        /// Bytes that there may be.
-        limit_bytes: usize,
     },
     /// A ceiling is reached. Nothing was written; removing parts or dropping tombstones helps.
     #[error("manifest is full: {limit} {what} are the limit")]
@@ -58,21 +50,8 @@ pub enum ManifestError {
         source: io::Error,
     },
     /// The file is damaged.
-    #[error(
-        "manifest {} is damaged at byte {offset}: expected {expected}, found {found}; keep a copy of the file, look at \
-         the disk, and restore the store's directory from a backup",
-        path.display()
-    )]
-    Corrupt {
-        /// The file.
-        path: PathBuf,
-        /// Where in it.
-        offset: u64,
-        /// What should be there.
-        expected: String,
-        /// What is there.
-        found: String,
-    },
+    #[error("{0}; keep a copy of the file, look at the disk, and restore the store's directory from a backup")]
+    Corrupt(StateError),
     /// There is no manifest beside files that only a manifest can explain.
     #[error(
         "there is no manifest in {}, though {beside} is there; without it nobody knows which parts count: restore the \
@@ -85,16 +64,19 @@ pub enum ManifestError {
         /// One of those files.
         beside: String,
     },
-    /// A newer program wrote the file.
-    #[error("{} has format {version}, which needs a newer program (this one reads up to {newest})", path.display())]
-    TooNew {
-        /// The file.
-        path: PathBuf,
-        /// Its version.
-        version: u16,
-        /// The newest version that is understood.
-        newest: u16,
-    },
+    /// Another version of the program wrote the file.
+    #[error(transparent)]
+    OtherVersion(StateError),
+}
+
+impl From<StateError> for ManifestError {
+    fn from(error: StateError) -> ManifestError {
+        match error {
+            StateError::Disk { action, path, source } => ManifestError::Disk { action, path, source },
+            StateError::Damaged { .. } => ManifestError::Corrupt(error),
+            StateError::OtherVersion { .. } => ManifestError::OtherVersion(error),
+        }
+    }
 }
 
 impl ManifestError {
@@ -102,12 +84,11 @@ impl ManifestError {
     pub fn class(&self) -> ErrorClass {
         match self {
             ManifestError::Contradiction { .. } => ErrorClass::Internal,
-            ManifestError::TooLarge { .. } => ErrorClass::TooLarge,
             ManifestError::Full { .. } => ErrorClass::Overloaded,
-            ManifestError::Disk { .. } | ManifestError::InDoubt { .. } | ManifestError::TooNew { .. } => {
+            ManifestError::Disk { .. } | ManifestError::InDoubt { .. } | ManifestError::OtherVersion(_) => {
                 ErrorClass::Unavailable
             }
-            ManifestError::Corrupt { .. } | ManifestError::Missing { .. } => ErrorClass::Corrupt,
+            ManifestError::Corrupt(_) | ManifestError::Missing { .. } => ErrorClass::Corrupt,
         }
     }
 
@@ -123,11 +104,10 @@ impl ManifestError {
                 matches!(source.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
             }
             ManifestError::Contradiction { .. }
-            | ManifestError::TooLarge { .. }
             | ManifestError::Full { .. }
-            | ManifestError::Corrupt { .. }
+            | ManifestError::Corrupt(_)
             | ManifestError::Missing { .. }
-            | ManifestError::TooNew { .. } => false,
+            | ManifestError::OtherVersion(_) => false,
         }
     }
 

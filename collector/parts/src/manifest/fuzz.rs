@@ -1,9 +1,7 @@
 //! Entry point for fuzzers: a manifest may hold any bytes.
 
 use super::edit::{Edit, PartEntry, PartFile, PartId};
-use super::generation::NAME;
-use super::layout::make_checksums_fit;
-use super::{Manifest, ManifestError};
+use super::{FORMAT, Manifest, ManifestError, NAME};
 use basics::{Disk, OpenMode, TenantId, Timestamp};
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -11,23 +9,21 @@ use std::sync::Arc;
 
 /// Bytes of an input that are taken; more makes a run slow and shows nothing new.
 const INPUT_BYTES_MAX: usize = 256 * 1024;
-/// Beyond this nobody counts; what is read up to there must only not overflow.
-const NUMBERS_TESTED_MAX: u64 = 1 << 61;
 
 /// Opens a manifest that holds `input` behind its first byte, commits to it and opens it again. When the lowest bit of
-/// that byte is set, checksums and record numbers are made to fit first, so that what lies behind them is reached.
+/// that byte is set, the input is the state inside a valid file, so that the code behind the checksum is reached.
 /// `disk` is empty.
 ///
 /// Asserts that nothing panics, that a manifest that can be opened says the same when it is opened again, and that it
 /// takes a commit and keeps it.
 pub fn manifest(disk: Arc<dyn Disk>, input: &[u8]) {
     let Some((choice, rest)) = input.split_first() else { return };
-    let mut bytes = rest.get(..rest.len().min(INPUT_BYTES_MAX)).unwrap_or_default().to_vec();
-    if choice & 1 != 0 {
-        make_checksums_fit(&mut bytes);
-    }
+    let bytes = rest.get(..rest.len().min(INPUT_BYTES_MAX)).unwrap_or_default();
     let dir = Path::new("store");
-    lay_out(&*disk, dir, &bytes).expect("a disk without faults takes a file");
+    lay_out(&*disk, dir, bytes).expect("a disk without faults takes a file");
+    if choice & 1 != 0 {
+        FORMAT.write(&*disk, &dir.join(NAME), &[bytes]).expect("a disk without faults takes a state");
+    }
     let read = Manifest::read(&*disk, dir);
     let mut opened = match Manifest::open(disk.clone(), dir) {
         Ok((manifest, _)) => manifest,
@@ -39,9 +35,6 @@ pub fn manifest(disk: Arc<dyn Disk>, input: &[u8]) {
     let mut found = read.expect("what can be opened can be read").expect("there is a file");
     found.close_open_ids();
     assert_eq!(found, **opened.state(), "reading and opening agree");
-    if opened.place.next_record > NUMBERS_TESTED_MAX || opened.last_generation > NUMBERS_TESTED_MAX {
-        return;
-    }
     match opened.commit(&edits(&opened)) {
         Ok(()) => {}
         Err(ManifestError::Contradiction { .. } | ManifestError::Full { .. }) => {}

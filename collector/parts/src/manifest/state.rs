@@ -1,7 +1,7 @@
 //! What a manifest says at one moment, and the rules by which it changes.
 
 use super::edit::{Edit, PartEntry, PartId, Tombstone, TombstoneId};
-use super::limits::{FILES_MAX, FILTER_BYTES_MAX, OPEN_IDS_MAX, PARTS_MAX, REASON_BYTES_MAX, TOMBSTONES_MAX};
+use super::limits::{FILES_MAX, OPEN_IDS_MAX, PARTS_MAX, REASON_BYTES_MAX, TOMBSTONES_MAX};
 use basics::TenantId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -10,6 +10,7 @@ use std::sync::Arc;
 /// All that is true at one moment. Never changes: a commit makes another one, so readers may keep it without a lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ManifestState {
+    commit_number: u64,
     parts: BTreeMap<PartId, Arc<PartEntry>>,
     quarantined: BTreeMap<PartId, Arc<str>>,
     tombstones: BTreeMap<TombstoneId, Arc<Tombstone>>,
@@ -24,7 +25,7 @@ pub struct ManifestState {
 /// Where an edit comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Phase {
-    /// The beginning of a generation: a state that is told from nothing. It begins with the watermarks.
+    /// The file, which builds a state from nothing. It begins with the watermarks.
     Snapshot,
     /// A commit.
     Commit,
@@ -98,6 +99,7 @@ impl Default for ManifestState {
     /// Nothing is stored yet. Ids begin at 1.
     fn default() -> ManifestState {
         ManifestState {
+            commit_number: 0,
             parts: BTreeMap::new(),
             quarantined: BTreeMap::new(),
             tombstones: BTreeMap::new(),
@@ -137,9 +139,9 @@ impl ManifestState {
         self.tombstones.values()
     }
 
-    /// The oldest version whose reader understands this state.
-    pub(crate) fn min_reader(&self) -> u16 {
-        self.tombstones.values().map(|tombstone| tombstone.min_reader()).max().unwrap_or(1)
+    /// The number of the commit that made this state. Commits count from 1, without gaps and across restarts.
+    pub fn commit_number(&self) -> u64 {
+        self.commit_number
     }
 
     /// Records of a tenant that were ever stored and are in parts or went with them.
@@ -174,11 +176,16 @@ impl ManifestState {
 
     /// The state after some edits, or the number of the first one that cannot be and why.
     pub(crate) fn with(&self, edits: &[Edit]) -> Result<ManifestState, (usize, Broken)> {
-        let mut state = self.clone();
+        let mut state = ManifestState { commit_number: self.commit_number.saturating_add(1), ..self.clone() };
         for (number, edit) in edits.iter().enumerate() {
             state.apply(edit, Phase::Commit).map_err(|broken| (number, broken))?;
         }
         Ok(state)
+    }
+
+    /// The empty state that a stored one is rebuilt from, in [`Phase::Snapshot`].
+    pub(crate) fn empty_at(commit_number: u64) -> ManifestState {
+        ManifestState { commit_number, ..ManifestState::default() }
     }
 
     /// Makes one edit true. After an error the state is of no use.
@@ -280,16 +287,11 @@ impl ManifestState {
         if tombstone.time_min > tombstone.time_max {
             return Err(bad("its times are the wrong way round"));
         }
-        if tombstone.filter.len() > FILTER_BYTES_MAX {
-            return Err(bad("its filter is too long"));
+        if tombstone.records == 0 {
+            return Err(bad("it hides nothing"));
         }
-        if let Some(file) = tombstone.file {
-            if file.records == 0 {
-                return Err(bad("it hides nothing"));
-            }
-            if file.sequence_min > tombstone.sequence_max {
-                return Err(bad("its sequences are the wrong way round"));
-            }
+        if tombstone.sequence_min > tombstone.sequence_max {
+            return Err(bad("its sequences are the wrong way round"));
         }
         if self.tombstones.len() >= TOMBSTONES_MAX {
             return Err(Broken::TooMany { what: "tombstones", limit: TOMBSTONES_MAX as u64 });

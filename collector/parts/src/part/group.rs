@@ -95,11 +95,6 @@ impl StoredGroup {
         self.contents.groups[self.number].text_bytes
     }
 
-    /// False for a row group of an older part: its columns and words must be made anew.
-    pub(crate) fn is_as_written_today(&self) -> bool {
-        self.contents.index.knows_escapes()
-    }
-
     /// The part's own distinct key: the same for all of its row groups that were listed together.
     pub fn part_key(&self) -> usize {
         Arc::as_ptr(&self.contents).addr()
@@ -119,7 +114,6 @@ impl StoredGroup {
     pub fn has_strings_in_column_only(&self, key: &str) -> bool {
         let is_of_strings = |number: usize| self.contents.typed[number].kind == ValueKind::Str;
         matches!(self.key_place(key), KeyPlace::Column(number) if is_of_strings(number))
-            && self.knows_escapes_in_values()
     }
 
     /// For each record the number of its message's shape; null when it has none.
@@ -148,16 +142,6 @@ impl StoredGroup {
             true => self.contents.stored(shapes.find(matcher, forms)),
             false => Ok(self.contents.shape_list()?.find(matcher, forms)),
         }
-    }
-
-    /// False in an older part, where words and letters of messages may lack those that only show when escapes are resolved.
-    pub fn knows_escapes_in_messages(&self) -> bool {
-        self.contents.index.knows_escapes() || !self.has_unshaped() && !self.contents.may_have_escapes()
-    }
-
-    /// The same of strings among the attributes.
-    pub fn knows_escapes_in_values(&self) -> bool {
-        self.contents.index.knows_escapes()
     }
 
     /// False when no message holds all of these words outside of its shape, variables and messages without a shape alike.

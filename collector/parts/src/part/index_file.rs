@@ -12,29 +12,21 @@ use std::sync::Arc;
 
 const MAGIC: &[u8; 8] = b"OTRINDEX";
 const VERSION: u32 = 2;
-/// Its words are those of texts as they stand: what is behind an escape is missing.
-const VERSION_AS_WRITTEN: u32 = 1;
 const HEADER_BYTES: u64 = 16;
 const ENTRY_BYTES: usize = 28;
 const TRAILER_BYTES: usize = 16;
 
-/// What a section is.
+/// What a section is. Its number in the file is that of its variant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Section {
     /// What is known of each row group.
-    Groups,
+    Groups = 1,
     /// The distinct streams.
     Streams,
     /// The distinct shapes.
     Shapes,
-    /// Words of the whole part, of an older one.
-    PartWords,
-    /// Words of a row group's messages that are in no shape, as a bloom of an older part.
-    MessageWords,
-    /// Words of a row group's attributes and ids, as such a bloom.
-    ValueWords,
     /// Letters of a row group's variables.
-    Letters,
+    Letters = 7,
     /// Letters of a row group's attributes.
     ValueLetters,
     /// What the variables of the shapes have in common.
@@ -57,30 +49,9 @@ pub(crate) enum Section {
     ValueWordSet,
 }
 
-const SECTIONS: [Section; 17] = [
-    Section::Groups,
-    Section::Streams,
-    Section::Shapes,
-    Section::PartWords,
-    Section::MessageWords,
-    Section::ValueWords,
-    Section::Letters,
-    Section::ValueLetters,
-    Section::VariableForms,
-    Section::Characters,
-    Section::LabelTexts,
-    Section::SeriesGroups,
-    Section::SeriesRows,
-    Section::Rollup,
-    Section::OtherKeys,
-    Section::MessageWordSet,
-    Section::ValueWordSet,
-];
-
 impl Section {
     fn number(self) -> u32 {
-        let place = SECTIONS.iter().position(|section| *section == self);
-        place.and_then(|place| u32::try_from(place + 1).ok()).unwrap_or(0)
+        self as u32
     }
 
     pub(crate) fn name(self) -> &'static str {
@@ -88,9 +59,8 @@ impl Section {
             Section::Groups => "list of row groups",
             Section::Streams => "list of streams",
             Section::Shapes => "list of shapes",
-            Section::PartWords => "words of the part",
-            Section::MessageWords | Section::MessageWordSet => "words of messages",
-            Section::ValueWords | Section::ValueWordSet => "words of values",
+            Section::MessageWordSet => "words of messages",
+            Section::ValueWordSet => "words of values",
             Section::Letters => "letters of variables",
             Section::ValueLetters => "letters of values",
             Section::VariableForms => "forms of variables",
@@ -180,7 +150,6 @@ pub(crate) struct IndexReader {
     path: PathBuf,
     disk: Arc<dyn Disk>,
     places: Vec<Place>,
-    version: u32,
 }
 
 impl std::fmt::Debug for IndexReader {
@@ -209,7 +178,7 @@ impl IndexReader {
             return Err(PartError::malformed(path, "it does not begin as an index does"));
         }
         let version = number(&header, 8);
-        if !matches!(version, VERSION | VERSION_AS_WRITTEN) {
+        if version != VERSION {
             return Err(PartError::Version { path: path.to_path_buf(), found: version, known: VERSION });
         }
         if number(&header, 12) != 0 {
@@ -243,12 +212,7 @@ impl IndexReader {
         if !places.iter().all(fits) {
             return Err(PartError::malformed(path, "a section lies outside of it"));
         }
-        Ok(IndexReader { path: path.to_path_buf(), disk: disk.clone(), places, version })
-    }
-
-    /// True when its words are those of all readings of a text.
-    pub(crate) fn knows_escapes(&self) -> bool {
-        self.version > VERSION_AS_WRITTEN
+        Ok(IndexReader { path: path.to_path_buf(), disk: disk.clone(), places })
     }
 
     /// The bytes of a section, checked; `None` when there is none.

@@ -302,8 +302,7 @@ impl Merging<'_> {
         let waiting = self.rows.last().map(|(newest, _, _)| *newest);
         let is_before = next_start.is_none_or(|next| last <= next);
         let is_behind = waiting.is_none_or(|newest| newest <= start && self.are_many_waiting());
-        let may_stay =
-            self.settings.splices && group.is_as_written_today() && !self.hidden.meets(group.sequence_range());
+        let may_stay = self.settings.splices && !self.hidden.meets(group.sequence_range());
         if !may_stay || !is_large || !is_before || !is_behind {
             return Ok(false);
         }

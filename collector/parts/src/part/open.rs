@@ -14,7 +14,6 @@ use crate::part::group::StoredGroup;
 use crate::part::group_facts::{self, GroupFacts};
 use crate::part::index_file::{IndexReader, Section, check, number, read_at};
 use crate::part::keeper::{Keeper, Kept};
-use crate::part::known_words::KnownWords;
 use crate::part::rollup::{KeyPlace, OtherKeys, Rollup};
 use crate::part::schema::{FileLayout, reading_schema, typed_keys};
 use crate::part::stream_numbers;
@@ -32,7 +31,7 @@ use std::collections::HashMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
-use text_index::{LetterTrigrams, ShapeForms, ShapeIndex, ShapeList, StoredError};
+use text_index::{LetterTrigrams, ShapeForms, ShapeIndex, ShapeList, WordSet};
 
 /// A part on disk. Nothing of it is read before it is needed; what was read of its footer and index is kept.
 pub struct Part {
@@ -63,9 +62,6 @@ pub(crate) struct Contents {
     /// It may hold this: a strong reference would keep both for ever.
     keeper: Weak<Keeper>,
     index_damage: Arc<OnceLock<String>>,
-    words: Kept<Option<KnownWords>>,
-    /// Some shape has escapes.
-    has_escapes: OnceLock<bool>,
     shapes: Kept<ShapeIndex>,
     shape_list: Kept<ShapeList>,
     forms: Kept<Option<ShapeForms>>,
@@ -80,8 +76,8 @@ pub(crate) struct Contents {
 /// The words of a row group, as far as they are in memory.
 #[derive(Default)]
 struct GroupWords {
-    messages: Kept<Option<KnownWords>>,
-    values: Kept<Option<KnownWords>>,
+    messages: Kept<Option<WordSet>>,
+    values: Kept<Option<WordSet>>,
     letters: Kept<Option<LetterTrigrams>>,
     value_letters: Kept<Option<LetterTrigrams>>,
     characters: Kept<Option<ColumnCharacters>>,
@@ -129,21 +125,8 @@ impl Part {
         Ok((0..count).map(group).collect())
     }
 
-    /// False when a record with all of these words, by key, in its variables and values is certainly not in the part, as far as
-    /// that is known without a look at its row groups: only older parts have the words of all together.
-    ///
-    /// Words of shapes are not among them; and of messages that are no strings nobody knows the words, nor in the oldest parts of
-    /// those behind escapes.
-    pub fn may_hold_words(&self, keys: &[u64]) -> Result<bool, PartError> {
-        let contents = self.contents()?;
-        if !contents.index.knows_escapes() || contents.groups.iter().any(|group| group.has_other_messages) {
-            return Ok(true);
-        }
-        Ok(contents.words()?.as_ref().as_ref().is_none_or(|words| words.may_hold_all(keys)))
-    }
-
-    /// The records counted by stream, or by the typed column of this number, in advance. `None` where nobody counted them: in
-    /// older parts, and where they differ too much.
+    /// The records counted by stream, or by the typed column of this number, in advance. `None` where nobody counted them,
+    /// because they differ too much.
     pub fn rollup(&self, typed: Option<usize>) -> Result<Arc<Option<Rollup>>, PartError> {
         self.contents()?.rollup(&self.layout, typed)
     }
@@ -165,7 +148,7 @@ impl Part {
         contents.stored(shapes.for_each(&mut |_, shape| each(shape)))
     }
 
-    /// What the variables of each shape have in common; `None` in older parts.
+    /// What the variables of each shape have in common.
     pub(crate) fn forms(&self) -> Result<Arc<Option<ShapeForms>>, PartError> {
         self.contents()?.forms()
     }
@@ -181,7 +164,6 @@ impl Part {
         let contents = self.contents()?;
         let mut bytes = contents.memory_bytes() + self.files.index.bytes;
         // The error of one of them is told to whoever looks after parts; the others are read all the same.
-        drop(contents.words());
         for group in 0..contents.groups.len() {
             drop(contents.message_words(group));
             drop(contents.value_words(group));
@@ -316,8 +298,6 @@ impl Part {
             index,
             keeper: Arc::downgrade(&self.keeper),
             index_damage: self.index_damage.clone(),
-            words: Kept::default(),
-            has_escapes: OnceLock::new(),
             shapes: Kept::default(),
             shape_list: Kept::default(),
             forms: Kept::default(),
@@ -371,46 +351,23 @@ impl Contents {
         Ok((start, bytes.into()))
     }
 
-    /// The words of the whole part; `None` where only those of its row groups are known.
-    pub(crate) fn words(&self) -> Result<Arc<Option<KnownWords>>, PartError> {
-        self.words.get(&self.keeper(), || self.read_words(Section::PartWords, 0, KnownWords::read_bloom))
-    }
-
     /// The words of a row group's messages that are in no shape; `None` when there are too many to be kept.
-    pub(crate) fn message_words(&self, group: usize) -> Result<Arc<Option<KnownWords>>, PartError> {
-        let read = || self.read_group_words(Section::MessageWordSet, Section::MessageWords, group);
+    pub(crate) fn message_words(&self, group: usize) -> Result<Arc<Option<WordSet>>, PartError> {
+        let read = || self.read_words(Section::MessageWordSet, group);
         self.group_words[group].messages.get(&self.keeper(), read)
     }
 
     /// The words of a row group's attributes and ids; `None` when there are too many to be kept.
-    pub(crate) fn value_words(&self, group: usize) -> Result<Arc<Option<KnownWords>>, PartError> {
-        let read = || self.read_group_words(Section::ValueWordSet, Section::ValueWords, group);
+    pub(crate) fn value_words(&self, group: usize) -> Result<Arc<Option<WordSet>>, PartError> {
+        let read = || self.read_words(Section::ValueWordSet, group);
         self.group_words[group].values.get(&self.keeper(), read)
     }
 
-    /// Those of a row group, which older parts have as a bloom.
-    fn read_group_words(
-        &self,
-        set: Section,
-        bloom: Section,
-        group: usize,
-    ) -> Result<(Option<KnownWords>, u64), PartError> {
-        match self.read_words(set, group, KnownWords::read_set)? {
-            (None, _) => self.read_words(bloom, group, KnownWords::read_bloom),
-            known => Ok(known),
-        }
-    }
-
-    fn read_words(
-        &self,
-        section: Section,
-        group: usize,
-        read: fn(Vec<u8>) -> Result<KnownWords, StoredError>,
-    ) -> Result<(Option<KnownWords>, u64), PartError> {
+    fn read_words(&self, section: Section, group: usize) -> Result<(Option<WordSet>, u64), PartError> {
         let number = u32::try_from(group).unwrap_or(u32::MAX);
         let Some(bytes) = self.told(self.index.section(section, number))? else { return Ok((None, 0)) };
         let length = bytes.len() as u64;
-        Ok((Some(self.stored(read(bytes))?), length))
+        Ok((Some(self.stored(WordSet::read(bytes))?), length))
     }
 
     /// The letters of a row group's variables.
@@ -418,7 +375,7 @@ impl Contents {
         self.group_words[group].letters.get(&self.keeper(), || self.read_letters(Section::Letters, group))
     }
 
-    /// The letters of a row group's attributes. Older parts know none.
+    /// The letters of a row group's attributes.
     pub(crate) fn value_letters(&self, group: usize) -> Result<Arc<Option<LetterTrigrams>>, PartError> {
         self.group_words[group].value_letters.get(&self.keeper(), || self.read_letters(Section::ValueLetters, group))
     }
@@ -516,18 +473,6 @@ impl Contents {
         }
         known.insert(key.into(), place);
         Ok(place)
-    }
-
-    /// True when a text with one of the part's shapes may have escapes.
-    pub(crate) fn may_have_escapes(&self) -> bool {
-        *self.has_escapes.get_or_init(|| {
-            let mut any = false;
-            let shapes = self.shapes();
-            let looked = shapes.and_then(|shapes| {
-                self.stored(shapes.for_each(&mut |_, text| any |= text_index::has_escapes(text.as_bytes())))
-            });
-            any || looked.is_err()
-        })
     }
 
     /// Memory that it takes, what is kept of its index aside.

@@ -36,14 +36,7 @@ pub(crate) struct Spliced {
 const TIME: usize = 0;
 const STREAM: usize = 2;
 /// What an index keeps of the words of a row group.
-const WORDS: [Section; 6] = [
-    Section::MessageWordSet,
-    Section::ValueWordSet,
-    Section::MessageWords,
-    Section::ValueWords,
-    Section::Letters,
-    Section::ValueLetters,
-];
+const WORDS: [Section; 4] = [Section::MessageWordSet, Section::ValueWordSet, Section::Letters, Section::ValueLetters];
 
 /// A row group, opened as `batch`, in the numbers of another part that is being written: with its typed columns, and for each
 /// shape its number there. `None` when something in it must be packed anew: a value moves between columns, or a shape has no number.

@@ -11,7 +11,7 @@ use crate::series::index::{GroupFacts, GroupRows, StoredTexts, decode_groups};
 use crate::series::reader::RowReader;
 use crate::series::{LabelHash, SERIES_FILE, SERIES_INDEX_FILE};
 use basics::{Disk, DiskFile, OpenMode};
-use model::{LabelMatcher, LabelSet, LabelTest, NAME_LABEL, SeriesSelection};
+use model::{LabelMatcher, LabelSet, LabelTest, NAME_LABEL, SeriesError, SeriesSelection};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -237,7 +237,14 @@ impl GroupFinder<'_> {
     }
 
     /// The rows of a row group that match and may have samples in the range.
-    pub fn find(&mut self, group: usize, found: &mut Vec<FoundRow>) -> Result<(), PartError> {
+    ///
+    /// `worked` gets the length of each label before it is matched. Its error ends the search, and is the inner result.
+    pub fn find(
+        &mut self,
+        group: usize,
+        found: &mut Vec<FoundRow>,
+        worked: &dyn Fn(usize) -> Result<(), SeriesError>,
+    ) -> Result<Result<(), SeriesError>, PartError> {
         found.clear();
         let facts = &self.contents.groups[group];
         let SeriesSelection { matchers, first_ms, last_ms } = self.selection;
@@ -246,7 +253,7 @@ impl GroupFinder<'_> {
         let may_have_name =
             wanted.is_none_or(|name| texts.text(facts.names.0) <= name && name <= texts.text(facts.names.1));
         if facts.least_ms > *last_ms || facts.most_ms < *first_ms || !may_have_name {
-            return Ok(());
+            return Ok(Ok(()));
         }
         self.rows = self.contents.rows(group, &self.part.shelf.keeper)?;
         let (contents, rows) = (&self.contents, &self.rows);
@@ -256,7 +263,7 @@ impl GroupFinder<'_> {
             Some(wanted) => rows_of(contents, rows, wanted),
             None => 0..rows.rows.len(),
         };
-        for row in of_name {
+        'rows: for row in of_name {
             let facts = &rows.rows[row];
             if facts.first_ms > *last_ms || facts.last_ms < *first_ms {
                 continue;
@@ -265,23 +272,27 @@ impl GroupFinder<'_> {
             let asked = asked[set as usize].get_or_insert_with(|| asked_of(contents, set, matchers));
             let Some(asked) = asked else { continue };
             let values = rows.values_of(row);
-            let fits = asked.iter().all(|(matcher, place)| {
+            for (matcher, place) in asked.iter() {
                 let (value, known) = (values[*place], &mut self.known[*matcher]);
                 if known.is_empty() {
                     known.resize(contents.texts.len(), Known::Nothing);
                 }
                 let known = &mut known[value as usize];
                 if *known == Known::Nothing {
-                    let fits = matchers[*matcher].matches(contents.texts.text(value));
+                    let text = contents.texts.text(value);
+                    if let Err(stopped) = worked(text.len()) {
+                        return Ok(Err(stopped));
+                    }
+                    let fits = matchers[*matcher].matches(text);
                     *known = if fits { Known::Fits } else { Known::FitsNot };
                 }
-                *known == Known::Fits
-            });
-            if fits {
-                found.push(FoundRow { group: number, row: u32::try_from(row).unwrap_or(u32::MAX) });
+                if *known == Known::FitsNot {
+                    continue 'rows;
+                }
             }
+            found.push(FoundRow { group: number, row: u32::try_from(row).unwrap_or(u32::MAX) });
         }
-        Ok(())
+        Ok(Ok(()))
     }
 
     /// The hash of the labels of a row that was found last: [`SeriesShelf::hash`] of these.

@@ -46,7 +46,7 @@ fn read(disk: &FaultyDisk, dir: &Path, written: &WrittenSeries) -> Everything {
     let (mut finder, mut reader) = (part.finder(&selection).unwrap(), part.reader().unwrap());
     let (mut found, mut all) = (Vec::new(), Everything::new());
     for group in 0..finder.groups() {
-        finder.find(group, &mut found).unwrap();
+        finder.find(group, &mut found, &|_| Ok(())).unwrap().unwrap();
         for row in &found {
             let labels = finder.labels(row);
             assert_eq!(finder.hash(row), shelf.hash(&labels));
@@ -180,7 +180,7 @@ fn an_index_of_any_bytes_is_read_without_harm() {
             let (Ok(mut finder), Ok(mut reader)) = (part.finder(&selection), part.reader()) else { continue };
             let mut found = Vec::new();
             for group in 0..finder.groups() {
-                if finder.find(group, &mut found).is_err() {
+                if finder.find(group, &mut found, &|_| Ok(())).is_err() {
                     continue;
                 }
                 for row in &found {
@@ -192,4 +192,23 @@ fn an_index_of_any_bytes_is_read_without_harm() {
         }
     }
     let _disk: &dyn Disk = &disk;
+}
+
+#[test]
+fn a_search_for_series_can_be_stopped_between_two_labels_of_a_row_group() {
+    let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+    let all = (0..9).map(|number| (("up".to_owned(), format!("host-{number}")), vec![(1, 0)])).collect();
+    let shelf = Arc::new(SeriesShelf::new(Arc::new(disk.clone()), 1 << 20, LabelHash::default()));
+    let part = shelf.part(dir.to_path_buf(), write(&disk, dir, &all).files);
+    let matchers = vec![model::LabelMatcher {
+        name: "instance".into(),
+        test: model::LabelTest::Equal("x".into()),
+        is_negated: true,
+    }];
+    let selection = SeriesSelection { matchers, first_ms: i64::MIN, last_ms: i64::MAX };
+    let (mut found, left) = (Vec::new(), std::cell::Cell::new(20_usize));
+    let stopped = || model::SeriesError::Stopped("too long".to_owned());
+    let worked = |bytes| left.get().checked_sub(bytes).map(|rest| left.set(rest)).ok_or_else(stopped);
+    assert!(part.finder(&selection).unwrap().find(0, &mut found, &worked).unwrap().is_err());
+    assert_eq!(found.len(), 3);
 }

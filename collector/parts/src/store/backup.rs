@@ -43,7 +43,7 @@ impl PartStore {
                 durable.disk.create_dir_all(new_dir).map_err(StoreError::disk("create", new_dir))?;
             }
             let state = durable.manifest.state().clone();
-            for tombstone in state.tombstones().filter(|tombstone| tombstone.file.is_some()) {
+            for tombstone in state.tombstones() {
                 let to = tombstones_dir.join(hide::file_name(tombstone.id));
                 link(&*durable.disk, &durable.tombstone_path(tombstone.id), &to)?;
             }

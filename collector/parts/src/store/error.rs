@@ -33,6 +33,9 @@ pub enum StoreError {
         /// Records written.
         found: u64,
     },
+    /// A state file cannot be used.
+    #[error(transparent)]
+    State(basics::StateError),
     /// The file of a tombstone is damaged. Without it nobody knows which records were deleted.
     #[error(
         "tombstone {} cannot be used: {what}; it says which records were deleted, so without it they would be shown again: \
@@ -76,6 +79,15 @@ pub enum StoreError {
     },
 }
 
+impl From<basics::StateError> for StoreError {
+    fn from(error: basics::StateError) -> StoreError {
+        match error {
+            basics::StateError::Disk { action, path, source } => StoreError::Disk { action, path, source },
+            other => StoreError::State(other),
+        }
+    }
+}
+
 impl StoreError {
     /// Who must act.
     pub fn class(&self) -> ErrorClass {
@@ -84,6 +96,7 @@ impl StoreError {
             StoreError::Manifest(error) => error.class(),
             StoreError::Unread { .. } | StoreError::Disk { .. } => ErrorClass::Unavailable,
             StoreError::Miscounted { .. } => ErrorClass::Internal,
+            StoreError::State(error) => error.class(),
             StoreError::Tombstone { .. } => ErrorClass::Corrupt,
             StoreError::TooManyDeleted { .. } => ErrorClass::TooLarge,
             StoreError::TooManyHidden { .. } => ErrorClass::Overloaded,

@@ -6,7 +6,7 @@
 use super::{Durable, PartStore, TOMBSTONES_DIR, lock, tombstone_file};
 use crate::hidden::HiddenSequences;
 use crate::limits::{HIDDEN_PER_DELETE_MAX, HIDDEN_RECORDS_MAX};
-use crate::manifest::{Edit, ManifestState, Tombstone, TombstoneFile, TombstoneId};
+use crate::manifest::{Edit, ManifestState, Tombstone, TombstoneId};
 use crate::store::StoreError;
 use basics::{Disk, TenantId, Timestamp, carry_on};
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,19 +51,18 @@ impl PartStore {
         durable.manifest.settle()?;
         let id = TombstoneId(durable.manifest.state().next_tombstone_id());
         let path = durable.tombstone_path(id);
-        let written = durable.write_tombstone(tenant, id, &sequences).and_then(|(bytes, crc)| {
-            let records = sequences.len() as u64;
-            let file = TombstoneFile { sequence_min: first, records, settled_at: deleted.next, bytes, crc };
+        let written = tombstone_file::write(&*durable.disk, &path, &sequences).and_then(|crc| {
             let tombstone = Tombstone {
                 id,
                 tenant,
                 time_min: deleted.time_min,
                 time_max: deleted.time_max,
+                sequence_min: first,
                 sequence_max: last,
                 created_at: deleted.now,
-                // The words of a query may be what has to go; the sequences say all that is needed.
-                filter: Vec::new(),
-                file: Some(file),
+                records: sequences.len() as u64,
+                settled_at: deleted.next,
+                crc,
             };
             durable.manifest.commit(&[Edit::AddTombstone(tombstone)]).map_err(StoreError::from)
         });
@@ -97,13 +96,6 @@ impl Durable {
     pub(super) fn tombstone_path(&self, id: TombstoneId) -> PathBuf {
         self.tombstones_dir.join(file_name(id))
     }
-
-    fn write_tombstone(&self, tenant: TenantId, id: TombstoneId, sequences: &[u64]) -> Result<(u64, u32), StoreError> {
-        let dir = &self.tombstones_dir;
-        let facts = tombstone_file::write(&*self.disk, &self.tombstone_path(id), tenant, id, sequences)?;
-        self.disk.sync_dir(dir).map_err(StoreError::disk("sync", dir))?;
-        Ok(facts)
-    }
 }
 
 fn refuse_too_many(records: usize, state: &ManifestState) -> Result<(), StoreError> {
@@ -118,7 +110,7 @@ fn refuse_too_many(records: usize, state: &ManifestState) -> Result<(), StoreErr
 }
 
 pub(super) fn hidden_records(state: &ManifestState) -> u64 {
-    state.tombstones().filter_map(|tombstone| tombstone.file).map(|file| file.records).sum()
+    state.tombstones().map(|tombstone| tombstone.records).sum()
 }
 
 /// What the tombstones of a store hide, by tenant.
@@ -142,8 +134,7 @@ pub(super) fn read_hidden_of(
 ) -> Result<HiddenSequences, StoreError> {
     let (mut sequences, mut newest) = (Vec::new(), TombstoneId(0));
     for tombstone in state.tombstones().filter(|tombstone| tombstone.tenant == tenant) {
-        let Some(file) = tombstone.file else { continue };
-        sequences.extend(tombstone_file::read(disk, &dir.join(file_name(tombstone.id)), tombstone, file)?);
+        sequences.extend(tombstone_file::read(disk, &dir.join(file_name(tombstone.id)), tombstone)?);
         newest = newest.max(tombstone.id);
     }
     Ok(HiddenSequences::new(sequences, newest))

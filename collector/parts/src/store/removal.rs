@@ -115,7 +115,6 @@ impl PartStore {
 impl View {
     /// True when none of a tombstone's records is stored any more, or ever again. Asked with [`Durable`] in hand.
     fn is_spent(&self, tombstone: &Tombstone) -> bool {
-        let Some(file) = tombstone.file else { return true };
         let parts = self.parts.get(&tombstone.tenant);
         let is_free = |id: PartId| {
             let part = parts.and_then(|parts| parts.iter().find(|part| part.id() == id));
@@ -125,9 +124,9 @@ impl View {
         let mut meeting = self.state.parts().filter(|part| {
             part.tenant == tombstone.tenant
                 && part.sequence_min <= tombstone.sequence_max
-                && file.sequence_min <= part.sequence_max
+                && tombstone.sequence_min <= part.sequence_max
         });
-        self.state.sealed() >= file.settled_at && meeting.all(|part| is_free(part.id))
+        self.state.sealed() >= tombstone.settled_at && meeting.all(|part| is_free(part.id))
     }
 }
 

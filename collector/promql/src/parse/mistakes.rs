@@ -99,7 +99,10 @@ pub(super) fn check_names(text: &str, tokens: &[Token<'_>]) -> Result<(), Promql
             return Err(at(text, name.start, message));
         }
         let known = functions::names().chain(AGGREGATIONS.iter().copied());
-        let nearest = known.map(|known| (distance(name.text, known), !known.starts_with(name.text), known)).min();
+        let nearest = known
+            .filter(|known| known.len().abs_diff(name.text.len()) <= 2)
+            .map(|known| (strsim::osa_distance(name.text, known), !known.starts_with(name.text), known))
+            .min();
         let hint = match nearest {
             Some((steps, _, known)) if steps <= 2 && steps < name.text.len() => format!("; did you mean `{known}`?"),
             _ => String::new(),
@@ -107,21 +110,6 @@ pub(super) fn check_names(text: &str, tokens: &[Token<'_>]) -> Result<(), Promql
         return Err(at(text, name.start, format!("unknown function `{}`{hint}", name.text)));
     }
     Ok(())
-}
-
-/// Letters to add, drop or change on the way from one word to the other.
-fn distance(one: &str, other: &str) -> usize {
-    let mut row: Vec<usize> = (0..=other.len()).collect();
-    for (line, letter) in one.bytes().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = line + 1;
-        for (column, with) in other.bytes().enumerate() {
-            let changed = diagonal + usize::from(letter != with);
-            diagonal = row[column + 1];
-            row[column + 1] = changed.min(diagonal + 1).min(row[column] + 1);
-        }
-    }
-    row[other.len()]
 }
 
 /// The mistake that made the parser say `message`.

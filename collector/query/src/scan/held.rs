@@ -37,7 +37,7 @@ impl<'s> Held<'s> {
         let used = self.used.saturating_add(bytes);
         if !self.grow_to(used) {
             self.sources.close_all_but(self.reading);
-            if !self.grow_to(used) {
+            if !self.reservation.try_grow_to(used) {
                 return Err(Stop::OUT_OF_MEMORY);
             }
         }
@@ -57,8 +57,8 @@ impl<'s> Held<'s> {
 
     fn grow_to(&mut self, used: u64) -> bool {
         used <= self.reservation.bytes()
-            || self.reservation.try_grow_to(used.saturating_add(HELD_STEP_BYTES))
-            || self.reservation.try_grow_to(used)
+            || self.reservation.grow_if_free_to(used.saturating_add(HELD_STEP_BYTES))
+            || self.reservation.grow_if_free_to(used)
     }
 
     /// Counts what was let go.

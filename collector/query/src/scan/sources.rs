@@ -199,14 +199,11 @@ impl Sources {
         }
         let stored = &self.list.stored[source - self.list.in_memory.len()];
         let group = &stored.group;
-        let bytes = group.text_bytes() + group.records() as u64 * GROUP_RECORD_BYTES;
-        let memory = loop {
-            match guard.reserve(bytes) {
-                Ok(memory) => break memory,
-                Err(stop) if opened.is_empty() => return Err(stop),
-                Err(_) => self.close(opened.remove(0)),
-            }
-        };
+        let bytes = open_bytes(group);
+        while !opened.is_empty() && guard.free_bytes() < bytes {
+            self.close(opened.remove(0));
+        }
+        let memory = guard.reserve(bytes)?;
         let batch = Arc::new(group.clone().open());
         stored.was_opened.store(true, Relaxed);
         opened.push(Opened { source, batch: batch.clone(), _memory: memory });
@@ -222,12 +219,12 @@ impl Sources {
         let group = &self.list.stored[source - self.list.in_memory.len()].group;
         let share = rows.len() as u64 * PICKED_SHARE;
         let texts = (group.text_bytes() / group.records().max(1) as u64 * share).min(group.text_bytes());
-        let whole = group.text_bytes() + group.records() as u64 * GROUP_RECORD_BYTES;
+        let whole = open_bytes(group);
         let bytes = (PICKED_BYTES + texts + rows.len() as u64 * GROUP_RECORD_BYTES).min(whole);
-        let memory = guard.reserve(bytes).or_else(|_| {
+        if guard.free_bytes() < bytes {
             self.close_all();
-            guard.reserve(bytes)
-        })?;
+        }
+        let memory = guard.reserve(bytes)?;
         Ok(Picked { batch: Arc::new(group.clone().open_only(rows)), is_whole: false, _memory: Some(memory) })
     }
 
@@ -246,9 +243,11 @@ impl Sources {
         self.work.set(Work { groups_counted: work.groups_counted + (all - list.stored.len()) as u64, ..work });
     }
 
-    /// How many workers the row groups justify.
-    pub(super) fn workers_wanted(&self, groups_per_worker: usize) -> usize {
-        (self.list.stored.len() / groups_per_worker).clamp(1, WORKERS_MAX)
+    /// How many workers the row groups justify. Each opens one at a time; together they leave half of the free memory.
+    pub(super) fn workers_wanted(&self, guard: &QueryGuard) -> usize {
+        let largest = self.list.stored.iter().map(|stored| open_bytes(&stored.group)).max().unwrap_or(0);
+        let fitting = usize::try_from(guard.free_bytes() / 2 / largest.max(1)).unwrap_or(usize::MAX);
+        (self.list.stored.len() / guard.groups_per_worker()).min(fitting).clamp(1, WORKERS_MAX)
     }
 
     /// Divides the sources among workers, neighbours to different ones. [`Sources::join`] must follow.
@@ -334,4 +333,9 @@ impl Sources {
     pub(crate) fn has_damage(&self) -> bool {
         self.list.has_damage.load(Relaxed)
     }
+}
+
+/// The memory that a row group takes while it is open.
+fn open_bytes(group: &StoredGroup) -> u64 {
+    group.text_bytes() + group.records() as u64 * GROUP_RECORD_BYTES
 }

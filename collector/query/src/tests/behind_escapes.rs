@@ -1,19 +1,10 @@
-//! What a person has seen is found, though the text holds colour codes, or went through JSON or logfmt: in the head, in
-//! parts, and in parts of the first version, whose words lack what is behind escapes.
+//! What a person has seen is found, though the text holds colour codes, or went through JSON or logfmt: in the head and in
+//! parts.
 
-use super::sample_part;
-use super::world::{
-    NOW, new_logs, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text,
-};
+use super::world::{NOW, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text};
 use crate::search;
-use basics::TenantId;
 use model::{Record, Value};
-use parts::MergeOutcome;
-use parts::merge_plan::MergeSettings;
-use signals::{NewRecords, RecordStore, Snapshot};
-use std::path::Path;
-use std::sync::Arc;
-use std::time::Duration;
+use signals::Snapshot;
 
 fn found(snapshot: &Snapshot, question: &str) -> usize {
     let filter = search_lang::parse(question, NOW).unwrap_or_else(|mistake| panic!("{question}: {mistake}"));
@@ -109,58 +100,6 @@ fn a_path_of_windows_is_found_by_what_people_type() {
     check(record(r"opened C:\new\table5 in temp"), &questions, &["newtable5", "tab"]);
     check(record(r#"{"file":"C:\\new\\table5","in":"temp"}"#), &questions, &["tab"]);
     check(record_with(&[("file", text(r"C:\new\table5 in temp"))]), &questions, &["tab"]);
-}
-
-/// Of each letter of the sample's questions the records that hold it, by the words of today.
-fn old_answers(snapshot: &Snapshot) {
-    let wanted = [
-        ("ERROR", 1),
-        ("\"ERROR disk\"", 1),
-        ("ValueError", 1),
-        ("body.exc_info:ValueError", 1),
-        ("\"item=42\"", 1),
-        ("7fold", 1),
-        ("table5", 1),
-        (r"C:\new\table5", 1),
-        ("KeyError", 1),
-        ("stack:KeyError", 1),
-        ("fine", 1),
-        ("josé", 1),
-        ("absent", 0),
-        ("14ms", 2),
-        ("User:anna", 21),
-        ("user:bob", 20),
-        ("anna", 21),
-        ("bob", 20),
-        ("/ERROR/", 1),
-        ("/^ERROR/", 0),
-    ];
-    for (question, want) in wanted {
-        assert_eq!(found(snapshot, question), want, "{question}");
-    }
-}
-
-#[test]
-fn parts_of_the_first_version_are_searched_behind_escapes_too() {
-    let disk = Arc::new(sample_part::load_from("part-1-escapes"));
-    let store = RecordStore::open(model::Signal::Logs, disk, Path::new(sample_part::DIR)).unwrap();
-    assert_eq!((store.part_stats().parts, store.part_stats().records), (2, 47));
-    old_answers(&store.snapshot(TenantId::DEFAULT));
-    // Enough neighbours for a merge, which makes a part whose words are those of today.
-    let filler: Vec<Record> = (0..25)
-        .map(|number| {
-            record(&format!("filler {number} of no interest to anybody who reads these lines of this log today"))
-        })
-        .collect();
-    for position in store.sealed() + 1..store.sealed() + 9 {
-        store.append(vec![NewRecords { tenant: TenantId::DEFAULT, ..new_logs(position, &filler, None) }]);
-        assert!(store.freeze());
-        store.seal().unwrap();
-    }
-    let later = NOW.saturating_add(Duration::from_secs(172_800));
-    let merged = store.parts().merge(MergeSettings::default(), later, &|| false).unwrap();
-    assert!(matches!(merged, MergeOutcome::Merged(report) if report.parts == 10), "{merged:?}");
-    old_answers(&store.snapshot(TenantId::DEFAULT));
 }
 
 #[test]

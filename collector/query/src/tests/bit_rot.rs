@@ -286,7 +286,7 @@ fn every_byte_of_a_small_manifest_may_change_and_no_answer_is_wrong() {
     }
     println!("manifest: {tally:?}");
     assert_eq!((tally.told, tally.found_by_check), (0, 0), "{tally:?}");
-    assert!(tally.refused > 60, "{tally:?}");
+    assert!(tally.refused == 0 && tally.unread > 60, "the other copy is read: {tally:?}");
 }
 
 /// Where a file of many zeroes says something, and some places among the zeroes.
@@ -313,7 +313,7 @@ fn a_thousand_bits_of_each_file_may_change_and_no_answer_is_wrong() {
         match name {
             "records.parquet" => assert!(tally.told > 900 && tally.unread <= 2, "{tally:?}"),
             "index" => assert!(tally.told > 0 && tally.told + tally.found_by_check == 1_000, "{tally:?}"),
-            _ => assert!(tally.refused > 0 && tally.told + tally.found_by_check == 0, "{tally:?}"),
+            _ => assert!(tally.unread == 1_000, "{tally:?}"),
         }
     }
 }

@@ -1,6 +1,6 @@
-//! Stores that each version of the formats of parts and index left behind, which must open and answer for ever.
+//! A store in the present formats of parts and index, so that they do not change unnoticed.
 //!
-//! They lie in tests/formats/part-1 and part-2: the store's directory as it was written, and `answers.txt`, what it answers.
+//! It lies in tests/formats/part-2: the store's directory as it was written, and `answers.txt`, what it answers.
 //! `UPDATE_EXPECT=1` writes them when the directory is not there, which only a new version of a format is a reason for;
 //! that version then gets a directory of its own, and this one stays as it is.
 
@@ -50,7 +50,7 @@ const QUESTIONS: [&str; 22] = [
 ];
 
 /// The samples, and the version of the index in each.
-const SAMPLES: [(&str, u8); 2] = [("part-1", 1), ("part-2", 2)];
+const SAMPLES: [(&str, u8); 1] = [("part-2", 2)];
 
 fn folder(sample: &str) -> PathBuf {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/formats")).join(sample)
@@ -293,7 +293,6 @@ fn answers_as_it_did(sample: &str) {
 #[test]
 fn the_samples_are_sound_and_small() {
     SAMPLES.iter().for_each(|(sample, version)| is_sound_and_small(&load_from(sample), *version));
-    is_sound_and_small(&load_from("part-1-escapes"), 1);
 }
 
 fn is_sound_and_small(disk: &FaultyDisk, version: u8) {

@@ -53,7 +53,7 @@ fn what_is_not_understood_is_said_when_the_rule_is_read() {
 #[test]
 fn a_text_that_replaces_itself_ends_before_it_is_long() {
     let longer = "reReplaceAll `.` `$0$0$0$0$0$0$0$0$0$0`";
-    let text = format!("{{{{ $labels.job | {} }}}}", vec![longer; 9].join(" | "));
+    let text = format!("{{{{ $labels.job | {} }}}}", [longer; 9].join(" | "));
     let labels = LabelSet::new(vec![("job".into(), "api".into())]);
     let expanded = Template::parse(&text).unwrap().expand(&Context { labels: &labels, value: 1.0 });
     assert_eq!(expanded.unwrap_err(), "a text becomes longer than 65536 bytes");

@@ -1,10 +1,10 @@
-use crate::{LetterTrigrams, ShapeForms, ShapeIndex, WordBloom};
+use crate::{LetterTrigrams, ShapeForms, ShapeIndex};
 use testkit::fuzz_corpus::{Effort, replay, seeds};
 
 #[test]
 fn any_bytes_are_safe_to_read() {
     replay("shape_index", Effort::default(), super::shape_index);
-    replay("word_bloom", Effort::default(), super::word_bloom);
+    replay("word_set", Effort::default(), super::word_set);
     replay("splitter", Effort::default(), super::splitter);
 }
 
@@ -15,8 +15,7 @@ fn seeds_of_whole_files_open() {
     let index = ShapeIndex::open(whole("shape_index", "three_shapes")).unwrap();
     assert_eq!(index.text(1).unwrap().as_deref(), Some("disk full on node-\u{1a}"));
     assert_eq!(index.count(), 3);
-    assert!(WordBloom::read(&whole("word_bloom", "two_words")).unwrap().may_hold(crate::word_keys::key_of("timeout")));
-    LetterTrigrams::read(&whole("word_bloom", "trigrams")).unwrap();
-    let forms = ShapeForms::read(&whole("word_bloom", "forms"), 3).unwrap();
+    LetterTrigrams::read(&whole("word_set", "trigrams")).unwrap();
+    let forms = ShapeForms::read(&whole("word_set", "forms"), 3).unwrap();
     assert!(forms.of(0).is_some());
 }

@@ -8,8 +8,6 @@ use crate::word_index::PackedWords;
 const WHAT: &str = "shape index";
 const MAGIC: &[u8; 8] = b"OTRSHAPE";
 const VERSION: u32 = 2;
-/// Its index of words does not tell which texts have escapes.
-const VERSION_WITHOUT_ESCAPES: u32 = 1;
 const HEADER_BYTES: usize = 32;
 const ENTRY_BYTES: usize = 12;
 
@@ -18,8 +16,6 @@ pub(super) struct Layout {
     pub(super) count: u32,
     pub(super) blocks: Vec<Place>,
     pub(super) words: Option<Place>,
-    /// The index of words tells which texts have escapes.
-    pub(super) knows_escapes: bool,
 }
 
 /// Packed bytes within the stored form.
@@ -111,7 +107,7 @@ impl Layout {
         }
         let version = number_at(WHAT, bytes, 8)?;
         let splitter = number_at(WHAT, bytes, 12)?;
-        if !matches!(version, VERSION | VERSION_WITHOUT_ESCAPES) {
+        if version != VERSION {
             return Err(StoredError::Version { what: WHAT, found: version, known: VERSION });
         }
         if splitter != SPLITTER_VERSION {
@@ -122,7 +118,7 @@ impl Layout {
         let head_bytes = HEADER_BYTES + entries.div_ceil(SHAPES_PER_BLOCK) * ENTRY_BYTES;
         let sum = number_at(WHAT, bytes, head_bytes)?;
         check_sum(WHAT, 0, &bytes[..head_bytes], sum)?;
-        let mut layout = Layout { count, blocks: Vec::new(), words: None, knows_escapes: version == VERSION };
+        let mut layout = Layout { count, blocks: Vec::new(), words: None };
         let mut offset = head_bytes + 4;
         for (at, first) in (HEADER_BYTES..head_bytes).step_by(ENTRY_BYTES).zip((0..).step_by(SHAPES_PER_BLOCK)) {
             let mut place = read_entry(bytes, at, offset)?;

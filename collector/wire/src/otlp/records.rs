@@ -94,10 +94,6 @@ pub enum RejectReason {
     TooManyAttributes,
     /// Values nested deeper than allowed.
     TooDeep,
-    /// A trace id that has neither 16 bytes nor none. Only in entries of version 1 of the write-ahead log.
-    BadTraceId,
-    /// A span id that has neither 8 bytes nor none. Only in entries of version 1 of the write-ahead log.
-    BadSpanId,
     /// A time that does not fit 63 bits of nanoseconds (year 2262).
     TimeUnreadable,
     /// Older than what is kept.
@@ -118,12 +114,10 @@ pub enum RejectReason {
 
 impl RejectReason {
     /// All reasons.
-    pub const ALL: [RejectReason; 13] = [
+    pub const ALL: [RejectReason; 11] = [
         RejectReason::RecordTooLarge,
         RejectReason::TooManyAttributes,
         RejectReason::TooDeep,
-        RejectReason::BadTraceId,
-        RejectReason::BadSpanId,
         RejectReason::TimeUnreadable,
         RejectReason::TooOld,
         RejectReason::ClockAhead,
@@ -140,8 +134,6 @@ impl RejectReason {
             RejectReason::RecordTooLarge => "record_too_large",
             RejectReason::TooManyAttributes => "too_many_attributes",
             RejectReason::TooDeep => "too_deep",
-            RejectReason::BadTraceId => "bad_trace_id",
-            RejectReason::BadSpanId => "bad_span_id",
             RejectReason::TimeUnreadable => "time_unreadable",
             RejectReason::TooOld => "too_old",
             RejectReason::ClockAhead => "clock_ahead",
@@ -159,8 +151,6 @@ impl RejectReason {
             RejectReason::RecordTooLarge => "record is larger than allowed",
             RejectReason::TooManyAttributes => "record has more attributes than allowed",
             RejectReason::TooDeep => "record has values nested deeper than allowed",
-            RejectReason::BadTraceId => "trace id must have 16 bytes (32 hexadecimal digits) or be absent",
-            RejectReason::BadSpanId => "span id must have 8 bytes (16 hexadecimal digits) or be absent",
             RejectReason::TimeUnreadable => "time is beyond the year 2262",
             RejectReason::TooOld => "time is older than the retention (it counts nanoseconds since 1970)",
             RejectReason::ClockAhead => "time is too far in the future",

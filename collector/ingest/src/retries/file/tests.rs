@@ -57,14 +57,11 @@ fn a_disk_that_fails_leaves_a_whole_file() {
 }
 
 #[test]
-fn a_damaged_file_is_told_and_nothing_of_it_is_believed() {
+fn a_list_that_is_cut_short_is_not_believed() {
     let (requests, _) = filled(2).kept(u64::MAX, NOW);
     let sound = render(&requests, &[7]);
     assert_eq!(parse(&sound), Ok((requests, vec![7])));
     for at in 0..sound.len() {
-        let mut damaged = sound.clone();
-        damaged[at] ^= 4;
-        assert!(parse(&damaged).is_err(), "byte {at}");
         assert!(parse(&sound[..at]).is_err(), "cut at {at}");
     }
 }
@@ -75,7 +72,6 @@ proptest! {
     #[test]
     fn any_bytes_are_safe_to_read(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
         fuzz_retries(&bytes);
-        let content = [&MAGIC[..], &VERSION.to_le_bytes(), &bytes].concat();
-        fuzz_retries(&[&content[..], &crc32c::crc32c(&content).to_le_bytes()].concat());
+        fuzz_retries(&[&[1, 0, 0, 0, 0, 0, 0, 0], &bytes[..]].concat());
     }
 }

@@ -1,17 +1,13 @@
 //! What a store notices of its manifest, one rule at a time.
 
-use super::edits::{Deed, add, hiding, part, tombstone};
-use super::run::{DIR, End, Run, SIZES};
-use crate::manifest::limits::{OPEN_IDS_MAX, REASON_BYTES_MAX, RECORD_BYTES_MAX, REWRITE_BYTES_MIN};
-use crate::manifest::{Edit, Manifest, ManifestError, PartId, TombstoneId, open_with};
+use super::edits::{Deed, add, part, tombstone};
+use super::run::{DIR, End, Run, open};
+use crate::manifest::limits::{OPEN_IDS_MAX, REASON_BYTES_MAX};
+use crate::manifest::{Edit, FORMAT, Manifest, ManifestError, PartId, TombstoneId};
 use basics::{Disk, ErrorClass, OsDisk, TenantId};
 use std::path::Path;
 use std::sync::Arc;
 use testkit::faulty_disk::{Call, Fault, FaultyDisk, Unsynced};
-
-fn open(disk: &FaultyDisk) -> Manifest {
-    open_with(Arc::new(disk.clone()), Path::new(DIR), SIZES).unwrap()
-}
 
 /// What a commit with a contradiction is told, and that nothing of it is true.
 #[track_caller]
@@ -52,11 +48,9 @@ fn ids_may_be_used_in_another_order_than_they_were_given_out() {
     let mut manifest = open(&disk);
     manifest.commit(&[add(3)]).unwrap();
     manifest.commit(&[add(1)]).unwrap();
-    // So many that the file is written anew, with ids still open.
     for id in 10..30 {
         manifest.commit(&[add(id), Edit::RemovePart(PartId(id))]).unwrap();
     }
-    assert!(manifest.place.generation > 1);
     manifest.commit(&[add(2)]).unwrap();
     // The file says so too, as long as nobody starts anew.
     assert!(Manifest::read(&disk, Path::new(DIR)).unwrap().is_some_and(|state| state == **manifest.state()));
@@ -140,78 +134,37 @@ fn a_quarantine_stays_until_its_part_goes() {
 fn tombstones_come_and_go_and_their_ids_do_not_come_back() {
     let disk = FaultyDisk::new(0);
     let mut manifest = open(&disk);
-    manifest.commit(&[tombstone(1, 0), tombstone(2, 16_384)]).unwrap();
+    manifest.commit(&[tombstone(1, 1), tombstone(2, 16_384)]).unwrap();
     manifest.commit(&[Edit::DropTombstone(TombstoneId(2))]).unwrap();
     let mut manifest = open(&disk);
     assert_eq!(manifest.state().tombstones().len(), 1);
     refuses(&mut manifest, &[tombstone(2, 1)], "commit to a manifest refused: edit 0: tombstone id 2 is not free");
-    let long = "commit to a manifest refused: edit 0: tombstone 3: its filter is too long";
-    refuses(&mut manifest, &[tombstone(3, 16_385)], long);
     let none = "commit to a manifest refused: edit 0: there is no tombstone 2";
     refuses(&mut manifest, &[Edit::DropTombstone(TombstoneId(2))], none);
-}
-
-/// An older program must not take an edit that it does not know for damage.
-#[test]
-fn a_file_says_that_it_needs_a_later_reader_from_the_first_edit_on_that_does() {
-    let disk = FaultyDisk::new(0);
-    let min_reader = || disk.bytes_of(&Path::new(DIR).join("manifest"))[10];
-    let mut manifest = open(&disk);
-    manifest.commit(&[add(1), tombstone(1, 3)]).unwrap();
-    assert_eq!(min_reader(), 1, "who deletes nothing may go back to the program before");
-    manifest.commit(&[hiding(2, 4)]).unwrap();
-    assert_eq!(min_reader(), 2);
-    let mut manifest = open(&disk);
-    assert_eq!(min_reader(), 2);
-    manifest.commit(&[Edit::DropTombstone(TombstoneId(2))]).unwrap();
-    let manifest = open(&disk);
-    assert_eq!((min_reader(), manifest.state().tombstones().len()), (1, 1));
 }
 
 #[test]
 fn a_tombstone_that_cannot_be_is_refused() {
     let mut manifest = open(&FaultyDisk::new(0));
     let none = "commit to a manifest refused: edit 0: tombstone 1: it hides nothing";
-    refuses(&mut manifest, &[hiding(1, 0)], none);
-    let Edit::AddTombstone(mut tombstone) = hiding(1, 2) else { unreachable!("it is one") };
+    refuses(&mut manifest, &[tombstone(1, 0)], none);
+    let Edit::AddTombstone(mut tombstone) = tombstone(1, 2) else { unreachable!("it is one") };
     tombstone.sequence_max = 6;
     let want = "commit to a manifest refused: edit 0: tombstone 1: its sequences are the wrong way round";
     refuses(&mut manifest, &[Edit::AddTombstone(tombstone)], want);
 }
 
 #[test]
-fn a_commit_that_is_too_large_is_refused_before_anything_is_written() {
+fn commits_are_numbered_without_gaps_across_refusals_and_restarts() {
     let disk = FaultyDisk::new(0);
     let mut manifest = open(&disk);
-    let calls = disk.call_count();
-    let error = manifest.commit(&(1..=300).map(|id| tombstone(id, 16_000)).collect::<Vec<_>>()).unwrap_err();
-    assert!(matches!(error, ManifestError::TooLarge { limit_bytes: RECORD_BYTES_MAX, .. }), "{error}");
-    assert_eq!(error.class(), ErrorClass::TooLarge);
-    assert_eq!(disk.call_count(), calls);
-}
-
-/// More than one record may hold is written as several, none of which a crash can have torn.
-#[test]
-fn a_large_state_is_written_as_several_records() {
-    let disk = FaultyDisk::new(0);
+    manifest.commit(&[add(1)]).unwrap();
+    disk.fail_at(disk.call_count(), Fault::Eio);
+    manifest.commit(&[add(2)]).unwrap_err();
     let mut manifest = open(&disk);
-    for chunk in 0..12 {
-        let ids = chunk * 50 + 1..=chunk * 50 + 50;
-        manifest.commit(&ids.map(|id| tombstone(id, 16_000)).collect::<Vec<_>>()).unwrap();
-    }
-    let want = manifest.state().clone();
-    let manifest = open(&disk);
-    assert_eq!(*manifest.state(), want);
-    let path = Path::new(DIR).join("manifest");
-    let bytes = disk.bytes_of(&path);
-    assert!(bytes.len() > 2 * RECORD_BYTES_MAX);
-    // The last record of the snapshot is damaged, and so is the mark behind it.
-    let mut damaged = bytes.clone();
-    let end = usize::try_from(manifest.place.end).unwrap();
-    damaged[end - 5_000..end + 100].fill(0xee);
-    disk.put(&path, &damaged);
-    let error = Manifest::read(&disk, Path::new(DIR)).unwrap_err();
-    assert_eq!(error.class(), ErrorClass::Corrupt, "{error}");
+    assert_eq!(manifest.state().commit_number(), 1);
+    manifest.commit(&(2..20_000).map(add).collect::<Vec<_>>()).unwrap();
+    assert_eq!((open(&disk).state(), manifest.state().commit_number()), (manifest.state(), 2));
 }
 
 #[test]
@@ -230,14 +183,9 @@ fn a_manifest_of_a_newer_program_is_refused_with_one_line() {
     let disk = FaultyDisk::new(0);
     drop(open(&disk));
     let path = Path::new(DIR).join("manifest");
-    let mut bytes = disk.bytes_of(&path);
-    bytes[8] = 3;
-    bytes[10] = 3;
-    crate::manifest::layout::make_checksums_fit(&mut bytes);
-    // The checksum of a header is made to fit whatever its version.
-    disk.put(&path, &bytes);
+    basics::StateFormat { version: 4, ..FORMAT }.write(&disk, &path, &[]).unwrap();
     let error = Manifest::open(Arc::new(disk), Path::new(DIR)).err().unwrap();
-    let want = "data/logs/manifest has format 3, which needs a newer program (this one reads up to 2)";
+    let want = "data/logs/manifest has format 4 and this program reads format 3; use the version that wrote it";
     assert_eq!((error.to_string().as_str(), error.class()), (want, ErrorClass::Unavailable));
 }
 
@@ -296,7 +244,7 @@ fn a_commit_in_doubt_is_settled_once_the_disk_works() {
 }
 
 #[test]
-fn a_file_that_has_grown_is_written_anew_and_stays_bounded() {
+fn the_file_does_not_grow_with_the_number_of_commits() {
     let disk = FaultyDisk::new(0);
     let (mut manifest, _) = Manifest::open(Arc::new(disk.clone()), Path::new(DIR)).unwrap();
     let path = Path::new(DIR).join("manifest");
@@ -308,8 +256,7 @@ fn a_file_that_has_grown_is_written_anew_and_stays_bounded() {
         }
         longest = longest.max(disk.bytes_of(&path).len() as u64);
     }
-    assert!(manifest.place.generation > 4, "{}", manifest.place.generation);
-    assert!(longest < REWRITE_BYTES_MIN + 256 * 1024, "{longest}");
+    assert!(longest < 64 * 1024, "{longest}");
     assert_eq!(disk.paths(), [path], "nothing else is left");
 }
 

@@ -2,6 +2,7 @@
 
 use super::edits::Deed;
 use super::run::{End, Run, Verdict, violation};
+use crate::manifest::Edit;
 use testkit::faulty_disk::Unsynced;
 
 /// Parts are added until the disk is full; then retention and a quarantine are committed, the process starts again,
@@ -13,13 +14,11 @@ pub(super) fn retention_on_a_full_disk() -> Verdict {
         run.commit(Deed::Seal(2))?;
     }
     run.disk.set_capacity(Some(0));
-    let mut taken = 0;
-    while run.commit(Deed::Seal(1))? {
-        taken += 1;
-    }
-    if taken > 4 {
-        return violation(format!("{taken} commits that add were taken from what is reserved for making room"));
-    }
+    while run.commit(Deed::Seal(1))? {}
+    let reasons: Vec<Edit> =
+        run.truth.parts().take(12).map(|part| Edit::quarantine(part.id, &"x".repeat(600))).collect();
+    run.manifest.as_mut().unwrap().commit(&reasons).expect("parts have left the spare bytes free");
+    run.truth = run.truth.with(&reasons).unwrap();
     for deed in [Deed::Retire, Deed::Quarantine] {
         if !run.commit(deed)? {
             return violation(format!("{deed:?} needs room on a full disk"));

@@ -1,12 +1,10 @@
 //! Random edits, against a model that is as plain as can be.
 
-use super::edits::{hiding, part, tombstone};
-use super::run::{DIR, SIZES};
-use crate::manifest::{Edit, ManifestError, ManifestState, PartEntry, PartId, Tombstone, TombstoneId, open_with};
+use super::edits::{part, tombstone};
+use super::run::open;
+use crate::manifest::{Edit, ManifestError, ManifestState, PartEntry, PartId, Tombstone, TombstoneId};
 use basics::TenantId;
 use proptest::prelude::*;
-use std::path::Path;
-use std::sync::Arc;
 use testkit::faulty_disk::{FaultyDisk, Unsynced};
 
 /// What a manifest should say: lists, searched from front to back.
@@ -105,8 +103,7 @@ fn edit() -> impl Strategy<Value = Edit> {
         4 => id.clone().prop_map(|id| Edit::RemovePart(PartId(id))),
         2 => (0u64..1000).prop_map(Edit::Sealed),
         2 => (0u32..4, 0u64..1000).prop_map(|(tenant, stored)| Edit::LedgerBase { tenant: TenantId(tenant), stored }),
-        2 => (0u64..30, 0usize..6_000).prop_map(|(id, bytes)| tombstone(id, bytes)),
-        2 => (0u64..30, 1u64..3).prop_map(|(id, records)| hiding(id, records)),
+        2 => (0u64..30, 1u64..3).prop_map(|(id, records)| tombstone(id, records)),
         2 => (0u64..30).prop_map(|id| Edit::DropTombstone(TombstoneId(id))),
         2 => (id, "[a-zé ]{0,20}").prop_map(|(id, reason)| Edit::quarantine(PartId(id), &reason)),
     ]
@@ -131,8 +128,7 @@ proptest! {
     #[test]
     fn a_manifest_says_what_a_plain_model_says(steps in proptest::collection::vec(step(), 0..80)) {
         let disk = FaultyDisk::new(0);
-        let open = || open_with(Arc::new(disk.clone()), Path::new(DIR), SIZES).unwrap();
-        let mut manifest = open();
+        let mut manifest = open(&disk);
         let mut model = Model::default();
         for step in steps.iter().chain([&Step::PowerCut]) {
             match step {
@@ -145,7 +141,7 @@ proptest! {
                 }
                 Step::PowerCut => {
                     disk.cut_power(Unsynced::Lost);
-                    manifest = open();
+                    manifest = open(&disk);
                     model.restart();
                 }
             }

@@ -1,7 +1,7 @@
 //! Carries deeds out on a faulty disk, with a witness who knows what must be true.
 
 use super::edits::Deed;
-use crate::manifest::{Manifest, ManifestError, ManifestState, Sizes, Standing, open_with};
+use crate::manifest::{Manifest, ManifestError, ManifestState};
 use basics::Disk;
 use std::path::Path;
 use std::sync::Arc;
@@ -19,9 +19,12 @@ pub(super) fn violation<T>(text: impl Into<String>) -> Verdict<T> {
 
 /// Two directories deep, so that both must be made durable.
 pub(super) const DIR: &str = "data/logs";
-pub(super) const SIZES: Sizes = Sizes { rewrite_bytes_min: 6 * 4_096, reserve_bytes: 4 * 4_096 };
 /// How often something is tried again that a passing fault can make fail.
 const TRIES: usize = 4;
+
+pub(super) fn open(disk: &FaultyDisk) -> Manifest {
+    Manifest::open(Arc::new(disk.clone()), Path::new(DIR)).unwrap().0
+}
 
 /// How the process ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,16 +43,29 @@ pub(super) enum Op {
 }
 
 /// A workload that has everything: seals, merges, a commit of several pages, retention, tombstones, a quarantine, a
-/// restart, and two generations that are written because the file has grown.
+/// restart, and a state that outgrows its file.
 pub(super) fn script() -> Vec<Op> {
-    use Deed::{Forget, Hide, HideRecords, Merge, Quarantine, Retire, Seal};
-    let deeds =
-        [Seal(1), Seal(2), Hide(60), Seal(1), Hide(9_000), Merge(3), Quarantine, Seal(1), Forget, Forget, Retire];
+    use Deed::{Forget, Hide, Merge, Quarantine, Retire, Seal};
+    let deeds = [
+        Seal(1),
+        Seal(2),
+        Hide(60),
+        Seal(1),
+        Hide(9_000),
+        Seal(120),
+        Merge(3),
+        Quarantine,
+        Seal(1),
+        Forget,
+        Forget,
+        Retire,
+    ];
     let mut ops: Vec<Op> = deeds.into_iter().map(Op::Commit).collect();
     ops.push(Op::Restart);
     let deeds = [
         Seal(3),
-        HideRecords(9),
+        Merge(80),
+        Hide(9),
         Merge(2),
         Retire,
         Forget,
@@ -73,8 +89,6 @@ pub(super) struct Run {
     pub(super) truth: ManifestState,
     /// What may be true instead, from the next start on.
     pub(super) maybe: Option<ManifestState>,
-    /// Generations by their number in the file's own words.
-    pub(super) generations: u64,
     pub(super) acknowledged: usize,
 }
 
@@ -85,7 +99,6 @@ impl Run {
             manifest: None,
             truth: ManifestState::default(),
             maybe: None,
-            generations: 0,
             acknowledged: 0,
         }
     }
@@ -99,8 +112,8 @@ impl Run {
                 self.disk.fail_no_more();
             }
             let disk: Arc<dyn Disk> = Arc::new(self.disk.clone());
-            match open_with(disk, Path::new(DIR), SIZES) {
-                Ok(manifest) => {
+            match Manifest::open(disk, Path::new(DIR)) {
+                Ok((manifest, _)) => {
                     let found = (**manifest.state()).clone();
                     self.truth.close_open_ids();
                     if let Some(mut maybe) = self.maybe.take() {
@@ -165,7 +178,6 @@ impl Run {
         }
         let next = self.truth.with(&edits).map_err(|broken| Violation(format!("{broken:?}")))?;
         let result = manifest.commit(&edits);
-        self.generations = self.generations.max(manifest.place.generation);
         if self.disk.is_stopped() && result.is_err() {
             // Nobody heard an answer.
             self.maybe = Some(next);
@@ -201,11 +213,10 @@ impl Run {
             while !self.commit(Deed::Seal(1))? {
                 tries += 1;
                 if tries == TRIES {
-                    let standing = self.manifest.as_ref().map(|manifest| manifest.standing);
-                    return violation(format!("the manifest takes nothing any more: {standing:?}"));
+                    return violation("the manifest takes nothing any more");
                 }
             }
-            if self.manifest.as_ref().is_some_and(|manifest| manifest.standing == Standing::InDoubt) {
+            if self.manifest.as_ref().is_some_and(Manifest::is_in_doubt) {
                 return violation("a commit was acknowledged while another one is in doubt");
             }
             self.end_and_start(end)?;
@@ -219,7 +230,7 @@ pub(super) fn during(what: impl FnOnce() -> String) -> impl FnOnce(Violation) ->
     move |Violation(text)| Violation(format!("{}; {text}", what()))
 }
 
-/// The calls that a run without faults makes, and how often the file was written anew for its length.
+/// The calls that a run without faults makes.
 pub(super) fn calls_of(script: &[Op]) -> Verdict<Vec<testkit::faulty_disk::Call>> {
     let mut run = Run::new(0);
     run.start()?;

@@ -1,7 +1,7 @@
 //! The process ends at every call in turn: killed, or with the power cut.
 
-use super::edits::Deed;
-use super::run::{End, Op, Run, SIZES, Verdict, calls_of, during, run_to_fault, script};
+use super::flips::path;
+use super::run::{End, Op, Run, Verdict, calls_of, during, run_to_fault, script};
 use testkit::faulty_disk::{Fault, Unsynced};
 
 /// Seeds of the lot at each call.
@@ -74,25 +74,15 @@ pub(super) fn kills() -> Verdict<usize> {
 fn the_workload_of_the_proofs_has_all_that_they_promise() {
     let mut run = Run::new(0);
     run.start().unwrap();
-    let (mut before, mut longest, mut grown) = (1, 0, 0);
+    let mut has_grown = false;
     for op in script() {
-        let end = run.manifest.as_ref().unwrap().place.end;
+        let before = run.disk.bytes_of(&path()).len();
         run.perform(op).unwrap();
-        let place = &run.manifest.as_ref().unwrap().place;
-        let is_for_readers = matches!(op, Op::Commit(Deed::HideRecords(_)));
-        if place.generation > before && op != Op::Restart && !is_for_readers {
-            grown += 1;
-            assert!(end > SIZES.rewrite_bytes_min);
-        } else {
-            longest = longest.max(place.end.saturating_sub(end));
-        }
-        before = place.generation;
+        has_grown |= op != Op::Restart && run.disk.bytes_of(&path()).len() > before;
     }
-    assert!(grown >= 2, "{grown} generations because the file had grown");
-    assert!(longest > 2 * 4096, "a record of several pages");
+    assert!(has_grown, "a state of several pages outgrows its file");
     assert!(run.acknowledged >= 20 && run.truth.parts().len() >= 3);
     run.finish().unwrap();
-    println!("{} calls, {grown} times rewritten", calls_of(&script()).unwrap().len());
 }
 
 #[test]

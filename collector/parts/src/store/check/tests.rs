@@ -78,6 +78,7 @@ fn what_the_disk_does_not_give_is_no_damage_and_a_damaged_manifest_is_an_error()
     disk.fail_no_more();
     assert_eq!((found.unread.len(), found.damaged.len()), (1, 0), "{found:?}");
     let manifest = Path::new(DIR).join("manifest");
-    (0..64).for_each(|offset| disk.flip(&manifest, offset, 1));
+    let second_copy = disk.bytes_of(&manifest).len() as u64 / 2;
+    [40, second_copy + 40].into_iter().for_each(|offset| disk.flip(&manifest, offset, 1));
     assert_eq!(run(&disk).unwrap_err().class(), ErrorClass::Corrupt);
 }

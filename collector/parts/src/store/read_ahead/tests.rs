@@ -25,7 +25,6 @@ fn read_for_a_word(part: &LivePart) -> u64 {
     let before = BytesRead::of_this_thread();
     let keys =
         text_index::required_word_keys(text_index::Needle { text: "17", is_open_start: false, is_open_end: false });
-    part.part().may_hold_words(&keys).unwrap();
     for group in part.part().groups().unwrap() {
         group.may_hold_message_words(&keys).unwrap();
         group.may_hold_value_words(&keys).unwrap();

@@ -12,3 +12,7 @@ test('events are read whole, wherever the network cuts them', () => {
     expect([...first.events, ...second.events]).toEqual(whole);
   }
 });
+
+test('a record with a line separator in its text is not dropped', () => {
+  expect(events('data: {"body":"a\u2028b"}\n\n').events[0]?.data).toBe('{"body":"a\u2028b"}');
+});

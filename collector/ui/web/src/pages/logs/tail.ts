@@ -23,7 +23,7 @@ export function events(text: string): { events: Event_[]; rest: string } {
     events: blocks.map((block) => {
       const event: Event_ = { name: 'message', id: '', data: '' };
       for (const line of block.split('\n')) {
-        const [, field, value = ''] = /^(event|id|data): ?(.*)$/.exec(line) ?? [];
+        const [, field, value = ''] = /^(event|id|data): ?(.*)$/s.exec(line) ?? [];
         if (field === 'event') event.name = value;
         else if (field === 'id') event.id = value;
         else if (field === 'data') event.data += (event.data ? '\n' : '') + value;
