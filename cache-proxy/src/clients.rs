@@ -101,6 +101,11 @@ impl Client {
         self.place.note(activity);
     }
 
+    /// Notes the tenant that it has logged in to.
+    pub(crate) fn note_tenant(&self, tenant: &basics::TenantName) {
+        self.place.note_tenant(tenant);
+    }
+
     /// Returns when the connection is to end for another one.
     pub(crate) async fn evicted(&self) {
         self.place.evicted().await;

@@ -2,6 +2,7 @@
 //!
 //! Start at [`command_line::CommandLine`] for what can be asked, at `start` for what happens without a subcommand.
 
+mod allocator;
 mod cache_command;
 mod check_command;
 mod command_line;
@@ -32,9 +33,6 @@ use failure::Failure;
 use houses::Chosen;
 use service::ExitCode;
 use std::io::Write;
-
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> std::process::ExitCode {
     without_huge_pages();

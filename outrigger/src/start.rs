@@ -97,6 +97,10 @@ async fn serve(
 
     let (tasks, shutdown) = (Tasks::new(), Shutdown::new());
     tasks.spawn("watch of the event loop", service::watch_loop("main", registry.clone(), shutdown.clone()));
+    tasks.spawn(
+        "return of freed memory",
+        crate::allocator::purge_above(surroundings.budget.limit_bytes(), shutdown.clone()),
+    );
     tasks.spawn("watch of credentials", credentials.watch(shutdown.clone()));
     let failure = tokio::select! {
         name = signals.next() => {

@@ -5,7 +5,8 @@
 //! - at a ceiling the connection that has kept us waiting for longest is told to end, and the newcomer gets its place. A
 //!   newcomer is refused only when the process works for all others;
 //! - a flood of silent connections evicts its own, and not the idle connections in the pools of clients;
-//! - a connection that the process works for is never told to end.
+//! - a connection that the process works for is told to end only when its tenant keeps nearly all places busy. Long polls
+//!   from two addresses, or through a proxy, would otherwise close the port to other tenants.
 //!
 //! A listener of any protocol uses it like this: [`Connections::take_soon`] for each accepted socket, [`Place::note`] whenever
 //! what the connection does changes, and [`Place::evicted`] beside its reads. The place is given back when it is dropped.
@@ -16,9 +17,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use basics::TenantName;
 use tokio::sync::Notify;
 
-use crate::limits::{EVICTION_GRACE, LEAVING_CONNECTIONS_MAX, REQUEST_PATIENCE};
+use crate::limits::{BUSY_EIGHTHS_PER_TENANT_MAX, EVICTION_GRACE, LEAVING_CONNECTIONS_MAX, REQUEST_PATIENCE};
 
 /// The connections of one kind, such as the clients of the cache.
 #[derive(Debug)]
@@ -47,6 +49,8 @@ struct Standing {
     /// What it does, and since when.
     activity: AtomicU64,
     has_worked: AtomicBool,
+    /// The tenant of its latest credential.
+    tenant: Mutex<Option<TenantName>>,
     is_evicted: AtomicBool,
     eviction: Notify,
 }
@@ -108,6 +112,7 @@ impl Connections {
             began: self.began,
             activity: AtomicU64::new(0),
             has_worked: AtomicBool::new(false),
+            tenant: Mutex::default(),
             is_evicted: AtomicBool::new(false),
             eviction: Notify::new(),
         });
@@ -160,8 +165,11 @@ impl Connections {
         if open.leaving >= LEAVING_CONNECTIONS_MAX {
             return None;
         }
-        let victim = open.victim(scope, self.began.elapsed())?;
-        let standing = open.remove(&victim)?;
+        let now = self.began.elapsed();
+        let (peer, id) = open
+            .newest_of_greedy_tenant(scope, now)
+            .or_else(|| open.victim(scope, now).map(|victim| (victim.peer, victim.id)))?;
+        let standing = open.remove_place(peer, id)?;
         open.leaving += 1;
         self.evicted.fetch_add(1, Ordering::Relaxed);
         standing.is_evicted.store(true, Ordering::Release);
@@ -212,8 +220,22 @@ impl Open {
         best
     }
 
-    fn remove(&mut self, victim: &Victim) -> Option<Arc<Standing>> {
-        self.remove_place(victim.peer, victim.id)
+    /// The newest connection of a tenant that keeps more than its share of these places busy.
+    fn newest_of_greedy_tenant(&self, scope: Scope, now: Duration) -> Option<(IpAddr, u64)> {
+        let peers = self.by_peer.iter().filter(|(peer, _)| !matches!(scope, Scope::Peer(only) if only != **peer));
+        let busy_max = peers.clone().map(|(_, places)| places.len()).sum::<usize>() * BUSY_EIGHTHS_PER_TENANT_MAX / 8;
+        let places = peers.flat_map(|(peer, places)| places.iter().map(|(id, standing)| (*id, *peer, standing)));
+        let busy = places.filter(|(.., standing)| standing.waits_since(now).is_none());
+        // Most often too few are busy, and no tenant has to be looked up.
+        busy.clone().nth(busy_max)?;
+        let mut by_tenant: HashMap<TenantName, Vec<(u64, IpAddr)>> = HashMap::new();
+        for (id, peer, standing) in busy {
+            if let Some(tenant) = standing.tenant().clone() {
+                by_tenant.entry(tenant).or_default().push((id, peer));
+            }
+        }
+        let (id, peer) = by_tenant.into_values().find(|busy| busy.len() > busy_max)?.into_iter().max()?;
+        Some((peer, id))
     }
 
     fn remove_place(&mut self, peer: IpAddr, id: u64) -> Option<Arc<Standing>> {
@@ -245,6 +267,10 @@ impl Standing {
         }
     }
 
+    fn tenant(&self) -> std::sync::MutexGuard<'_, Option<TenantName>> {
+        self.tenant.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn is_unused(&self) -> bool {
         !self.has_worked.load(Ordering::Relaxed)
     }
@@ -266,6 +292,11 @@ impl Place {
     /// Notes what the connection does.
     pub fn note(&self, activity: Activity) {
         self.standing.note(activity);
+    }
+
+    /// Notes the tenant that a credential has proven.
+    pub fn note_tenant(&self, tenant: &TenantName) {
+        self.notes().note_tenant(tenant);
     }
 
     /// Returns when the connection is to end, because a newcomer has got its place. For one waiter at a time.
@@ -295,6 +326,10 @@ impl Place {
 }
 
 impl PlaceNotes {
+    pub(crate) fn note_tenant(&self, tenant: &TenantName) {
+        *self.0.tenant() = Some(tenant.clone());
+    }
+
     pub(crate) fn note(&self, activity: Activity) {
         self.0.note(activity);
     }

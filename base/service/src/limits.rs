@@ -58,6 +58,9 @@ pub(crate) const PIECE_BYTES: usize = 32 * 1024;
 pub const RESET_STREAMS_MAX: usize = 20;
 /// Streams we may have to reset because of a peer's mistakes.
 pub const LOCAL_RESET_STREAMS_MAX: usize = 1_024;
+/// Eighths of the places of a port, or of an address, that one tenant may keep busy while a newcomer needs one. Beyond that its
+/// newest connection is closed.
+pub(crate) const BUSY_EIGHTHS_PER_TENANT_MAX: usize = 7;
 /// Connections of one kind that were told to end for a newcomer and have not gone yet: each still has its descriptor. At the
 /// ceiling newcomers are refused.
 pub(crate) const LEAVING_CONNECTIONS_MAX: usize = 16;

@@ -65,6 +65,7 @@ use log_export::{LogOutlets, LogReport, send_logs};
 use metric_export::MetricSender;
 use metrics::{Counts, SendCounts};
 use outbox::{Inbox, Outbox, outbox};
+pub use process::resident_bytes;
 use quiet::aloud;
 use repeats::Repeats;
 use span_export::{SpanOutlet, send_spans, send_spans_home};

@@ -149,6 +149,7 @@ impl Session {
         let tenant = caller.tenant.clone();
         self.rules = let_in(cache, &self.client, caller)?;
         self.become_tenant(cache, &tenant);
+        self.client.note_tenant(&tenant);
         self.trust = Trust::Known;
         self.client.facts().tenant = Some(Arc::clone(&self.tenant));
         self.client.facts().user = user;

@@ -35,6 +35,16 @@ pub(super) const ATTACKS: &[(&str, usize, Attack)] = &[
     ("silent connections: page", 1, |place, _| silent(place, place.web, b"GET / HTTP/1.1\r\nhost: ")),
     ("silent connections: queue", 1, |place, _| silent(place, place.queue, b"POST ")),
     ("silent connections: OTLP", 1, |place, _| silent(place, place.otlp_http, b"POST /v1/logs HTTP/1.1\r\n")),
+    ("long polls: queue", 1, |place, _| {
+        let head = format!("host: localhost\r\nauthorization: Bearer {}\r\ncontent-length: 17", place.queue_token);
+        let pull = format!(
+            "POST /api/v1/queue/topics/empty/subscriptions/s/pull HTTP/1.1\r\n{head}\r\n\r\n{{\"wait_ms\":30000}}"
+        );
+        silent(place, place.queue, pull.as_bytes());
+    }),
+    ("long polls: cache", 1, |place, _| {
+        silent(place, place.cache, format!("AUTH {}\r\nBLPOP empty 0\r\n", place.cache_token).as_bytes())
+    }),
     ("slow readers: cache", 1, |place, _| slow_readers(place, place.cache_http, &place.cache_token, "/v1/cache/big/1")),
     ("slow readers: queue", 1, |place, _| {
         slow_readers(place, place.queue, &place.queue_token, "/api/v1/queue/topics/slow/messages?limit=100")

@@ -103,8 +103,9 @@ impl fmt::Display for Seen {
 /// One call on a connection of its own, as a new client makes it.
 fn call(number: usize, place: &Place) -> io::Result<()> {
     let http = |at, method, path: &str, body: &str| {
-        let mut connection = HttpConnection::connect(at, DEADLINE)?;
-        let answer = ask_on(&mut connection, &place.witness, method, path, body.as_bytes())?;
+        let answer = reconnecting(|| {
+            ask_on(&mut HttpConnection::connect(at, DEADLINE)?, &place.witness, method, path, body.as_bytes())
+        })?;
         match answer.status {
             200..=299 => Ok(()),
             status => Err(io::Error::other(format!("{status} {}", answer.text()))),
@@ -119,11 +120,24 @@ fn call(number: usize, place: &Place) -> io::Result<()> {
         }
         1 => http(place.web, "GET", "/healthz", ""),
         2 => http(place.web, "GET", "/api/v1/logs/search?q=witness&limit=5", ""),
-        3 => cache(place),
+        3 => reconnecting(|| cache(place)),
         _ => {
             http(place.queue, "POST", &format!("{TOPIC}/messages"), &message(PUBLISHED.fetch_add(1, Ordering::Relaxed)))
         }
     }
+}
+
+/// Connects again, twice at most, when a connection is closed without an answer; that time counts as waiting. Witnesses and
+/// attackers have one address, so a witness that has not sent its first byte yet cannot be told from a flood of silent connections.
+fn reconnecting<T>(call: impl Fn() -> io::Result<T>) -> io::Result<T> {
+    use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
+    for _ in 0..2 {
+        match call() {
+            Err(error) if matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof) => thread::sleep(RHYTHM),
+            outcome => return outcome,
+        }
+    }
+    call()
 }
 
 fn cache(place: &Place) -> io::Result<()> {
@@ -136,7 +150,7 @@ fn cache(place: &Place) -> io::Result<()> {
     while answer.len() < want.len() {
         let mut bytes = [0; 64];
         match stream.read(&mut bytes)? {
-            0 => break,
+            0 => return Err(io::ErrorKind::UnexpectedEof.into()),
             count => answer.extend_from_slice(&bytes[..count]),
         }
     }

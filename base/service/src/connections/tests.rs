@@ -83,6 +83,7 @@ fn a_request_that_has_just_paused_is_spared() {
         began: Instant::now(),
         activity: AtomicU64::new(0),
         has_worked: AtomicBool::new(false),
+        tenant: Mutex::default(),
         is_evicted: AtomicBool::new(false),
         eviction: Notify::new(),
     };
@@ -136,4 +137,19 @@ fn a_flood_of_silent_connections_spares_the_idle_one_of_a_client() {
     pooled.note(Activity::Resting);
     let silent: Vec<Place> = (0..12).map(|_| connections.take(address).unwrap()).collect();
     assert!(silent[0].is_evicted() && !pooled.is_evicted());
+}
+
+#[test]
+fn a_tenant_that_keeps_all_places_busy_gives_up_an_eighth_and_no_more() {
+    let connections = Connections::new(16, 8);
+    let busy = |host, tenant: &str| {
+        let place = of(&connections, host)?;
+        place.note_tenant(&tenant.parse().unwrap());
+        place.note(Activity::Working);
+        Some(place)
+    };
+    let greedy: Vec<_> = (0..16).map(|number| busy(number % 2, "greedy").unwrap()).collect();
+    let others: Vec<_> = (0..5).filter_map(|_| busy(9, "other")).collect();
+    let evicted: Vec<_> = (0..16).filter(|number| greedy[*number].is_evicted()).collect();
+    assert_eq!((others.len(), evicted), (2, vec![14, 15]));
 }

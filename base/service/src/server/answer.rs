@@ -74,6 +74,7 @@ where
                 // Open routes admit callers without a credential.
                 if caller.proof != Proof::None {
                     self.watch.note_logged_in();
+                    self.watch.note_tenant(&caller.tenant);
                 }
                 caller
             }

@@ -243,6 +243,11 @@ impl Watch {
         }
     }
 
+    /// Notes the tenant of that credential.
+    pub(crate) fn note_tenant(&self, tenant: &basics::TenantName) {
+        self.place.note_tenant(tenant);
+    }
+
     /// Notes that this process itself is the other end.
     pub(crate) fn note_own(&self) {
         self.is_own.store(true, Ordering::Relaxed);
