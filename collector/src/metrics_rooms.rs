@@ -33,7 +33,7 @@ const SEAL_AGE: Duration = Duration::from_secs(600);
 /// Or when samples take this part of the memory budget.
 const HEAD_SHARE_OF_BUDGET: u64 = 16;
 /// The cache of the indexes of parts is at most this part of the memory for telemetry.
-const INDEX_SHARE_OF_BUDGET: u64 = 6;
+const INDEX_SHARE_OF_BUDGET: u64 = 12;
 /// What a sample takes in memory, packed.
 const SAMPLE_BYTES: u64 = 4;
 /// How often is looked whether one is due.

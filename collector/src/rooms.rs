@@ -40,7 +40,9 @@ fn store_dir(signal: Signal) -> &'static str {
 /// Where destinations' positions lie.
 const FORWARD_DIR: &str = "forward";
 /// Footers and indexes of a store's parts that are kept in memory take at most this part of the memory budget.
-const KEPT_SHARE_OF_BUDGET: u64 = 8;
+const KEPT_SHARE_OF_BUDGET: u64 = 16;
+/// The text of a row group is at most this part of it. Seals and merges hold several groups, which are not charged.
+const GROUP_SHARE_OF_BUDGET: u64 = 64;
 /// Searches keep at most this share of the memory budget for themselves.
 const QUERY_SHARE_OF_BUDGET: u64 = 4;
 
@@ -323,7 +325,8 @@ fn open_signal(
     let wal::Opened { wal, writer, preparer, recovery } =
         opened.map_err(|source| CollectorError::Log { signal: signal.into(), source })?;
     let kept_bytes = PartSettings::SEALED.kept_bytes.min(budget.limit_bytes() / KEPT_SHARE_OF_BUDGET);
-    let part_settings = PartSettings { kept_bytes, ..PartSettings::SEALED };
+    let group_text_bytes = PartSettings::SEALED.group_text_bytes.min(budget.limit_bytes() / GROUP_SHARE_OF_BUDGET);
+    let part_settings = PartSettings { kept_bytes, group_text_bytes, ..PartSettings::SEALED };
     let dir = settings.data_dir.join(store_dir(signal));
     let store = RecordStore::open_with(signal, disk.clone(), &dir, part_settings);
     let store = Arc::new(store.map_err(|source| CollectorError::Store { signal: signal.into(), source })?);

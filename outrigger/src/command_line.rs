@@ -117,9 +117,9 @@ pub(crate) enum DeleteCommand {
 /// What to do about the data.
 #[derive(Debug, Subcommand)]
 pub(crate) enum DataCommand {
-    /// Read every byte of the store and compare every checksum; what is damaged is named, and nothing is changed
+    /// Compare every checksum in the parts of logs, spans and metrics; what is damaged is named, and nothing is changed
     Check(CheckDataArgs),
-    /// Make a backup of all data, whether or not a process uses it; a start on its directory restores it. With --url the process
+    /// Make a backup of all data, or of telemetry alone while a process runs; a start on its directory restores it. With --url the process
     /// there is asked and nobody else
     Backup(BackupArgs),
     /// Make damaged indexes anew from the records, which are checked first

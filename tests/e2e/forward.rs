@@ -118,7 +118,9 @@ impl Picky {
                     reader.get_mut().write_all(answer.as_bytes()).unwrap();
                     continue;
                 }
-                let is_refused = body.contains("forwarded number 1\"") && !is_mended.load(Ordering::Acquire);
+                let is_odd = body.contains("forwarded number 1\"")
+                    || (body.contains("refuses a request") && body.contains("Gone"));
+                let is_refused = is_odd && !is_mended.load(Ordering::Acquire);
                 let answer = match is_refused {
                     true => "HTTP/1.1 400 Bad Request\r\ncontent-length: 8\r\nconnection: close\r\n\r\ntoo odd!",
                     false => "HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n",
@@ -217,5 +219,21 @@ fn the_end_of_an_outage_is_not_taken_for_a_refusal_and_the_reason_for_waiting_is
     picky.wait_for(&[0]);
     assert_eq!(forwarded(&near)["refused"], 0);
     assert!(near.printed().contains("502 Bad Gateway"), "{}", near.printed());
+    assert!(near.terminate(PATIENCE).unwrap().success());
+}
+
+#[test]
+fn a_refused_record_about_a_refusal_causes_no_further_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let picky = Picky::start();
+    picky.outage.lock().unwrap().push(410);
+    let near = edge(dir.path(), picky.address);
+    send(&near, 0);
+    let begun = Instant::now();
+    while forwarded(&near)["kept"].as_u64().unwrap() < 2 {
+        assert!(begun.elapsed() < PATIENCE, "{}", forwarded(&near));
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    assert_eq!(near.printed().matches("refuses a request for good").count(), 1, "{}", near.printed());
     assert!(near.terminate(PATIENCE).unwrap().success());
 }

@@ -115,6 +115,11 @@ fn an_order_is_followed_to_its_mail_and_a_fault_is_named_where_it_is() {
     });
     assert_eq!((&order["article"], order["price"].as_f64()), (&Value::from("cup"), Some(12.0)), "{order}");
 
+    // A fault is told from chance by the good requests before it.
+    for _ in 0..30 {
+        shop.post("/orders", r#"{"article": "cup"}"#);
+    }
+
     // From the gateway to the mail, through the cache and the queue.
     let steps = wait_for("the journey of an order", || journey(&process));
     for kind in ["cache", "queue"] {

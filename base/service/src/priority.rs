@@ -13,9 +13,9 @@ use std::fmt;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;
 
-/// The nice value of a thread that stands back: the kernel gives it about a tenth of what others get that want the same
-/// processor.
-const NICE: i32 = 10;
+/// The nice value of a thread that stands back: the kernel gives it about a third of what others get that want the same
+/// processor. With a tenth, a short search waited most of a second beside a flood of telemetry.
+const NICE: i32 = 5;
 
 thread_local! {
     static STANDS_BACK: Cell<bool> = const { Cell::new(false) };

@@ -293,12 +293,15 @@ impl Forwarder {
     /// Puts a refused request aside. While the disk does not take it, it stays in the log; false when the house stops meanwhile.
     async fn keep(&mut self, request: &SentRequest, tenant: String, reason: String, shutdown: &Shutdown) -> bool {
         self.route.stats.refused.fetch_add(1, Ordering::Relaxed);
-        tracing::warn!(
-            destination = self.destination.name(),
-            signal = self.ingest.signal().name(),
-            reason = &*reason,
-            "a destination refuses a request for good; it is kept, see /api/v1/forward"
-        );
+        // This record is forwarded too. One about the process's own telemetry would be refused in turn, without end.
+        if request.tenant != basics::TenantId::SELF {
+            tracing::warn!(
+                destination = self.destination.name(),
+                signal = self.ingest.signal().name(),
+                reason = &*reason,
+                "a destination refuses a request for good; it is kept, see /api/v1/forward"
+            );
+        }
         let kept = Kept {
             position: request.position,
             tenant,

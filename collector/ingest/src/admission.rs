@@ -6,7 +6,7 @@ use crate::forward::Readers;
 use crate::ledger::{Ledger, RejectedSums};
 use crate::limits::{
     ATTRIBUTES_MAX, DEPTH_MAX, IngestSettings, MESSAGE_BYTES_MAX, QUEUE_BYTES, RECORD_BYTES_MAX, RECORDS_MAX,
-    SEARCHABLE_FIRST_BYTES,
+    SEARCHABLE_FIRST_BYTES, SPARED_SHARE_OF_BUDGET,
 };
 use crate::log_view::LogView;
 use crate::pace::{Pacer, StoreState};
@@ -456,7 +456,9 @@ impl Ingest {
         if to_bytes > limit_bytes {
             return Err(IngestError::TooLargeForBudget { needed_bytes: to_bytes, limit_bytes });
         }
-        if reservation.try_grow_to(to_bytes) { Ok(()) } else { Err(IngestError::Memory { limit_bytes }) }
+        let spared = to_bytes.min((limit_bytes - to_bytes) / SPARED_SHARE_OF_BUDGET);
+        let leaves_room = to_bytes.saturating_sub(reservation.bytes()) + spared <= self.budget.free_bytes();
+        if leaves_room && reservation.try_grow_to(to_bytes) { Ok(()) } else { Err(IngestError::Memory { limit_bytes }) }
     }
 }
 

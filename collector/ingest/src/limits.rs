@@ -8,6 +8,8 @@ use std::time::Duration;
 pub const REQUEST_BYTES_MAX: u64 = 64 * MIB;
 /// A request may take this share of the memory budget at most: one sender never owns the process.
 pub const REQUEST_SHARE_OF_BUDGET: u64 = 4;
+/// Of this last part of the memory budget a request may take only as much as it leaves, so large ones leave room for small ones.
+pub const SPARED_SHARE_OF_BUDGET: u64 = 8;
 /// Most records of one request. A record's ordinal must fit the lower 20 bits of its sequence.
 pub const RECORDS_MAX: u32 = 262_144;
 /// Largest single record; it is kept whole up to here and rejected beyond.

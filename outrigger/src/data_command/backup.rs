@@ -33,6 +33,8 @@ pub(crate) struct BackupArgs {
 
 /// Directories whose files never change: a second name is as good as a copy.
 const UNCHANGING: [&str; 4] = ["logs/parts", "logs/tombstones", "spans/parts", "spans/tombstones"];
+/// Directories that a running process leaves out of its backup.
+const ONLY_OFFLINE: [&str; 3] = ["queue", "cache", "forward"];
 /// What belongs to the process that has the directory, or is a backup itself.
 const LEFT_OUT: [&str; 2] = ["lock", "backups"];
 
@@ -76,6 +78,11 @@ async fn ask(args: &BackupArgs, data_dir: &Path) -> Result<(), Failure> {
         )));
     }
     move_to(&made, &args.to)?;
+    let left_out: Vec<&str> = ONLY_OFFLINE.into_iter().filter(|name| data_dir.join(name).is_dir()).collect();
+    if !left_out.is_empty() {
+        let names = left_out.join("/, ");
+        eprintln!("warning: a backup of a running process holds telemetry only; stop the process to include {names}/");
+    }
     let (to, parts, records) = (args.to.display(), &answer["parts"], &answer["records"]);
     crate::print(&format!(
         "backup in {to}: {parts} parts with {records} records; `outrigger --data-dir {to}` starts on it\n"

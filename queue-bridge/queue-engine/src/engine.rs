@@ -238,7 +238,7 @@ impl Engine {
         let (part, index) = (&group.part, group.index);
         match self.read_group(part, index) {
             Ok(messages) => {
-                self.shared.lock().cache.add(part.id, index, messages);
+                self.shared.lock().cache.add(part.id, index, messages, self.shared.settings.table_bytes_max / 4);
                 Ok(())
             }
             Err(error) => {

@@ -5,7 +5,7 @@ use crate::message::Message;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
-/// Groups by part and number. Beyond [`CACHE_BYTES_MAX`] those read first go first.
+/// Groups by part and number. Beyond [`CACHE_BYTES_MAX`], or a lower ceiling where memory is short, those read first go first.
 #[derive(Debug, Default)]
 pub(crate) struct GroupCache {
     groups: HashMap<(u64, usize), Arc<[Message]>>,
@@ -18,7 +18,7 @@ impl GroupCache {
         self.groups.get(&(part, index)).cloned()
     }
 
-    pub(crate) fn add(&mut self, part: u64, index: usize, messages: Vec<Message>) {
+    pub(crate) fn add(&mut self, part: u64, index: usize, messages: Vec<Message>, bytes_max: u64) {
         let bytes = messages.iter().map(|message| message.bytes().len() as u64).sum();
         if self.groups.insert((part, index), messages.into()).is_some() {
             return;
@@ -26,7 +26,7 @@ impl GroupCache {
         self.in_order.push_back(((part, index), bytes));
         self.bytes += bytes;
         // The one that was just read is kept, however long it is: somebody waits for it.
-        while self.bytes > CACHE_BYTES_MAX && self.in_order.len() > 1 {
+        while self.bytes > bytes_max.min(CACHE_BYTES_MAX) && self.in_order.len() > 1 {
             let Some((key, bytes)) = self.in_order.pop_front() else { break };
             self.groups.remove(&key);
             self.bytes -= bytes;

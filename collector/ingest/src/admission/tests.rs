@@ -470,3 +470,12 @@ fn what_was_acknowledged_is_replayed_whatever_the_quota_is_afterwards() {
     assert_eq!(shop.deliver(vec![record("new")]).received, 1);
     assert!(matches!(shop.send(vec![record("newer")]).error(), IngestError::Quota(_)));
 }
+
+#[test]
+fn a_large_request_leaves_the_last_memory_to_small_ones() {
+    let mut shop = Shop::open(Setup { memory_bytes: 4_000 * KIB, ..Setup::default() });
+    let _others = shop.budget.try_reserve(3_600 * KIB).unwrap();
+    let error = shop.send(vec![record(&"x".repeat(120_000))]).error();
+    assert!(matches!(error, IngestError::Memory { .. }), "{error}");
+    shop.send(vec![record("small")]).receipt();
+}

@@ -20,6 +20,8 @@ const WHOLE: i128 = 1_000;
 /// How much likelier the episode must make the counts than chance, as a logarithm. There are some 7,000 stretches to choose from;
 /// chance alone gets here about once in a thousand questions.
 const LIKELIER: f64 = 12.0;
+/// The same for a stretch that another episode has already named. With only one stretch to test, less evidence is as reliable.
+const LIKELIER_CONFIRMING: f64 = 4.0;
 /// Fewer bad ones are no episode, whatever their share.
 const BAD_MIN: u64 = 3;
 /// The share of bad ones within an episode is at least so many times that outside.
@@ -173,14 +175,20 @@ pub(super) fn is_clear(during: Cell, outside: Cell) -> bool {
     during.bad >= BAD_MIN && likelier(during, outside) >= LIKELIER
 }
 
+/// Like [`is_clear`], for work that the failed traces of a clear episode lead to. It often has fewer spans than its caller, because they
+/// are exported later or a circuit breaker is open; the higher bar would then blame the caller.
+pub(super) fn is_confirmed(during: Cell, outside: Cell) -> bool {
+    during.bad >= BAD_MIN && likelier(during, outside) >= LIKELIER_CONFIRMING
+}
+
 /// Whether so much more is bad during an episode of something else than in calm times. Other episodes are none: the same work may be
 /// hit by several.
-pub(super) fn is_clear_in(episode: Episode, cells: &[Cell]) -> bool {
+pub(super) fn is_clear_in(episode: Episode, cells: &[Cell], is_enough: fn(Cell, Cell) -> bool) -> bool {
     let during = episode.from..episode.until;
     let within = sum(&cells[during.clone()]);
     let is_clear_of = |mut others: Vec<Cell>| {
         others[during.clone()].fill(Cell::default());
-        is_clear(within, sum(&others))
+        is_enough(within, sum(&others))
     };
     is_clear_of(cells.to_vec()) || is_clear_of(taken_out(cells).1)
 }

@@ -4,7 +4,7 @@
 //! followed down to the span that failed, or took the time, by itself. What was found there is then counted exactly.
 
 use super::Inquiry;
-use super::episodes::{Episode, episodes, is_clear, is_clear_in};
+use super::episodes::{Episode, episodes, is_clear, is_clear_in, is_confirmed};
 use super::measured::{Measure, Measured, Measuring, Side};
 use super::operations::{Course, Operation, Operations};
 use super::origin::{Step, Steps, Trouble, origin};
@@ -130,11 +130,12 @@ impl Candidate {
     fn is_unusual(&self, operation: &Operation, courses: &HashMap<Operation, Course>) -> bool {
         let of_rest = || courses.get(&Operation { name: "".into(), ..operation.clone() });
         let Some(course) = courses.get(operation).or_else(of_rest) else { return false };
-        let cells = match self.trouble {
-            Trouble::Failure => Some(course.failures()),
-            Trouble::Delay => course.slow_nanos().map(|slow| course.slower_than(slow)),
-        };
-        cells.is_some_and(|cells| is_clear_in(self.episode, &cells))
+        match self.trouble {
+            Trouble::Failure => is_clear_in(self.episode, &course.failures(), is_confirmed),
+            Trouble::Delay => {
+                course.slow_nanos().is_some_and(|slow| is_clear_in(self.episode, &course.slower_than(slow), is_clear))
+            }
+        }
     }
 }
 
@@ -372,7 +373,8 @@ fn measured(
     let mut measured = Measured::default();
     scan.outputs.iter().for_each(|kept| measured.absorb(kept));
     // Traces of an episode may also lead to what is always so.
-    let times = measured.first.zip(measured.last).filter(|_| is_clear(measured.within, measured.outside));
+    let is_enough = if draft.has_failures && !draft.is_own { is_confirmed } else { is_clear };
+    let times = measured.first.zip(measured.last).filter(|_| is_enough(measured.within, measured.outside));
     // It may have ended in the range's first cell, and yet before the range.
     let times = times.filter(|(_, last)| *last >= inquiry.request.range.start.0);
     let Some((first, last)) = times else { return Ok(None) };

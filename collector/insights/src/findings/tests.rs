@@ -265,3 +265,18 @@ fn nothing_is_called_new_because_the_time_was_too_short_to_read_what_is_old() {
     let answer = ask(&empty, &nothing);
     assert!(answer.faults.is_empty() && answer.patterns.is_empty() && answer.releases.is_empty());
 }
+
+#[test]
+fn a_caller_is_not_blamed_because_the_failing_service_has_exported_fewer_spans() {
+    let mut all = Vec::new();
+    // After 13 good requests all fail. That is just enough evidence at the gateway, and too little without the newest spans.
+    for number in 1..=100_u8 {
+        let at = minute(19 + i64::from(number));
+        let call = of_kind(SpanKind::Client, span("gateway", "POST", (number, 1, 0), at, 9));
+        let answer = of_kind(SpanKind::Server, span("pay", "POST /", (number, 2, 1), at + 1, 5));
+        let exported = [call, answer].into_iter().take(if number > 80 { 1 } else { 2 });
+        all.extend(exported.map(|record| if number > 13 { failed(record) } else { record }));
+    }
+    let answer = ask(&logs(|_| None), &stored(&all));
+    assert_eq!(answer.faults.iter().map(|fault| &*fault.service).collect::<Vec<_>>(), ["pay"]);
+}

@@ -55,6 +55,7 @@ test('names and values are quoted where they would be read as something else', (
 
 test('a pattern becomes a question for its fixed words', () => {
   expect(ofPattern('no answer from <_>:<_> in <_> ms, attempt <_> of <_>')).toBe('body:"no answer from" body:"in" body:"ms, attempt" body:"of"');
+  expect(ofPattern('a'.repeat(200_000))).toBe(`body:"${'a'.repeat(500)}"*`);
   expect(ofPattern('took <_> on node-<_>')).toBe('body:"took" body:"on node-"*');
   expect(ofPattern('<_>')).toBe('body:*');
 });

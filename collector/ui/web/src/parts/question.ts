@@ -167,9 +167,13 @@ export function servicesIn(question: string): string[] {
   return [];
 }
 
+/** Characters of a pattern that a question repeats; more would not fit into an address. */
+const PATTERN_MAX = 500;
+
 /** A question that finds the bodies of a pattern: the fixed stretches of its words, one behind the other. */
 export function ofPattern(pattern: string): string {
-  const pieces = pattern.split(/(<_>)/);
+  const start = pattern.slice(0, PATTERN_MAX).replace(/<_?$|[\ud800-\udbff]$/, '');
+  const pieces = (pattern.length > PATTERN_MAX ? `${start}<_>` : pattern).split(/(<_>)/);
   let out = '';
   for (const [index, piece] of pieces.entries()) {
     if (index % 2 === 1) continue;
