@@ -477,5 +477,5 @@ fn a_large_request_leaves_the_last_memory_to_small_ones() {
     let _others = shop.budget.try_reserve(3_600 * KIB).unwrap();
     let error = shop.send(vec![record(&"x".repeat(120_000))]).error();
     assert!(matches!(error, IngestError::Memory { .. }), "{error}");
-    shop.send(vec![record("small")]).receipt();
+    assert_eq!(shop.deliver(vec![record("small")]).received, 1);
 }

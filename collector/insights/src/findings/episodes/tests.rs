@@ -38,9 +38,9 @@ fn one_that_gets_worse_is_one() {
 fn work_that_is_hit_again_and_again_is_held_against_calm_times() {
     let often = series(|cell| if (20..60).contains(&cell) || (80..85).contains(&cell) { 40 } else { 0 });
     let during = |from, until| Episode { from, until, within: Cell::default(), likelier: 0.0 };
-    assert!(is_clear_in(during(80, 85), &often));
-    assert!(!is_clear_in(during(90, 95), &often));
-    assert!(!is_clear_in(during(80, 85), &series(|_| 40)), "it is always so");
+    assert!(is_clear_in(during(80, 85), &often, is_clear));
+    assert!(!is_clear_in(during(90, 95), &often, is_clear));
+    assert!(!is_clear_in(during(80, 85), &series(|_| 40), is_clear), "it is always so");
 }
 
 #[test]
