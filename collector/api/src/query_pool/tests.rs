@@ -41,12 +41,12 @@ fn work(guard: &QueryGuard, length: Duration) {
 #[cfg(target_os = "linux")]
 fn a_query_stands_back_and_no_worker_does() {
     let before = nice();
-    assert!(before < 10, "a process that stands back itself has nothing to show");
+    assert!(before < 5, "a process that stands back itself has nothing to show");
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let (pool, tenant) = (pool(2), tenant("a"));
     runtime.block_on(async {
         for _ in 0..8 {
-            assert_eq!(pool.run(pool.asker(&tenant), |_| Ok::<i32, ApiError>(nice())).await.unwrap(), 10);
+            assert_eq!(pool.run(pool.asker(&tenant), |_| Ok::<i32, ApiError>(nice())).await.unwrap(), 5);
             let mut tasks = JoinSet::new();
             tasks.spawn(async { tokio::task::block_in_place(|| std::thread::sleep(Duration::from_millis(1))) });
             tasks.spawn(async move { assert_eq!(nice(), before) });
