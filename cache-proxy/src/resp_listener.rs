@@ -64,7 +64,7 @@ impl RespListener {
         basics::carry_on(stream.set_nodelay(true), "slower, not wrong");
         let local = stream.local_addr().unwrap_or(peer);
         let Ok(mut stream) = stream.into_std() else { return };
-        match cache.places.take(peer) {
+        match cache.places.take_soon(peer).await {
             Some(place) => {
                 let client = cache.clients.begin(place, peer, local, cache.clock.now());
                 workers.take(Arrival { stream, client, tls: self.tls.clone() }).await;

@@ -129,8 +129,9 @@ impl Connections {
     pub async fn take_soon(self: &Arc<Self>, peer: SocketAddr) -> Option<Place> {
         let deadline = tokio::time::Instant::now() + 2 * EVICTION_GRACE;
         loop {
-            let place = self.take(peer);
+            // Read first: the crowd that causes a refusal may be gone a moment later.
             let is_crowded = self.lock().leaving >= LEAVING_CONNECTIONS_MAX;
+            let place = self.take(peer);
             if place.is_some() || !is_crowded || tokio::time::Instant::now() >= deadline {
                 return place;
             }
