@@ -3,6 +3,7 @@
 //! Read the configuration ([`config`]), take the machine's measure ([`clock`], [`machine`]), bind the ports
 //! ([`bind`]), serve HTTP and gRPC on them ([`server`], guarded by [`front`], [`guard`] and [`auth`]), start
 //! and stop tasks ([`tasks`]), and say how it goes ([`telemetry`], [`metrics`], [`health`]).
+//! An HTTP API declares its routes and its document with [`openapi`].
 //!
 //! Always true:
 //! - nothing here knows a signal, a store or a queue: houses hand in handlers and settings;
@@ -31,6 +32,7 @@ mod loop_watch;
 pub mod machine;
 pub mod metrics;
 mod neighbour;
+pub mod openapi;
 mod priority;
 pub mod refusal;
 mod reload;

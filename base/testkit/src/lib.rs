@@ -8,6 +8,7 @@ pub mod decoded_records;
 pub mod fuzz_corpus;
 pub mod generate;
 pub mod naive;
+pub mod openapi;
 pub mod random_cases;
 pub mod spans;
 

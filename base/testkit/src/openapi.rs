@@ -1,0 +1,93 @@
+//! Checks real answers against the schemas of an OpenAPI document.
+//!
+//! It knows the keywords that our generated documents use. It is stricter than JSON Schema in one point: a field of an object
+//! that has `properties` must be described.
+
+use serde_json::Value;
+
+/// Lists where `value` differs from `schema`. `place` names the value in the messages.
+pub fn mistakes(document: &Value, schema: &Value, value: &Value, place: &str) -> Vec<String> {
+    let mut found = violations(document, schema, value, place);
+    let parts = parts_of(document, schema, value);
+    let is_open = |part: &&Value| part.get("additionalProperties").is_some_and(|rest| *rest != false);
+    if parts.iter().any(|part| part["properties"].is_object()) && !parts.iter().any(is_open) {
+        let names = value.as_object().into_iter().flat_map(|fields| fields.keys());
+        let unknown = names.filter(|name| parts.iter().all(|part| part["properties"].get(name).is_none()));
+        found.extend(unknown.map(|name| format!("{place}.{name} is not described")));
+    }
+    found
+}
+
+/// Follows a `$ref`; returns anything else as it is. Panics if the target is missing.
+pub fn resolved<'d>(document: &'d Value, node: &'d Value) -> &'d Value {
+    let Some(reference) = node["$ref"].as_str() else { return node };
+    document.pointer(reference.trim_start_matches('#')).unwrap_or_else(|| panic!("{reference} is not in the document"))
+}
+
+/// The schema and those of its parts that apply to the value.
+fn parts_of<'d>(document: &'d Value, schema: &'d Value, value: &Value) -> Vec<&'d Value> {
+    let schema = resolved(document, schema);
+    let parts = ["allOf", "anyOf", "oneOf"].into_iter().flat_map(|keyword| list(&schema[keyword]));
+    let fitting = parts.filter(|part| violations(document, part, value, "").is_empty());
+    fitting.flat_map(|part| parts_of(document, part, value)).chain([schema]).collect()
+}
+
+fn violations(document: &Value, schema: &Value, value: &Value, place: &str) -> Vec<String> {
+    let schema = resolved(document, schema);
+    let mut found: Vec<String> =
+        list(&schema["allOf"]).iter().flat_map(|part| violations(document, part, value, place)).collect();
+    for choices in [list(&schema["anyOf"]), list(&schema["oneOf"])] {
+        let each: Vec<_> = choices.iter().map(|choice| violations(document, choice, value, place)).collect();
+        if !each.is_empty() && !each.iter().any(Vec::is_empty) {
+            found.push(format!("{place} fits none of its choices: {each:?}"));
+        }
+    }
+    let is_allowed = schema.get("type").is_none_or(|types| list(types).iter().any(|name| has_type(value, name)))
+        && schema.get("enum").is_none_or(|allowed| list(allowed).contains(value))
+        && schema.get("const").is_none_or(|only| only == value);
+    if !is_allowed {
+        found.push(format!("{place} is {value}, which does not fit {schema}"));
+    }
+    if let Value::Object(fields) = value {
+        let required = list(&schema["required"]).iter().filter_map(Value::as_str);
+        found.extend(required.filter(|name| !fields.contains_key(*name)).map(|name| format!("{place} lacks {name}")));
+        for (name, field) in fields {
+            let of_field = schema["properties"].get(name).unwrap_or(&schema["additionalProperties"]);
+            if of_field.is_object() {
+                found.extend(mistakes(document, of_field, field, &format!("{place}.{name}")));
+            }
+        }
+    }
+    for (index, item) in value.as_array().into_iter().flatten().enumerate() {
+        let of_item = schema["prefixItems"].get(index).unwrap_or(&schema["items"]);
+        if of_item.is_object() {
+            found.extend(mistakes(document, of_item, item, &format!("{place}[{index}]")));
+        }
+    }
+    found
+}
+
+/// The value of a keyword that takes one item or several.
+fn list(node: &Value) -> &[Value] {
+    match node {
+        Value::Null => &[],
+        Value::Array(items) => items,
+        one => std::slice::from_ref(one),
+    }
+}
+
+fn has_type(value: &Value, name: &Value) -> bool {
+    match name.as_str() {
+        Some("object") => value.is_object(),
+        Some("array") => value.is_array(),
+        Some("string") => value.is_string(),
+        Some("integer") => value.is_u64() || value.is_i64(),
+        Some("number") => value.is_number(),
+        Some("boolean") => value.is_boolean(),
+        Some("null") => value.is_null(),
+        _ => panic!("unknown type {name}"),
+    }
+}
+
+#[cfg(test)]
+mod tests;
