@@ -1,30 +1,45 @@
-//! The Redis or Valkey server behind this address, when one is configured: where it is, how to log in, how it is doing.
+//! The Redis or Valkey deployment behind the proxy, if one is configured: its nodes, their health, and how to connect to them.
+//!
+//! The proxy's own commands (topology, health checks, the HTTP API) use the `redis` crate: see `client`. Requests of Redis
+//! clients are relayed as bytes, over streams that [`Backend::connect`] opens.
 
-mod gate;
+mod breaker;
+mod calls;
+mod client;
 mod layout;
 mod reads;
 mod retries;
 mod sentinels;
 
 use crate::config::CacheProxyConfig;
-use crate::limits::{BACKEND_CONNECT_TIMEOUT, CONTROL_REPLY_BYTES_MAX};
+use crate::limits::BACKEND_CONNECT_TIMEOUT;
+use crate::near::Near;
 use crate::wire::Wire;
-use gate::Gate;
-pub(crate) use layout::{Cluster, Layout};
+use breaker::Breaker;
+pub(crate) use calls::{Call, CallError, Replies};
+use calls::{Pool, command_of, error_text};
+use client::RedisClient;
+pub(crate) use layout::{Cluster, Layout, Redirect};
 use reads::Reads;
-use resp::{Answer, OwnedRequest, ReplyScanner};
+use redis::{RedisConnectionInfo, Value};
+use resp::ReplyScanner;
 use retries::Retries;
 use service::Secret;
 use service::tls::{ClientTlsFiles, TlsError, client_config};
-use std::fmt;
+use std::fmt::{self, Display};
 use std::io;
-use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
+
+pub(crate) const SEVERAL_SLOTS: &str = "CROSSSLOT the keys of this command lie in several slots of the cluster; send one \
+                                        command for each key, or give the keys a common {tag}";
+pub(crate) const NO_SLOT: &str = "CLUSTERDOWN no server of the cluster has the slot of this key";
+pub(crate) const TOO_MANY_REDIRECTS: &str = "the cluster sends this command from server to server; try again later";
 
 /// A server as `redis://[user[:password]@]host[:port][/database]` names it.
 #[derive(Debug, Clone)]
@@ -65,14 +80,14 @@ impl BackendUrl {
     }
 }
 
-/// What a connection was set to, and is to be again when it is made anew.
+/// The state of a relayed connection that is restored when it reconnects.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Settled {
-    /// The version that `HELLO` asked for.
+pub(crate) struct ConnectionSettings {
+    /// The protocol version that `HELLO` asked for.
     pub(crate) hello: Option<Vec<u8>>,
     pub(crate) database: Option<Vec<u8>>,
     pub(crate) name: Option<Vec<u8>>,
-    /// The backend tells of changes to what was read.
+    /// The backend reports changes to keys that were read.
     pub(crate) is_tracking: bool,
 }
 
@@ -83,39 +98,54 @@ pub(crate) enum BackendError {
     Away(#[from] io::Error),
     #[error("it refuses the login or the database of cache.backend.url")]
     Login,
+    #[error("it is BUSY running a script, which SCRIPT KILL or FUNCTION KILL can end")]
+    Busy,
     #[error("no Sentinel of cache.backend.sentinels knows its primary")]
     NoPrimary,
-    #[error("it is no primary, as far as it knows")]
+    #[error("it reports that it is not a primary")]
     Replica,
     #[error("it did not answer a moment ago, and is tried again soon")]
     Paused,
+    #[error("its reply does not fit into the memory that is left (memory.budget)")]
+    NoMemory,
 }
 
 /// One server.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct Node {
-    /// Of a cluster; without one it is where the URL says, or the Sentinels.
+    /// Set in a cluster. Otherwise the URL or the Sentinels give the address.
     pub(crate) address: Option<String>,
-    pub(crate) gate: Gate,
+    pub(crate) breaker: Breaker,
+    pool: Pool,
 }
 
-/// The server and how it is doing.
+impl fmt::Debug for Node {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "Node({:?})", self.address)
+    }
+}
+
+/// The deployment and its health.
 pub(crate) struct Backend {
     pub(crate) url: BackendUrl,
-    /// Who knows where the primary is; nobody when it stays where it is.
+    /// Empty if the primary has a fixed address.
     sentinels: Vec<String>,
-    /// How to reach it by TLS, when its URL wants that.
+    /// The address that the Sentinels last gave.
+    primary: Mutex<Option<String>>,
+    failovers: AtomicU64,
     tls: Option<TlsConnector>,
     /// How long a reply may take.
     pub(crate) timeout: Duration,
     layout: watch::Sender<Arc<Layout>>,
-    /// Somebody has seen that a cluster is not laid out as was thought.
+    /// Notified when a redirect or a failure suggests that the layout has changed.
     outdated: Notify,
+    /// Values that are also kept in this process, if a namespace asks for that.
+    pub(crate) near: Option<Arc<Near>>,
     /// Replies that were passed on.
     pub(crate) answered: AtomicU64,
-    /// Requests that were answered with an error of ours.
+    /// Requests that were answered with an error of the proxy.
     pub(crate) failed: AtomicU64,
-    pub(crate) retries: Retries,
+    retries: Retries,
     pub(crate) reads: Reads,
 }
 
@@ -128,7 +158,11 @@ impl fmt::Debug for Backend {
 impl Backend {
     /// # Errors
     /// The authorities for TLS cannot be read.
-    pub(crate) fn new(url: BackendUrl, config: &CacheProxyConfig) -> Result<Backend, TlsError> {
+    pub(crate) fn new(
+        url: BackendUrl,
+        config: &CacheProxyConfig,
+        near: Option<Arc<Near>>,
+    ) -> Result<Backend, TlsError> {
         let files = ClientTlsFiles { ca: config.backend.ca_file.clone(), identity: None };
         let tls = url.is_encrypted.then(|| client_config(&files)).transpose()?;
         let (sentinels, timeout) = (config.backend.sentinels.clone(), config.backend.timeout.0);
@@ -137,9 +171,12 @@ impl Backend {
             url,
             tls: tls.map(|tls| TlsConnector::from(Arc::new(tls))),
             sentinels,
+            primary: Mutex::default(),
+            failovers: AtomicU64::new(0),
             timeout,
             layout: watch::Sender::new(Arc::new(layout)),
             outdated: Notify::new(),
+            near,
             answered: AtomicU64::new(0),
             failed: AtomicU64::new(0),
             retries: Retries::default(),
@@ -147,170 +184,214 @@ impl Backend {
         })
     }
 
-    /// Which servers there are, and news of that.
-    pub(crate) fn layout(&self) -> watch::Receiver<Arc<Layout>> {
-        self.layout.subscribe()
-    }
-
-    /// Tells whether each server answered when it was last tried.
+    /// Tells whether each node answered when it was last tried.
     pub(crate) fn is_up(&self) -> bool {
-        match &**self.layout.borrow() {
-            Layout::Unknown | Layout::Away(_) => false,
-            Layout::One(node) => node.gate.is_open(),
-            Layout::Cluster(cluster) => cluster.nodes().iter().all(|node| node.gate.is_open()),
-        }
+        let layout = self.layout.borrow();
+        !layout.nodes().is_empty() && layout.nodes().iter().all(|node| node.breaker.is_closed())
     }
 
-    /// Whether a server that refuses writes is to be left for another one.
+    /// Tells whether Sentinels may replace the primary.
     pub(crate) fn may_fail_over(&self) -> bool {
         !self.sentinels.is_empty()
     }
 
-    /// Connects, logs in and settles the connection. After a failure everybody hears at once, for a moment, that it is away.
-    pub(crate) async fn connect(&self, node: &Node, settled: &Settled) -> Result<Wire, BackendError> {
-        if !node.gate.admits(Instant::now()) {
+    /// Counts the changes of the primary. A connection that was opened at a lower count must not be used any more: a read
+    /// from the old primary would miss what was written to the new one.
+    pub(crate) fn failovers(&self) -> u64 {
+        self.failovers.load(Ordering::Relaxed)
+    }
+
+    /// Notes that the primary has become a replica.
+    pub(crate) fn note_failover(&self) {
+        self.failovers.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Takes one retry from the retry budget, if any is left.
+    pub(crate) fn take_retry(&self) -> bool {
+        self.retries.take(self.answered.load(Ordering::Relaxed), Instant::now())
+    }
+
+    /// Opens a stream for relaying, logged in and with these settings. Also returns the current [`Backend::failovers`].
+    pub(crate) async fn connect(
+        &self,
+        node: &Node,
+        settings: &ConnectionSettings,
+    ) -> Result<(Wire, u64), BackendError> {
+        let opening = async {
+            let (mut stream, failovers) = self.reach(node.address.as_deref()).await?;
+            let last_reply = handshake(&mut stream, &self.handshake_requests(settings)).await?;
+            if self.may_fail_over() && !is_primary_role(&last_reply) {
+                return Err(if last_reply.starts_with(b"-BUSY") { BackendError::Busy } else { BackendError::Replica });
+            }
+            Ok((stream, failovers))
+        };
+        self.through_breaker(node, opening).await
+    }
+
+    /// Sends a command to all nodes over new connections, so it does not queue behind the script or pause that it is to end.
+    /// Returns the first `OK`, or else the last error.
+    pub(crate) async fn call_urgently(&self, words: &[&[u8]]) -> Vec<u8> {
+        let layout = self.layout.borrow().clone();
+        let mut result = Err(format!("UNAVAILABLE {}", not_carried_out("its address is not known")));
+        for node in layout.nodes() {
+            let call = async {
+                // A busy server refuses SELECT.
+                let login = self.login().set_db(0);
+                let (stream, _) = self.reach(node.address.as_deref()).await?;
+                RedisClient::open(stream, &login).await?.query(command_of(words)).await
+            };
+            result = result.or(match within(self.timeout, call).await {
+                Ok(Value::ServerError(error)) => Err(error_text(&error)),
+                Ok(_) => Ok(()),
+                Err(error) => Err(format!("UNAVAILABLE the backend of the cache cannot be used: {error}")),
+            });
+        }
+        result.map_or_else(|error| format!("-{error}\r\n").into_bytes(), |()| b"+OK\r\n".to_vec())
+    }
+
+    /// Connects unless the node's circuit breaker is open, and reports the result to the breaker.
+    async fn through_breaker<T>(
+        &self,
+        node: &Node,
+        connecting: impl Future<Output = Result<T, BackendError>>,
+    ) -> Result<T, BackendError> {
+        if !node.breaker.admits(Instant::now()) {
             return Err(BackendError::Paused);
         }
-        let attempt = timeout(BACKEND_CONNECT_TIMEOUT, self.open(node.address.as_deref(), settled));
-        let outcome = attempt.await.unwrap_or_else(|_| Err(BackendError::Away(io::ErrorKind::TimedOut.into())));
-        match &outcome {
-            Ok(_) => node.gate.open(),
+        let result = within(BACKEND_CONNECT_TIMEOUT, connecting).await;
+        match &result {
+            Ok(_) | Err(BackendError::Busy) => node.breaker.note_success(),
             Err(error) => {
-                node.gate.shut(Instant::now());
+                node.breaker.note_failure(Instant::now());
                 self.doubt_layout();
                 let address = node.address.as_deref().unwrap_or(&self.url.address);
                 tracing::warn!(backend = address, error = %error, "the backend of the cache cannot be used");
             }
         }
-        outcome
+        result
     }
 
-    async fn open(&self, address: Option<&str>, settled: &Settled) -> Result<Wire, BackendError> {
-        let mut stream = self.reach(address).await?;
-        let mut requests: Vec<Vec<&[u8]>> = self.login().into_iter().collect();
-        if let Some(version) = &settled.hello {
-            requests.push(vec![b"HELLO", version]);
+    /// Opens a client and checks the node's health. A hung server still accepts connections, so only a reply counts; and
+    /// Sentinels may still name a primary that has become a replica.
+    async fn healthy_client(&self, node: &Node) -> Result<(RedisClient, u64), BackendError> {
+        let (stream, failovers) = self.reach(node.address.as_deref()).await?;
+        let mut client = RedisClient::open(stream, &self.login()).await?;
+        match client.query(redis::cmd(if self.may_fail_over() { "ROLE" } else { "PING" })).await? {
+            Value::ServerError(error) if error.code() == "BUSY" => Err(BackendError::Busy),
+            Value::Array(role) if role.first() == Some(&Value::BulkString(b"master".to_vec())) => {
+                Ok((client, failovers))
+            }
+            _ if self.may_fail_over() => Err(BackendError::Replica),
+            // A user that may not send PING is logged in all the same.
+            _ => Ok((client, failovers)),
         }
-        let database = self.url.database.to_string();
-        match &settled.database {
-            Some(database) => requests.push(vec![b"SELECT", database]),
-            None if self.url.database != 0 => requests.push(vec![b"SELECT", database.as_bytes()]),
-            None => {}
-        }
-        if let Some(name) = &settled.name {
-            requests.push(vec![b"CLIENT", b"SETNAME", name]);
-        }
-        if settled.is_tracking {
-            requests.push(vec![b"CLIENT", b"TRACKING", b"ON"]);
-        }
-        // Sentinels may not have noticed yet that it has become a replica. And a server that hangs takes connections still:
-        // it is there when it has said something.
-        requests.push(if self.sentinels.is_empty() { vec![b"ECHO", b""] } else { vec![b"ROLE"] });
-        // Whoever may not say ECHO has logged in all the same.
-        let last = say(&mut stream, &requests).await?;
-        let is_primary = last.windows(8).any(|part| part == b"\r\nmaster");
-        if self.sentinels.is_empty() || is_primary { Ok(stream) } else { Err(BackendError::Replica) }
     }
 
-    /// A connection that nobody has logged in on.
-    async fn reach(&self, address: Option<&str>) -> Result<Wire, BackendError> {
-        let address = match address {
-            Some(address) => address.to_owned(),
-            None if self.sentinels.is_empty() => self.url.address.clone(),
-            None => sentinels::primary(&self.sentinels, &self.url.host).await.ok_or(BackendError::NoPrimary)?,
+    /// Opens a stream to a node, or to the primary. Also returns the current [`Backend::failovers`].
+    async fn reach(&self, address: Option<&str>) -> Result<(Wire, u64), BackendError> {
+        let (address, failovers) = match address {
+            None if self.may_fail_over() => {
+                let address =
+                    sentinels::primary(&self.sentinels, &self.url.host).await.ok_or(BackendError::NoPrimary)?;
+                let mut primary = self.primary.lock().unwrap_or_else(PoisonError::into_inner);
+                if primary.replace(address.clone()).is_some_and(|old| old != address) {
+                    self.note_failover();
+                }
+                (address, self.failovers())
+            }
+            address => (address.unwrap_or(&self.url.address).to_owned(), self.failovers()),
         };
-        Ok(Wire::connect(&address, self.tls.as_ref()).await?)
+        Ok((Wire::connect(&address, self.tls.as_ref()).await?, failovers))
     }
 
-    fn login(&self) -> Option<Vec<&[u8]>> {
-        let password = self.url.password.as_ref()?;
-        let words = [b"AUTH".as_slice(), self.url.user.as_bytes(), password.expose().as_bytes()];
-        Some(words.into_iter().filter(|word| !word.is_empty()).collect())
-    }
-
-    /// Asks all servers over connections of their own, whatever the others wait for: a script that runs, or the end of a pause.
-    /// Returns the reply of the first that did it, or else of the last.
-    pub(crate) async fn ask_urgently(&self, words: &[&[u8]]) -> Vec<u8> {
-        let layout = self.layout.borrow().clone();
-        let mut told = b"-UNAVAILABLE the backend of the cache cannot be used: nobody knows where it is\r\n".to_vec();
-        for node in layout.nodes() {
-            let asked = timeout(self.timeout, async {
-                let mut stream = self.reach(node.address.as_deref()).await?;
-                let requests: Vec<Vec<&[u8]>> = self.login().into_iter().chain([words.to_vec()]).collect();
-                say(&mut stream, &requests).await
-            });
-            let failed = |error: BackendError| {
-                format!("-UNAVAILABLE the backend of the cache cannot be used: {error}\r\n").into_bytes()
-            };
-            let reply = asked.await.unwrap_or_else(|_| Err(BackendError::Away(io::ErrorKind::TimedOut.into())));
-            let reply = reply.unwrap_or_else(failed);
-            if told.starts_with(b"-") {
-                told = reply;
-            }
-        }
-        told
-    }
-}
-
-/// Sends requests that belong together, and returns the reply to the last. The others must not be refused.
-async fn say(stream: &mut Wire, requests: &[Vec<&[u8]>]) -> Result<Vec<u8>, BackendError> {
-    let bytes: Vec<u8> = requests.iter().flat_map(|words| written(words)).collect();
-    stream.write_all(&bytes).await?;
-    stream.flush().await?;
-    let (mut scanner, mut answered, mut input, mut last) = (ReplyScanner::default(), 0, Vec::new(), Vec::new());
-    while answered < requests.len() {
-        input.clear();
-        if stream.read_buf(&mut input).await? == 0 {
-            return Err(BackendError::Away(io::ErrorKind::UnexpectedEof.into()));
-        }
-        let mut rest = input.as_slice();
-        while !rest.is_empty() {
-            let scanned = scanner.scan(rest).map_err(|_| BackendError::Login)?;
-            let (piece, behind) = rest.split_at(scanned.length);
-            rest = behind;
-            let is_last = answered + 1 == requests.len();
-            if is_last {
-                last.extend_from_slice(piece);
-            } else if scanned.is_complete && scanned.mark == b'-' {
-                return Err(BackendError::Login);
-            }
-            answered += usize::from(scanned.is_complete);
+    fn login(&self) -> RedisConnectionInfo {
+        let database = i64::try_from(self.url.database).unwrap_or(i64::MAX);
+        let login = RedisConnectionInfo::default().set_skip_set_lib_name().set_db(database);
+        match (self.url.user.as_str(), self.url.password.as_ref().map(Secret::expose)) {
+            (_, None) => login,
+            ("", Some(password)) => login.set_password(password),
+            // `redis://secret@host` has the password in the place of the user.
+            (user, Some(password)) if password.is_empty() => login.set_password(user),
+            (user, Some(password)) => login.set_username(user).set_password(password),
         }
     }
-    Ok(last)
-}
 
-/// Sends a request and reads its reply, which must be one of RESP2.
-pub(crate) async fn ask<S: AsyncRead + AsyncWrite + Unpin>(stream: &mut S, words: &[&[u8]]) -> io::Result<Answer> {
-    stream.write_all(&written(words)).await?;
-    stream.flush().await?;
-    let (mut scanner, mut reply, mut seen) = (ReplyScanner::default(), Vec::new(), 0);
-    loop {
-        if stream.read_buf(&mut reply).await? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-        let scanned = scanner.scan(reply.get(seen..).unwrap_or_default()).map_err(io::Error::other)?;
-        seen += scanned.length;
-        if scanned.is_complete {
-            return Answer::read(&reply).ok_or_else(|| io::ErrorKind::InvalidData.into());
-        }
-        if reply.len() > CONTROL_REPLY_BYTES_MAX {
-            return Err(io::ErrorKind::InvalidData.into());
-        }
+    /// Lists the requests that set up a relayed connection. The last one is the health check.
+    fn handshake_requests(&self, settings: &ConnectionSettings) -> Vec<Vec<u8>> {
+        let login = self.url.password.as_ref().map(|password| {
+            let words = [b"AUTH".as_slice(), self.url.user.as_bytes(), password.expose().as_bytes()];
+            encode(words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>())
+        });
+        let default_database = (self.url.database != 0).then(|| self.url.database.to_string().into_bytes());
+        let requests = [
+            login,
+            settings.hello.as_deref().map(|version| encode([b"HELLO".as_slice(), version])),
+            settings.database.clone().or(default_database).map(|database| encode([b"SELECT".as_slice(), &database])),
+            settings.name.as_deref().map(|name| encode([b"CLIENT".as_slice(), b"SETNAME", name])),
+            settings.is_tracking.then(|| encode([b"CLIENT".as_slice(), b"TRACKING", b"ON"])),
+            Some(if self.may_fail_over() { encode([b"ROLE".as_slice()]) } else { encode([b"ECHO".as_slice(), b""]) }),
+        ];
+        requests.into_iter().flatten().collect()
     }
 }
 
-/// A request as it goes over the wire.
-pub(crate) fn written(words: &[&[u8]]) -> Vec<u8> {
-    let request = OwnedRequest::of(words.iter().copied());
-    let request = request.borrow();
-    let mut out = format!("*{}\r\n", request.len()).into_bytes();
-    for word in request.from(0) {
+/// Explains a request that was never sent.
+pub(crate) fn not_carried_out(reason: impl Display) -> String {
+    format!("the backend of the cache cannot be used: {reason}; the command was not carried out")
+}
+
+/// Explains a request that was sent and not answered.
+pub(crate) fn outcome_unknown(event: &str) -> String {
+    format!("the backend of the cache {event}; whether the command was carried out is not known")
+}
+
+/// Tells whether a raw reply to `ROLE` is that of a primary.
+pub(crate) fn is_primary_role(reply: &[u8]) -> bool {
+    reply.windows(8).any(|part| part == b"\r\nmaster")
+}
+
+/// Encodes a request for the wire.
+pub(crate) fn encode<'w>(words: impl IntoIterator<Item = &'w [u8], IntoIter: ExactSizeIterator + Clone>) -> Vec<u8> {
+    let words = words.into_iter();
+    let mut out = Vec::with_capacity(words.clone().map(|word| word.len() + 16).sum::<usize>() + 16);
+    out.extend_from_slice(format!("*{}\r\n", words.len()).as_bytes());
+    for word in words {
         out.extend_from_slice(format!("${}\r\n", word.len()).as_bytes());
         out.extend_from_slice(word);
         out.extend_from_slice(b"\r\n");
     }
     out
+}
+
+async fn within<T>(limit: Duration, work: impl Future<Output = Result<T, BackendError>>) -> Result<T, BackendError> {
+    timeout(limit, work).await.unwrap_or_else(|_| Err(BackendError::Away(io::ErrorKind::TimedOut.into())))
+}
+
+/// Sends requests in one write, and returns the reply to the last. All others must succeed.
+///
+/// The `redis` crate cannot do this: it does not give a stream back.
+async fn handshake(stream: &mut Wire, requests: &[Vec<u8>]) -> Result<Vec<u8>, BackendError> {
+    stream.write_all(&requests.concat()).await?;
+    stream.flush().await?;
+    let (mut scanner, mut input, mut scanned_bytes, mut reply_begin) = (ReplyScanner::default(), Vec::new(), 0, 0);
+    let mut left = requests.len();
+    loop {
+        if scanned_bytes == input.len() && stream.read_buf(&mut input).await? == 0 {
+            return Err(BackendError::Away(io::ErrorKind::UnexpectedEof.into()));
+        }
+        let scanned = scanner.scan(&input[scanned_bytes..]).map_err(|_| BackendError::Login)?;
+        scanned_bytes += scanned.length;
+        if !scanned.is_complete {
+            continue;
+        }
+        left -= 1;
+        match &input[std::mem::replace(&mut reply_begin, scanned_bytes)..scanned_bytes] {
+            reply if left == 0 => return Ok(reply.to_vec()),
+            reply if reply.starts_with(b"-BUSY") => return Err(BackendError::Busy),
+            [b'-', ..] => return Err(BackendError::Login),
+            _ => {}
+        }
+    }
 }
 
 #[cfg(test)]

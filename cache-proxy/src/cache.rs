@@ -5,7 +5,6 @@ use crate::clients::Clients;
 use crate::config::{CacheProxyConfig, NamespaceConfig, WhenFull};
 use crate::durable::{Durable, Syncing};
 use crate::error::CacheProxyError;
-use crate::lanes::Lanes;
 use crate::near::Near;
 use crate::observed::Observed;
 use crate::services::{Services, services};
@@ -15,7 +14,7 @@ use cache_engine::{EngineSettings, NamespaceSettings, SharedMemory};
 use service::auth::Auth;
 use service::clock::random_u64;
 use service::{BackgroundThreads, Connections, Surroundings, Tasks};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 fn settings_of(config: &NamespaceConfig) -> NamespaceSettings {
     NamespaceSettings { name: config.name.clone(), is_durable: config.durable }
@@ -32,8 +31,6 @@ pub(crate) struct Cache {
     pub(crate) backend: Option<Arc<Backend>>,
     /// Values of it that are kept here, where a namespace wants that.
     pub(crate) near: Option<Arc<Near>>,
-    /// Shared connections for the API over HTTP, as soon as it is served.
-    pub(crate) http_lanes: OnceLock<Arc<Lanes>>,
     /// What single services may do.
     pub(crate) services: Services,
     pub(crate) clients: Arc<Clients>,
@@ -76,14 +73,13 @@ impl Cache {
         });
         // A URL that cannot be read was refused with the configuration.
         let url = config.backend.url.as_deref().and_then(|url| BackendUrl::parse(url).ok());
-        let backend = url.map(|url| Backend::new(url, config).map(Arc::new)).transpose()?;
-        let durable = has_durable.then(|| Durable::open(surroundings, threads, &tenants)).transpose()?;
         let near = Near::new(&config.namespaces, bytes_max, budget).map(Arc::new);
+        let backend = url.map(|url| Backend::new(url, config, near.clone()).map(Arc::new)).transpose()?;
+        let durable = has_durable.then(|| Durable::open(surroundings, threads, &tenants)).transpose()?;
         let server =
             backend.as_ref().map_or_else(|| config.resp.listen.to_string(), |backend| backend.url.address.clone());
         Ok(Arc::new(Cache {
             near,
-            http_lanes: OnceLock::new(),
             services: services(&config.services, &surroundings.registry),
             tenants,
             strangers_budget,

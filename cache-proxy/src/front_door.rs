@@ -5,7 +5,7 @@ use crate::cache::Cache;
 use crate::caretaker;
 use crate::config::{CacheProxyConfig, HTTP_KEY};
 use crate::error::CacheProxyError;
-use crate::lanes::Lanes;
+use crate::http_api::Api;
 use crate::metrics;
 use crate::resp_listener::RespListener;
 use crate::workers::Workers;
@@ -112,7 +112,8 @@ impl Prepared {
     fn app(&self) -> HttpApp {
         let Surroundings { health, registry, .. } = self.surroundings.clone();
         let metrics = RequestMetrics::new(&registry, "cache_http");
-        HttpApp { cache: Arc::clone(&self.cache), turns: metrics::turn_seconds(&registry), health, registry, metrics }
+        let api = Api::new(Arc::clone(&self.cache), metrics::turn_seconds(&registry));
+        HttpApp { api, health, registry, metrics }
     }
 
     /// Begins to answer; nothing can fail any more. Must be called inside a runtime.
@@ -129,17 +130,12 @@ impl Prepared {
         let logged = Arc::clone(&cache);
         listeners.spawn("log of the cache", move |shutdown| caretaker::look_after_log(logged, shutdown));
         if let Some(backend) = cache.backend.clone() {
-            let (lanes, births) = Lanes::new(&cache, Arc::clone(&backend));
-            if cache.http_lanes.set(Arc::clone(&lanes)).is_ok() {
-                listeners.spawn("shared connections to the backend", |shutdown| async move {
-                    tokio::select! {
-                        () = lanes.run(births) => {}
-                        () = shutdown.requested() => {}
-                    }
-                });
-            }
-            let near = cache.near.clone();
-            listeners.spawn("layout of the backend", move |shutdown| backend.look_after_layout(near, shutdown));
+            listeners.spawn("monitor of the backend", |shutdown| async move {
+                tokio::select! {
+                    () = backend.monitor() => {}
+                    () = shutdown.requested() => {}
+                }
+            });
         }
         listeners.serve("listener of cache-proxy", http, server, front, app);
         CacheProxy { listeners, cache, threads, addresses, _lock: lock }

@@ -1,264 +1,102 @@
-//! The cache over plain HTTP, for callers without a client of Redis: the same keys, by the same engine.
+//! The cache over plain HTTP, for callers without a Redis client.
 //!
-//! `/v1/cache/NAMESPACE/KEY` is the key `NAMESPACE:KEY`. `openapi.json` beside this file describes every route.
+//! `/v1/cache/NAMESPACE/KEY` is the key `NAMESPACE:KEY`. The handlers are written once, against [`keys::Keys`]; `embedded` and
+//! `remote` implement it for the embedded engine and for a backend.
 //!
-//! Start at [`answer`].
+//! Always true:
+//! - a body is charged to the caller's tenant as it arrives, and a response until it is sent;
+//! - long work on the engine or on JSON runs on another thread than the event loop.
+//!
+//! Start at [`routes`].
 
-mod backend;
 mod batch;
-mod counter;
-mod desk;
-mod leases;
-mod look;
+mod context;
+mod embedded;
+mod error;
+mod inspect;
+mod keys;
 mod remote;
 mod stats;
 mod tail;
 mod values;
 
 use crate::cache::Cache;
-use crate::limits::BODY_BYTES_MAX;
-use crate::observed::Asked;
-use basics::Reservation;
-use bytes::Bytes;
-use desk::{ApiError, Visit};
-use http::request::Parts;
-use http::{HeaderValue, Method, Request, Response, StatusCode, header};
-use resp::{Command, OwnedRequest};
-use serde_json::Value;
-use service::config::ConfigDuration;
+use axum::Router;
+use error::{ApiError, ErrorBody};
+use http::{Method, Request, Response, Uri};
+use http_body_util::BodyExt;
 use service::metrics::Histogram;
-use service::{Access, Body, BodyLimits, Caller, CollectError, ResponseBody, Scope, collect, full, paid};
-use std::borrow::Cow;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::time::Instant;
+use service::openapi::{Document, Operation, Routes, access_of};
+use service::{Access, Body, BoxError, ResponseBody, Scope};
+use std::sync::{Arc, LazyLock};
+use tower_service::Service;
 
-/// The description of the API, for programs.
-const DOCUMENT: &str = include_str!("http_api/openapi.json");
-const VALUES: &str = "/v1/cache/";
+const DOCUMENT: Document = Document {
+    title: "Outrigger cache",
+    description: "The cache over plain HTTP. The value at /v1/cache/NAMESPACE/KEY is the key NAMESPACE:KEY of database 0 for \
+                  Redis clients. With a backend, it is in the database that the backend's URL names.",
+    error_description: "The request was refused. Responses with status 429 or 503 have a Retry-After header.",
+};
 
-type Answer = Result<Response<ResponseBody>, ApiError>;
+static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| routes().into_parts().1);
 
-/// What each path asks of its caller; `None` for paths of others.
-pub(crate) fn access(path: &str) -> Option<Access> {
-    match path {
-        "/v1/openapi.json" => Some(Access::Open),
-        "/v1/batch" | "/v1/stats" | "/v1/hot" | "/v1/overview" | "/v1/key" | "/v1/tail" => {
-            Some(Access::Needs(Scope::Cache))
-        }
-        path if path.starts_with(VALUES) => Some(Access::Needs(Scope::Cache)),
-        _ => None,
+/// The state of all handlers.
+#[derive(Clone)]
+struct ApiState {
+    cache: Arc<Cache>,
+    /// Durations of turns, of all tenants.
+    turns: Histogram,
+}
+
+/// The API. Clones share everything.
+#[derive(Clone)]
+pub(crate) struct Api(Router);
+
+impl Api {
+    pub(crate) fn new(cache: Arc<Cache>, turns: Histogram) -> Api {
+        let router = routes().into_parts().0.fallback(no_route).method_not_allowed_fallback(wrong_method);
+        Api(router.with_state(ApiState { cache, turns }))
+    }
+
+    /// Answers a request that has passed authentication.
+    pub(crate) async fn answer(mut self, request: Request<Body>) -> Response<ResponseBody> {
+        let response = self.0.call(request.map(axum::body::Body::new)).await.unwrap_or_else(|never| match never {});
+        response.map(|body| body.map_err(BoxError::from).boxed_unsync())
     }
 }
 
-/// Answers a request that the front has let in; `None` for paths of others.
-pub(crate) async fn answer(
-    cache: &Arc<Cache>,
-    turns: &Histogram,
-    request: Request<Body>,
-) -> Option<Response<ResponseBody>> {
-    access(request.uri().path())?;
-    let (parts, body) = request.into_parts();
-    let answer = match parts.extensions.get::<Caller>() {
-        None => Err(ApiError::NoCaller),
-        Some(caller) => {
-            let visit = Visit::new(Arc::clone(cache), caller.clone());
-            let answer = route(&visit, turns, &parts, body).await;
-            // Whatever was answered: what this request has changed is on disk before it is said.
-            if visit.finish().await { answer } else { Err(ApiError::NotDurable) }
-        }
-    };
-    Some(answer.unwrap_or_else(|error| error.response()))
-}
-
-async fn route(visit: &Visit, turns: &Histogram, parts: &Parts, body: Body) -> Answer {
-    let query = Query::of(parts);
-    let is_remote = visit.cache.backend.is_some();
-    match (&parts.method, parts.uri.path()) {
-        (&Method::GET, "/v1/openapi.json") => Ok(json_text(Bytes::from_static(DOCUMENT.as_bytes()))),
-        (&Method::GET | &Method::POST, "/v1/tail") => tail::begin(visit, &query),
-        (&Method::GET | &Method::POST, "/v1/overview") => json(visit, &look::overview(visit, turns).await),
-        (&Method::GET | &Method::POST, "/v1/stats") if is_remote => json(visit, &backend::stats(visit).await?),
-        (&Method::GET, "/v1/key") if is_remote => json(visit, &backend::key(visit, &query).await?),
-        (&Method::GET | &Method::POST, "/v1/hot") if is_remote => json(visit, &backend::hot(visit, &query).await?),
-        (&Method::GET | &Method::POST, "/v1/stats") => json(visit, &stats::stats(visit).await),
-        (&Method::GET | &Method::POST, "/v1/hot") => json(visit, &stats::hot(visit, &query).await?),
-        (&Method::GET, "/v1/key") => json(visit, &look::key(visit, &query).await?),
-        (&Method::POST, "/v1/batch") => {
-            let asked = asked(Command::Mget, b"");
-            let answer = batch::run(visit, read(visit, parts, body).await?).await;
-            visit.show(&asked, &answer);
-            answer
-        }
-        (method, path) => {
-            let (command, key) = (command_of(method)?, key_of(path)?);
-            let asked = asked(command, &key);
-            let answer = one(visit, parts, body, &query, &key).await;
-            visit.show(&asked, &answer);
-            answer
-        }
+/// Returns the access that a request needs, or `None` if its path is not part of the API.
+pub(crate) fn access(method: &Method, path: &str) -> Option<Access> {
+    if path.starts_with(values::PATH_PREFIX) {
+        return Some(Access::Needs(Scope::Cache));
     }
+    access_of(&OPERATIONS, method, path)
 }
 
-/// A command for one key, for those who look on.
-fn asked(command: Command, key: &[u8]) -> Asked {
-    Asked::of(Some(command), &OwnedRequest::of([command.name().as_bytes(), key]).borrow(), Instant::now())
-}
-
-/// Reads or writes the value under one key.
-async fn one(visit: &Visit, parts: &Parts, body: Body, query: &Query, key: &[u8]) -> Answer {
-    let (method, is_remote) = (&parts.method, visit.cache.backend.is_some());
-    visit.admit(command_of(method)?, key)?;
-    let key = visit.name(key);
-    match *method {
-        Method::GET | Method::HEAD if is_remote => remote::get(visit, parts, &key, query).await,
-        Method::GET | Method::HEAD => values::get(visit, parts, &key, query).await,
-        Method::PUT => {
-            let value = read(visit, parts, body).await?;
-            if is_remote {
-                return remote::put(visit, parts, &key, query, &value).await;
-            }
-            values::put(visit, parts, &key, query, value).await
-        }
-        Method::DELETE if is_remote => remote::delete(visit, parts, &key).await,
-        Method::DELETE => values::delete(visit, parts, &key).await,
-        Method::POST => {
-            if !read(visit, parts, body).await?.is_empty() {
-                return Err(ApiError::Invalid(
-                    "POST counts and takes no body; PUT stores a value. To add 5 to a counter: POST with ?by=5"
-                        .to_owned(),
-                ));
-            }
-            if is_remote {
-                return remote::add(visit, &key, query).await;
-            }
-            counter::add(visit, &key, query).await
-        }
-        _ => Err(ApiError::Method),
+fn routes() -> Routes<ApiState> {
+    let mut routes = Routes::new(Scope::Cache);
+    values::add_routes(&mut routes);
+    batch::add_routes(&mut routes);
+    inspect::add_routes(&mut routes);
+    for method in [Method::GET, Method::POST] {
+        stats::add_routes(&mut routes, &method);
+        tail::add_routes(&mut routes, &method);
     }
+    routes.add_document("/v1/openapi.json", document);
+    routes
 }
 
-/// The command of Redis that a method comes to, for the rules of services.
-fn command_of(method: &Method) -> Result<Command, ApiError> {
-    match *method {
-        Method::GET | Method::HEAD => Ok(Command::Get),
-        Method::PUT => Ok(Command::Set),
-        Method::DELETE => Ok(Command::Del),
-        Method::POST => Ok(Command::Incrby),
-        _ => Err(ApiError::Method),
-    }
+/// Generates the document that the cache-proxy serves at `/v1/openapi.json`.
+pub fn document() -> serde_json::Value {
+    DOCUMENT.generate::<ErrorBody>(&OPERATIONS)
 }
 
-/// The key that a path stands for.
-fn key_of(path: &str) -> Result<Vec<u8>, ApiError> {
-    let named = path.strip_prefix(VALUES).and_then(|rest| rest.split_once('/'));
-    let (namespace, key) =
-        named.filter(|(namespace, key)| !namespace.is_empty() && !key.is_empty()).ok_or_else(|| {
-            ApiError::Invalid("a value lies at /v1/cache/NAMESPACE/KEY, which is the key NAMESPACE:KEY".to_owned())
-        })?;
-    Ok([&*decoded(namespace), b":", &*decoded(key)].concat())
+async fn no_route(uri: Uri) -> ApiError {
+    if uri.path().starts_with(values::PATH_PREFIX) { values::invalid_path() } else { ApiError::NoRoute }
 }
 
-/// A text of a URL without its escapes.
-fn decoded(text: &str) -> Cow<'_, [u8]> {
-    if !text.contains('%') {
-        return Cow::Borrowed(text.as_bytes());
-    }
-    let mut out = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((byte, tail)) = rest.split_first() {
-        let digits = tail.get(..2).and_then(|digits| std::str::from_utf8(digits).ok()).filter(|_| *byte == b'%');
-        match digits.and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(escaped) => {
-                out.push(escaped);
-                rest = tail.get(2..).unwrap_or_default();
-            }
-            None => {
-                out.push(*byte);
-                rest = tail;
-            }
-        }
-    }
-    Cow::Owned(out)
-}
-
-/// What stands behind the question mark.
-struct Query(Vec<(String, String)>);
-
-impl Query {
-    fn of(parts: &Parts) -> Query {
-        let pairs = parts.uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty());
-        let text = |text: &str| String::from_utf8_lossy(&decoded(&text.replace('+', " "))).into_owned();
-        Query(pairs.map(|pair| pair.split_once('=').unwrap_or((pair, ""))).map(|(k, v)| (text(k), text(v))).collect())
-    }
-
-    fn get(&self, name: &str) -> Option<&str> {
-        self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
-    }
-
-    /// Refuses what it does not know: a mistyped option is never passed over.
-    fn only(&self, known: &[&str]) -> Result<(), ApiError> {
-        match self.0.iter().find(|(key, _)| !known.contains(&key.as_str())) {
-            None => Ok(()),
-            Some((key, _)) if known.is_empty() => Err(ApiError::Invalid(format!("{key:?} means nothing here"))),
-            Some((key, _)) => {
-                Err(ApiError::Invalid(format!("{key:?} means nothing here; allowed: {}", known.join(", "))))
-            }
-        }
-    }
-
-    fn duration(&self, name: &str) -> Result<Option<Duration>, ApiError> {
-        self.get(name).map(|text| duration(name, text)).transpose()
-    }
-}
-
-/// A time as people write it, above zero.
-fn duration(name: &str, text: &str) -> Result<Duration, ApiError> {
-    let parsed = text.parse::<ConfigDuration>().ok().map(|duration| duration.0).filter(|time| !time.is_zero());
-    parsed.ok_or_else(|| ApiError::Invalid(format!("{name}={text:?} is no time; examples: 500ms, 30s, 5m, 1h")))
-}
-
-/// Milliseconds as a command takes them.
-fn millis(time: Duration) -> String {
-    time.as_millis().to_string()
-}
-
-/// The body of a request, charged to the memory budget as it comes and for as long as it is kept.
-async fn read(visit: &Visit, parts: &Parts, body: Body) -> Result<Bytes, ApiError> {
-    let announced =
-        parts.headers.get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
-    let limits = BodyLimits { budget: visit.tenant().budget.clone(), bytes_max: BODY_BYTES_MAX };
-    match collect(body, announced, &limits).await {
-        Ok((body, memory)) => Ok(paid(body, memory)),
-        Err(CollectError::TooLarge { .. }) => Err(ApiError::TooLarge),
-        Err(CollectError::Memory { .. }) => Err(ApiError::NoMemory),
-        Err(error @ CollectError::Incomplete(_)) => Err(ApiError::Invalid(error.to_string())),
-    }
-}
-
-/// Reserves memory of the caller's tenant.
-fn reserve(visit: &Visit, bytes: usize) -> Result<Reservation, ApiError> {
-    visit.tenant().budget.try_reserve(u64::try_from(bytes).unwrap_or(u64::MAX)).ok_or(ApiError::NoMemory)
-}
-
-/// An answer whose memory is charged until its caller has taken it.
-fn json(visit: &Visit, value: &Value) -> Answer {
-    let text = value.to_string();
-    let memory = reserve(visit, text.len())?;
-    Ok(json_text(paid(text.into(), memory)))
-}
-
-fn json_text(text: Bytes) -> Response<ResponseBody> {
-    let mut response = Response::new(full(text));
-    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    response
-}
-
-/// An answer without a body.
-fn empty(status: StatusCode) -> Response<ResponseBody> {
-    let mut response = Response::new(full(""));
-    *response.status_mut() = status;
-    response
+async fn wrong_method() -> ApiError {
+    ApiError::Method
 }
 
 #[cfg(test)]

@@ -3,10 +3,9 @@
 //! Many clients ask one thing at a time. Together they make long writes and reads of short ones, which costs less than a
 //! connection each, here and at the server.
 
-mod asking;
 mod lane;
 
-use crate::backend::{Backend, Node, Settled};
+use crate::backend::{Backend, ConnectionSettings, Node};
 use crate::cache::Cache;
 use crate::limits::LANES_BEGINNING_MAX;
 use crate::near::Near;
@@ -18,7 +17,7 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::JoinSet;
 
 /// Which server a connection goes to, and as what.
-type Key = (Option<String>, Settled);
+type Key = (Option<String>, ConnectionSettings);
 
 /// The shared connections of one event loop.
 #[derive(Debug)]
@@ -41,10 +40,10 @@ impl Lanes {
     }
 
     /// The connection to a server; `None` when too many begin at once.
-    pub(crate) fn lane(&self, node: &Arc<Node>, settled: &Settled) -> Option<Arc<Lane>> {
+    pub(crate) fn lane(&self, node: &Arc<Node>, settled: &ConnectionSettings) -> Option<Arc<Lane>> {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         // Names are told to the server where a client has a connection of its own.
-        let settled = Settled { name: None, ..settled.clone() };
+        let settled = ConnectionSettings { name: None, ..settled.clone() };
         let key = (node.address.clone(), settled.clone());
         if let Some(lane) = open.get(&key) {
             return Some(Arc::clone(lane));

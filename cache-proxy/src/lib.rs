@@ -36,4 +36,5 @@ mod workers;
 pub use config::{CacheProxyConfig, WhenFull};
 pub use error::CacheProxyError;
 pub use front_door::{Addresses, CacheProxy, Prepared};
+pub use http_api::document as openapi_document;
 pub use metrics::Metric;

@@ -45,8 +45,18 @@ pub(crate) const BATCH_KEYS_MAX: usize = 10_000;
 pub(crate) const BATCH_ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Longest wait for a value that another caller makes. Whoever wants to wait longer asks again.
 pub(crate) const LEASE_WAIT_MAX: Duration = Duration::from_secs(30);
-/// How often such a value is looked for.
-pub(crate) const LEASE_LOOK_INTERVAL: Duration = Duration::from_millis(10);
+/// How often a waiting caller polls for that value.
+pub(crate) const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// With a backend the interval doubles up to this, because many callers may wait.
+pub(crate) const LEASE_BACKEND_POLL_INTERVAL_MAX: Duration = Duration::from_millis(200);
+/// Longest message of an HTTP error that quotes its request. Longer ones are cut.
+pub(crate) const ERROR_MESSAGE_BYTES_MAX: usize = 1_024;
+/// Most hot keys that one request lists. A higher limit is refused.
+pub(crate) const HOT_KEYS_LISTED_MAX: usize = 100;
+/// Connections to one node for HTTP reads, and as many for HTTP writes. At the ceiling requests wait, up to their timeout.
+pub(crate) const POOLED_CONNECTIONS_MAX: usize = 16;
+/// A pooled connection that has carried a longer request or reply is closed, which frees its buffers.
+pub(crate) const POOLED_BUFFER_BYTES_MAX: usize = 256 * 1024;
 /// Files of the log of durable namespaces.
 pub(crate) const DURABLE_SEGMENT_BYTES: u64 = 16 * basics::MIB;
 /// Longest entry of this log. Longer changes are cut into several.

@@ -22,7 +22,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-pub(crate) use tail::{Filter, Lines, Tail};
+pub(crate) use tail::{Filter, Tail};
 use tokio::time::Instant;
 
 /// What was asked, and when: the command and the beginning of its first key.

@@ -185,7 +185,7 @@ impl Relay {
         self.input.drain(..length);
         self.is_admitted = false;
         let words: Vec<&[u8]> = request.borrow().from(0).collect();
-        let reply = self.backend.ask_urgently(&words).await;
+        let reply = self.backend.call_urgently(&words).await;
         self.book.answer(Instant::now(), &reply, self.at_hand.as_ref());
         Next::Shared
     }

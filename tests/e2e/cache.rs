@@ -5,6 +5,7 @@ mod ceilings;
 mod cluster;
 mod encrypted;
 mod histories;
+mod http;
 mod near;
 mod neighbours;
 mod observed;

@@ -60,9 +60,7 @@ impl<'a> Request<'a> {
 
     /// A copy that outlives the buffer.
     pub fn to_owned(&self) -> OwnedRequest {
-        let mut owned = OwnedRequest { bytes: Vec::with_capacity(self.payload_bytes()), spans: Vec::new() };
-        self.from(0).for_each(|argument| owned.push(argument));
-        owned
+        OwnedRequest::of(self.from(0))
     }
 }
 
@@ -75,9 +73,12 @@ pub struct OwnedRequest {
 
 impl OwnedRequest {
     /// A request of these arguments.
-    pub fn of<'a>(arguments: impl IntoIterator<Item = &'a [u8]>) -> OwnedRequest {
-        let mut owned = OwnedRequest::default();
-        arguments.into_iter().for_each(|argument| owned.push(argument));
+    pub fn of<'a>(arguments: impl IntoIterator<Item = &'a [u8], IntoIter: Clone>) -> OwnedRequest {
+        let arguments = arguments.into_iter();
+        // A buffer that grows behind a long value would copy that value again.
+        let bytes = Vec::with_capacity(arguments.clone().map(<[u8]>::len).sum());
+        let mut owned = OwnedRequest { bytes, spans: Vec::with_capacity(arguments.size_hint().0) };
+        arguments.for_each(|argument| owned.push(argument));
         owned
     }
 

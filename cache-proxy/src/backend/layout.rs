@@ -1,29 +1,40 @@
-//! Which servers there are: one, or the primaries of a cluster with the slots of each.
+//! The topology of the backend: one server, or the primaries of a cluster with their slots.
 //!
-//! Nobody has to say which: the server of the URL is asked. A cluster is asked again when a request was sent to the wrong server,
-//! when one of them cannot be reached, and now and then. Values that are kept near are outdated when their slot has moved.
+//! The server of the URL is asked which it is. A cluster is asked again after a redirect, after a failure, and periodically.
+//! A node whose circuit breaker is open gets health checks, so it counts as up again even while no client uses it.
+//!
+//! Start at [`Backend::monitor`].
 
-use super::sentinels::joined;
-use super::{Backend, BackendError, Node, Settled, ask};
-use crate::limits::{BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, LAYOUT_INTERVAL, NEAR_LAYOUT_INTERVAL};
-use crate::near::Near;
-use crate::wire::Wire;
-use resp::{Answer, SLOTS};
-use service::Shutdown;
-use std::io;
+use super::client::RedisClient;
+use super::sentinels::join_address;
+use super::{Backend, BackendError, Node, within};
+use crate::limits::{BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, BACKEND_PAUSE_MAX, LAYOUT_INTERVAL, NEAR_LAYOUT_INTERVAL};
+use redis::{Value, from_redis_value_ref};
+use resp::SLOTS;
 use std::sync::Arc;
+use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-/// Which servers there are.
+/// The nodes of the backend.
 #[derive(Debug)]
 pub(crate) enum Layout {
-    /// Nobody has asked yet.
+    /// The first answer is still to come.
     Unknown,
-    /// Whoever was asked did not answer.
+    /// No node has answered yet, for this reason.
     Away(String),
     One(Arc<Node>),
     Cluster(Cluster),
 }
+
+/// Where a cluster has sent a request.
+pub(crate) struct Redirect {
+    pub(crate) node: Arc<Node>,
+    /// The slot is still moving, and the request must follow an `ASKING`.
+    pub(crate) is_ask: bool,
+}
+
+/// A redirect to an address that is not trusted.
+pub(crate) struct UntrustedRedirect;
 
 impl Layout {
     /// All servers that are known, always in the same order.
@@ -40,7 +51,7 @@ impl Layout {
 #[derive(Debug)]
 pub(crate) struct Cluster {
     nodes: Vec<Arc<Node>>,
-    /// The place among them of whoever has a slot, for each slot.
+    /// For each slot, the index of its node.
     places: Vec<Option<u16>>,
 }
 
@@ -50,24 +61,24 @@ impl Cluster {
         &self.nodes
     }
 
-    /// The place among them of whoever has a slot.
+    /// Returns the index of the node that has a slot.
     pub(crate) fn place(&self, slot: u16) -> Option<usize> {
         self.places.get(usize::from(slot)).copied().flatten().map(usize::from)
     }
 
-    /// Reads the reply to `CLUSTER SLOTS`. Servers that were known keep what is known of them. `None` when nobody has slots.
-    fn read(answer: &Answer, asked: &str, known: &[Arc<Node>]) -> Option<Cluster> {
+    /// Reads the reply to `CLUSTER SLOTS`. Known nodes keep their state. Returns `None` if no node has slots.
+    fn read(reply: &Value, asked: &str, known: &[Arc<Node>]) -> Option<Cluster> {
         let host = asked.rsplit_once(':').map_or(asked, |(host, _)| host);
+        let number = |value: &Value| from_redis_value_ref::<u16>(value).ok();
         let mut ranges = Vec::new();
-        for range in answer.list() {
-            let [first, last, primary, ..] = range.list() else { continue };
-            let [name, port, ..] = primary.list() else { continue };
-            let (first, last) = (u16::try_from(first.number()?).ok()?, u16::try_from(last.number()?).ok()?);
-            // A server that does not know its own name is where it was asked.
-            let name = name.text().filter(|name| !name.is_empty() && *name != "?");
-            let port = port.number()?;
-            let address = name.map_or_else(|| format!("{host}:{port}"), |name| joined(name, &port.to_string()));
-            ranges.push((address, first, last));
+        for range in reply.as_sequence()? {
+            let Some([first, last, primary, ..]) = range.as_sequence() else { continue };
+            let Some([name, port, ..]) = primary.as_sequence() else { continue };
+            // A node that does not know its own name is on the host that was asked.
+            let name = from_redis_value_ref::<String>(name).ok().filter(|name| !name.is_empty() && name != "?");
+            let port = number(port)?;
+            let address = name.map_or_else(|| format!("{host}:{port}"), |name| join_address(&name, port));
+            ranges.push((address, number(first)?, number(last)?));
         }
         let mut addresses: Vec<&String> = ranges.iter().map(|(address, ..)| address).collect();
         addresses.sort();
@@ -100,85 +111,143 @@ impl Cluster {
     }
 }
 
-/// The connection over which a server was last asked for the slots, with its address.
-type LastAsked = Option<(String, Wire)>;
+/// The connection over which the slots were last read, with its address.
+type LastAsked = Option<(String, RedisClient)>;
 
 impl Backend {
-    /// Somebody has seen that a server is not where it was.
+    /// Subscribes to the layout.
+    pub(crate) fn layout(&self) -> watch::Receiver<Arc<Layout>> {
+        self.layout.subscribe()
+    }
+
+    /// Returns the layout. Right after the start, waits briefly until it is known.
+    pub(crate) async fn wait_for_layout(&self) -> Arc<Layout> {
+        let mut layouts = self.layout();
+        match timeout(BACKEND_CONNECT_TIMEOUT, layouts.wait_for(|layout| !matches!(**layout, Layout::Unknown))).await {
+            Ok(Ok(layout)) => Arc::clone(&layout),
+            Ok(Err(_)) | Err(_) => Arc::new(Layout::Away("it does not answer".to_owned())),
+        }
+    }
+
+    /// Has the layout and the health of the nodes checked soon.
     pub(crate) fn doubt_layout(&self) {
         self.outdated.notify_one();
     }
 
-    /// Finds out which servers there are, and keeps that true, until the process stops.
-    pub(crate) async fn look_after_layout(self: Arc<Self>, near: Option<Arc<Near>>, shutdown: Shutdown) {
-        let interval = if near.is_some() { NEAR_LAYOUT_INTERVAL } else { LAYOUT_INTERVAL };
-        let mut last = None;
-        while self.sentinels.is_empty() {
-            let found = self.survey(&mut last).await;
-            // A connection that rests for long may be closed by the server.
-            last = last.filter(|_| near.is_some());
-            let is_cluster = matches!(found, Layout::Cluster(_));
-            let is_one = matches!(found, Layout::One(_));
-            self.layout.send_if_modified(|layout| {
-                let is_news = match (&**layout, &found) {
-                    (Layout::Cluster(old), Layout::Cluster(new)) => !old.is_like(new),
-                    // What was known holds until somebody answers.
-                    (Layout::Cluster(_) | Layout::One(_), Layout::Away(_)) => false,
-                    _ => true,
-                };
-                if is_news {
-                    if let (Some(near), Layout::Cluster(old), Layout::Cluster(new)) = (&near, &**layout, &found) {
-                        new.moved_since(old).for_each(|slot| near.note_moved(slot));
-                    }
-                    *layout = Arc::new(found);
-                }
-                is_news
-            });
-            if is_one {
-                return;
+    /// Reads an error reply of `from`, without its `-`. Returns `None` unless it is a redirect of a cluster.
+    ///
+    /// A script can forge a redirect, to lead the backend's password to any address. So an address outside the known layout
+    /// is followed only if `is_genuine` rules that out; a new node without slots is known from redirects alone.
+    pub(crate) fn redirect(
+        &self,
+        from: &Node,
+        error: &[u8],
+        is_genuine: impl FnOnce() -> bool,
+    ) -> Option<Result<Redirect, UntrustedRedirect>> {
+        let mut words = str::from_utf8(error).ok()?.split_ascii_whitespace();
+        let is_ask = words.next().filter(|code| matches!(*code, "MOVED" | "ASK"))? == "ASK";
+        let (slot, address) = (words.next()?, words.next()?);
+        let layout = self.layout.borrow().clone();
+        if matches!(*layout, Layout::One(_)) {
+            return None;
+        }
+        if !is_ask {
+            self.doubt_layout();
+            if let (Some(near), Ok(slot)) = (&self.near, slot.parse()) {
+                near.note_moved(slot);
             }
-            // While a server is away, another one is about to take its place.
+        }
+        let own_host = from.address.as_deref().and_then(|own| own.rsplit_once(':')).map_or("", |(host, _)| host);
+        let address = Some(if address.starts_with(':') { format!("{own_host}{address}") } else { address.to_owned() });
+        let node = match layout.nodes().iter().find(|node| node.address == address) {
+            Some(node) => Arc::clone(node),
+            None if matches!(*layout, Layout::Cluster(_)) && is_genuine() => {
+                Arc::new(Node { address, ..Node::default() })
+            }
+            None => return Some(Err(UntrustedRedirect)),
+        };
+        Some(Ok(Redirect { node, is_ask }))
+    }
+
+    /// Keeps the layout and the health of the nodes up to date. Never returns.
+    pub(crate) async fn monitor(&self) {
+        tokio::join!(self.follow_layout(), self.check_health());
+    }
+
+    /// Returns once the backend is known to be a single server.
+    async fn follow_layout(&self) {
+        let interval = if self.near.is_some() { NEAR_LAYOUT_INTERVAL } else { LAYOUT_INTERVAL };
+        let mut last = None;
+        while !matches!(**self.layout.borrow(), Layout::One(_)) {
+            let found = self.survey(&mut last).await;
+            // The server may close a connection that is idle for long.
+            last = last.filter(|_| self.near.is_some());
+            let is_cluster = matches!(found, Layout::Cluster(_));
+            self.layout.send_if_modified(|layout| self.update(layout, found));
+            // While a node is down, a replica is about to replace it.
             let pause = if is_cluster && self.is_up() { interval } else { BACKEND_PAUSE };
             tokio::select! {
-                () = shutdown.requested() => return,
                 () = sleep(pause) => {}
                 () = self.outdated.notified(), if is_cluster => sleep(BACKEND_PAUSE).await,
             }
         }
     }
 
+    /// Probes the nodes that are down. Only a success is reported to the breaker, so a probe never delays a client.
+    async fn check_health(&self) {
+        loop {
+            sleep(BACKEND_PAUSE_MAX).await;
+            let layout = self.layout.borrow().clone();
+            for node in layout.nodes().iter().filter(|node| !node.breaker.is_closed()) {
+                if within(BACKEND_CONNECT_TIMEOUT, self.healthy_client(node)).await.is_ok() {
+                    node.breaker.note_success();
+                }
+            }
+        }
+    }
+
+    /// Replaces the layout if `found` differs, and tells whether it did.
+    fn update(&self, layout: &mut Arc<Layout>, found: Layout) -> bool {
+        match (&**layout, &found, &self.near) {
+            (Layout::Cluster(old), Layout::Cluster(new), _) if old.is_like(new) => return false,
+            // The last known layout holds until a node answers.
+            (Layout::Cluster(_), Layout::Away(_), _) => return false,
+            (Layout::Cluster(old), Layout::Cluster(new), Some(near)) => {
+                new.moved_since(old).for_each(|slot| near.note_moved(slot));
+            }
+            _ => {}
+        }
+        *layout = Arc::new(found);
+        true
+    }
+
     async fn survey(&self, last: &mut LastAsked) -> Layout {
-        let known = match &**self.layout.borrow() {
-            Layout::Cluster(cluster) => cluster.nodes.clone(),
-            Layout::Unknown | Layout::Away(_) | Layout::One(_) => Vec::new(),
-        };
+        let known = self.layout.borrow().nodes().to_vec();
         let mut reason = String::new();
         let addresses = known.iter().filter_map(|node| node.address.as_deref());
         for address in addresses.chain([self.url.address.as_str()]) {
-            let asked = timeout(BACKEND_CONNECT_TIMEOUT, self.slots(address, last)).await;
-            let asked = asked.unwrap_or_else(|_| Err(BackendError::Away(io::ErrorKind::TimedOut.into())));
-            match asked {
-                Ok(Answer::Error(text)) if text.starts_with(b"LOADING") => reason = "it is loading its data".to_owned(),
-                // It is no cluster, or does not want to talk about it.
-                Ok(Answer::Error(_)) if known.is_empty() => return Layout::One(Arc::default()),
-                Ok(answer) => match Cluster::read(&answer, address, &known) {
+            reason = match within(BACKEND_CONNECT_TIMEOUT, self.slots(address, last)).await {
+                Ok(Value::ServerError(error)) if error.code() == "LOADING" => "it is loading its data".to_owned(),
+                // The server is not part of a cluster, or does not allow the command.
+                Ok(Value::ServerError(_)) if known.is_empty() => return Layout::One(Arc::default()),
+                Ok(reply) => match Cluster::read(&reply, address, &known) {
                     Some(cluster) => return Layout::Cluster(cluster),
-                    None => reason = "no server of its cluster has slots".to_owned(),
+                    None => "no server of its cluster has slots".to_owned(),
                 },
-                Err(error) => reason = error.to_string(),
-            }
+                Err(error) => error.to_string(),
+            };
         }
         Layout::Away(reason)
     }
 
-    async fn slots(&self, address: &str, last: &mut LastAsked) -> Result<Answer, BackendError> {
-        let mut stream = match last.take_if(|(asked, _)| asked == address) {
-            Some((_, stream)) => stream,
-            None => self.open(Some(address), &Settled::default()).await?,
+    async fn slots(&self, address: &str, last: &mut LastAsked) -> Result<Value, BackendError> {
+        let mut client = match last.take_if(|(asked, _)| asked == address) {
+            Some((_, client)) => client,
+            None => RedisClient::open(self.reach(Some(address)).await?.0, &self.login()).await?,
         };
-        let answer = ask(&mut stream, &[b"CLUSTER", b"SLOTS"]).await?;
-        *last = Some((address.to_owned(), stream));
-        Ok(answer)
+        let reply = client.query(super::command_of(&[b"CLUSTER", b"SLOTS"])).await?;
+        *last = Some((address.to_owned(), client));
+        Ok(reply)
     }
 }
 

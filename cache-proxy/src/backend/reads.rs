@@ -37,9 +37,12 @@ impl Reads {
 
     /// Counts a read by its reply.
     pub(crate) fn note(&self, group: u8, reply: &[u8]) {
-        let is_miss = reply.starts_with(b"$-1") || reply.starts_with(b"_");
+        self.count(group, !reply.starts_with(b"$-1") && !reply.starts_with(b"_"));
+    }
+
+    pub(crate) fn count(&self, group: u8, is_hit: bool) {
         let count = |group: &GroupReads| {
-            let count = if is_miss { &group.misses } else { &group.hits };
+            let count = if is_hit { &group.hits } else { &group.misses };
             count.fetch_add(1, Ordering::Relaxed);
         };
         self.0.first().into_iter().for_each(count);

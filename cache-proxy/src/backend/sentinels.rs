@@ -1,13 +1,13 @@
-//! Asks Sentinels where the primary of a name is. They know best after a failover, and any one that answers will do.
+//! Asks Sentinels for the address of a primary. The first Sentinel that knows it decides.
 
-use super::ask;
+use super::BackendError;
+use super::client::RedisClient;
 use crate::limits::SENTINEL_TIMEOUT;
-use resp::Answer;
-use std::io;
-use tokio::net::TcpStream;
+use crate::wire::Wire;
+use redis::{RedisConnectionInfo, Value, from_redis_value};
 use tokio::time::timeout;
 
-/// The address of the primary, from the first Sentinel that knows it.
+/// Returns the address of the primary called `name`.
 pub(super) async fn primary(sentinels: &[String], name: &str) -> Option<String> {
     for sentinel in sentinels {
         match timeout(SENTINEL_TIMEOUT, ask_one(sentinel, name)).await {
@@ -19,20 +19,21 @@ pub(super) async fn primary(sentinels: &[String], name: &str) -> Option<String> 
     None
 }
 
-async fn ask_one(sentinel: &str, name: &str) -> io::Result<Option<String>> {
-    let mut stream = TcpStream::connect(sentinel).await?;
-    let answer = ask(&mut stream, &[b"SENTINEL", b"GET-MASTER-ADDR-BY-NAME", name.as_bytes()]).await?;
-    Ok(address_in(&answer))
+async fn ask_one(sentinel: &str, name: &str) -> Result<Option<String>, BackendError> {
+    let no_login = RedisConnectionInfo::default().set_skip_set_lib_name();
+    let mut client = RedisClient::open(Wire::connect(sentinel, None).await?, &no_login).await?;
+    let mut command = redis::cmd("SENTINEL");
+    command.arg("GET-MASTER-ADDR-BY-NAME").arg(name);
+    Ok(address_in(client.query(command).await?))
 }
 
-/// Host and port of a list of two texts; `None` for anything else.
-fn address_in(answer: &Answer) -> Option<String> {
-    let [host, port] = answer.list() else { return None };
-    Some(joined(host.text()?, port.text()?))
+fn address_in(reply: Value) -> Option<String> {
+    let (host, port): (String, u16) = from_redis_value(reply).ok()?;
+    Some(join_address(&host, port))
 }
 
-/// An address of host and port, which may be one of IPv6.
-pub(super) fn joined(host: &str, port: &str) -> String {
+/// Joins a host and a port. An IPv6 address gets brackets.
+pub(super) fn join_address(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 

@@ -1,209 +1,301 @@
-//! The API over HTTP when a backend has the keys: the same requests, as commands and small scripts for that server.
+//! [`Keys`] on a backend, through the `redis` crate. An operation of several steps is one Lua script, so it is atomic there too.
 //!
-//! What is one step for others on the embedded cache is one script here, so it is one step there too. In a cluster the keys of a
-//! batch must lie in one slot.
+//! A lease is a key of its own, in the slot of the key that it is for. It ends when the value is set, but not on a delete.
 
-use super::batch::NewValue;
-use super::desk::{ApiError, Visit};
-use super::values::{Condition, Found, condition, respond, tag, written_tag};
-use super::{Answer, Query, empty, leases, millis, reserve};
-use crate::limits::{BATCH_ANSWER_BYTES_MAX, LEASE_LOOK_INTERVAL, LEASE_WAIT_MAX};
+use super::batch::{Batch, BatchWriter, off_loop_if_long};
+use super::context::RequestContext;
+use super::error::ApiError;
+use super::inspect::{KeyDescription, LAST_SHOWN_INDEX, count_command};
+use super::keys::{Entry, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis};
+use super::stats::{HotKey, KeyCounts, NamespaceCounts, Stats, Usage};
+use crate::backend::{Backend, Call, Replies};
+use crate::limits::{BATCH_ANSWER_BYTES_MAX, LEASE_BACKEND_POLL_INTERVAL_MAX};
 use bytes::Bytes;
-use http::request::Parts;
-use http::{HeaderMap, Response, StatusCode};
-use resp::Answer as Told;
-use service::clock::random_u64;
-use service::{full, paid};
+use redis::{FromRedisValue, InfoDict, Value};
+use resp::slot_of;
+use service::paid;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Sets or deletes a value when it is still the one that the caller knows.
-const SET_IF: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end \
-    if ARGV[3] == '' then redis.call('SET', KEYS[1], ARGV[2]) else redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3]) end return 1";
-const DELETE_IF: &str =
-    "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end redis.call('DEL', KEYS[1]) return 1";
-/// Adds to a counter, whose time begins with it.
-const COUNT: &str = "local new = redis.call('EXISTS', KEYS[1]) == 0 local sum = redis.call('INCRBY', KEYS[1], ARGV[1]) \
-    if new and ARGV[2] ~= '' then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end return sum";
-/// Fills a value with the lease for it, when nobody has set it meanwhile.
-const FILL: &str = "if redis.call('GET', KEYS[2]) ~= ARGV[1] or redis.call('EXISTS', KEYS[1]) == 1 then return 0 end \
-    redis.call('DEL', KEYS[2]) \
-    if ARGV[3] == '' then redis.call('SET', KEYS[1], ARGV[2]) else redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3]) end return 1";
-/// Sets, deletes and gets many keys. The first two arguments say how many are set and deleted. It changes nothing and
-/// returns 0 when the values to get have more bytes than the last argument.
-const BATCH: &str = "local puts, deletes = tonumber(ARGV[1]), tonumber(ARGV[2]) local left = tonumber(ARGV[#ARGV]) \
-    for i = puts + deletes + 1, #KEYS do left = left - (tonumber(redis.pcall('STRLEN', KEYS[i])) or 0) end \
-    if left < 0 then return 0 end \
-    for i = 1, puts do local value, ttl = ARGV[1 + 2 * i], ARGV[2 + 2 * i] \
-    if ttl == '' then redis.call('SET', KEYS[i], value) else redis.call('SET', KEYS[i], value, 'PX', ttl) end end \
-    for i = puts + 1, puts + deletes do redis.call('DEL', KEYS[i]) end local found = {} \
-    for i = puts + deletes + 1, #KEYS do found[#found + 1] = redis.call('MGET', KEYS[i])[1] end return found";
+/// Keys: the value, its lease. Arguments: value, ttl, `absent` or `equal` or nothing, the expected value, the lease token.
+/// Returns 1 if it is set, 0 if the precondition fails, and -1 if the lease has ended.
+const PUT_IF: &str = "
+    local exists = redis.call('EXISTS', KEYS[1]) == 1
+    if ARGV[3] == 'absent' and exists then return 0 end
+    if ARGV[3] == 'equal' and redis.call('GET', KEYS[1]) ~= ARGV[4] then return 0 end
+    if KEYS[2] then
+        if exists or redis.call('GET', KEYS[2]) ~= ARGV[5] then return -1 end
+        redis.call('DEL', KEYS[2])
+    end
+    if ARGV[2] == '' then redis.call('SET', KEYS[1], ARGV[1]) else redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) end
+    return 1";
+/// Argument: the expected value. Returns 1 if it is deleted.
+const DELETE_IF: &str = "
+    if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
+    return redis.call('DEL', KEYS[1])";
+/// Arguments: amount, ttl. The sum is read back as a string, because Lua's numbers have only 53 bits.
+const COUNT: &str = "
+    local is_new = redis.call('EXISTS', KEYS[1]) == 0
+    local sum = redis.pcall('INCRBY', KEYS[1], ARGV[1])
+    if type(sum) == 'table' then return sum end
+    if is_new and ARGV[2] ~= '' then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
+    return redis.call('GET', KEYS[1]) or sum";
+/// Keys: puts, deletes, gets. Arguments: the numbers of puts and deletes, the limit on the bytes to get, then a value and a ttl
+/// for each put. Returns the values; or 0, with nothing changed, if they exceed the limit.
+const BATCH: &str = "
+    local puts, deletes, left = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3])
+    for i = puts + deletes + 1, #KEYS do left = left - (tonumber(redis.pcall('STRLEN', KEYS[i])) or 0) end
+    if left < 0 then return 0 end
+    for i = 1, puts do
+        local value, ttl = ARGV[2 + 2 * i], ARGV[3 + 2 * i]
+        if ttl == '' then redis.call('SET', KEYS[i], value) else redis.call('SET', KEYS[i], value, 'PX', ttl) end
+    end
+    for i = puts + 1, puts + deletes do redis.call('DEL', KEYS[i]) end
+    local found = {}
+    for i = puts + deletes + 1, #KEYS do found[#found + 1] = redis.call('MGET', KEYS[i])[1] end
+    return found";
 
-/// Asks the backend.
-pub(super) async fn ask(visit: &Visit, words: &[&[u8]]) -> Result<Told, ApiError> {
-    visit.admit_to_backend()?;
-    // A copy of the request waits for the shared connection.
-    let _memory = reserve(visit, words.iter().map(|word| word.len()).sum())?;
-    match visit.lanes()?.ask(words, &visit.tenant().budget).await {
-        Ok(Told::Error(text)) if text.starts_with(b"OOM") => Err(ApiError::NoMemory),
-        Ok(Told::Error(text)) if text.starts_with(b"UNAVAILABLE ") => {
-            Err(ApiError::Backend(String::from_utf8_lossy(&text).into_owned()))
-        }
-        Ok(Told::Error(text)) => Err(ApiError::Refused(String::from_utf8_lossy(&text).into_owned())),
-        Ok(told) => Ok(told),
-        Err(reason) => Err(ApiError::Backend(reason)),
+pub(super) struct RemoteKeys<'c> {
+    context: &'c RequestContext,
+    backend: &'c Backend,
+}
+
+impl<'c> RemoteKeys<'c> {
+    pub(super) fn new(context: &'c RequestContext, backend: &'c Backend) -> RemoteKeys<'c> {
+        RemoteKeys { context, backend }
+    }
+
+    /// Sends read commands for one key in one round trip.
+    async fn query(&self, key: &[u8], commands: &[&[&[u8]]]) -> Result<Replies, ApiError> {
+        Ok(self.backend.call(Call::read(key, commands, &self.context.tenant.budget)?).await?)
+    }
+
+    /// Copies a write command, so that the caller can free its arguments before the command is sent.
+    fn prepare(&self, keys: &[&[u8]], command: &[&[u8]]) -> Result<Call, ApiError> {
+        Ok(Call::write(keys, command, &self.context.tenant.budget)?)
+    }
+
+    fn prepare_script(&self, script: &str, keys: &[&[u8]], arguments: &[&[u8]]) -> Result<Call, ApiError> {
+        let count = keys.len().to_string();
+        self.prepare(keys, &[&[b"EVAL", script.as_bytes(), count.as_bytes()], keys, arguments].concat())
+    }
+
+    /// Returns the current value if it satisfies `If-Match: wanted`. A script compares it again when it writes.
+    async fn matching_value(&self, key: &[u8], wanted: &str) -> Result<Bytes, ApiError> {
+        let value = self.query(key, &[&[b"GET", key]]).await?.into_value()?;
+        value.filter(|value| matches(wanted, value)).ok_or(ApiError::Changed)
+    }
+
+    async fn take_lease(&self, key: &[u8], Lease { token, duration }: Lease) -> Result<bool, ApiError> {
+        let (key, token, duration) = (lease_key(key), token_text(token), millis(duration));
+        let call = self.prepare(&[&key], &[b"SET", &key, token.as_bytes(), b"NX", b"PX", duration.as_bytes()])?;
+        Ok(self.backend.call(call).await?.take::<Value>(0)? != Value::Nil)
+    }
+
+    async fn prepare_put(
+        &self,
+        entry: Entry,
+        precondition: Precondition,
+        lease: Option<u64>,
+    ) -> Result<Call, ApiError> {
+        let (key, ttl) = (entry.key.as_slice(), entry.ttl.map(millis).unwrap_or_default());
+        let (mode, expected) = match (precondition, lease) {
+            (precondition @ (Precondition::None | Precondition::Absent), None) => {
+                let expiry: &[&[u8]] = if ttl.is_empty() { &[] } else { &[b"PX", ttl.as_bytes()] };
+                let only_new: &[&[u8]] = if precondition == Precondition::Absent { &[b"NX"] } else { &[] };
+                return self.prepare(&[key], &[&[b"SET", key, &entry.value], expiry, only_new].concat());
+            }
+            (Precondition::None, Some(_)) => ("", Bytes::new()),
+            (Precondition::Absent, Some(_)) => ("absent", Bytes::new()),
+            (Precondition::Matches(wanted), _) => ("equal", self.matching_value(key, &wanted).await?),
+        };
+        let (lease_key, token) = (lease.map(|_| lease_key(key)), lease.map(token_text).unwrap_or_default());
+        let keys: Vec<&[u8]> = std::iter::once(key).chain(lease_key.as_deref()).collect();
+        self.prepare_script(
+            PUT_IF,
+            &keys,
+            &[&entry.value, ttl.as_bytes(), mode.as_bytes(), &expected, token.as_bytes()],
+        )
+    }
+
+    fn prepare_batch(&self, batch: Batch) -> Result<Call, ApiError> {
+        let numbers = [batch.puts.len(), batch.deletes.len(), BATCH_ANSWER_BYTES_MAX].map(|number| number.to_string());
+        let ttls: Vec<String> = batch.puts.iter().map(|entry| entry.ttl.map(millis).unwrap_or_default()).collect();
+        let values = batch.puts.iter().zip(&ttls).flat_map(|(entry, ttl)| [&*entry.value, ttl.as_bytes()]);
+        let arguments: Vec<&[u8]> = numbers.iter().map(String::as_bytes).chain(values).collect();
+        self.prepare_script(BATCH, &batch.keys().collect::<Vec<_>>(), &arguments)
     }
 }
 
-/// Runs a script, and tells whether it did what it is for.
-async fn has_done(visit: &Visit, script: &str, keys: &[&[u8]], arguments: &[&[u8]]) -> Result<bool, ApiError> {
-    Ok(run(visit, script, keys, arguments).await? == Told::Number(1))
-}
+impl Keys for RemoteKeys<'_> {
+    fn read(&self, key: Vec<u8>, lease: Option<Lease>) -> KeysFuture<'_, Lookup> {
+        Box::pin(async move {
+            let mut replies = self.query(&key, &[&[b"GET", &key], &[b"PTTL", &key]]).await?;
+            let (pttl, value) = (replies.take(1)?, replies.into_value()?);
+            self.backend.reads.count(self.backend.reads.group_of(&key), value.is_some());
+            Ok(match (value, lease) {
+                (Some(value), _) => Lookup::Found(StoredValue::new(value, pttl)),
+                (None, Some(lease)) if self.take_lease(&key, lease).await? => Lookup::Leased,
+                (None, _) => Lookup::Missing,
+            })
+        })
+    }
 
-async fn run(visit: &Visit, script: &str, keys: &[&[u8]], arguments: &[&[u8]]) -> Result<Told, ApiError> {
-    let count = keys.len().to_string();
-    let words = [b"EVAL".as_slice(), script.as_bytes(), count.as_bytes()];
-    let words: Vec<&[u8]> = words.into_iter().chain(keys.iter().copied()).chain(arguments.iter().copied()).collect();
-    ask(visit, &words).await
-}
+    fn put(&self, entry: Entry, precondition: Precondition, lease: Option<u64>) -> KeysFuture<'_, String> {
+        Box::pin(async move {
+            let etag = etag(&entry.value);
+            let call = self.prepare_put(entry, precondition, lease).await?;
+            match self.backend.call(call).await?.take(0)? {
+                Value::Nil | Value::Int(0) => Err(ApiError::Changed),
+                Value::Int(-1) => Err(ApiError::NoLease),
+                _ => Ok(etag),
+            }
+        })
+    }
 
-async fn text(visit: &Visit, key: &[u8]) -> Result<Option<Bytes>, ApiError> {
-    match ask(visit, &[b"GET", key]).await? {
-        Told::Text(text) => {
-            let memory = reserve(visit, text.capacity())?;
-            Ok(Some(paid(text.into(), memory)))
-        }
-        Told::Nothing | Told::Number(_) | Told::List(_) | Told::Error(_) => Ok(None),
+    fn delete(&self, key: Vec<u8>, precondition: Precondition) -> KeysFuture<'_, ()> {
+        Box::pin(async move {
+            let is_met = match precondition {
+                Precondition::None => {
+                    self.backend.call(self.prepare(&[&key], &[b"DEL", &key])?).await?.take::<i64>(0)?;
+                    true
+                }
+                Precondition::Absent => self.query(&key, &[&[b"EXISTS", &key]]).await?.take::<i64>(0)? == 0,
+                Precondition::Matches(wanted) => {
+                    let expected = self.matching_value(&key, &wanted).await?;
+                    let call = self.prepare_script(DELETE_IF, &[&key], &[&expected])?;
+                    drop(expected);
+                    self.backend.call(call).await?.take::<i64>(0)? == 1
+                }
+            };
+            if is_met { Ok(()) } else { Err(ApiError::Changed) }
+        })
+    }
+
+    fn add(&self, key: Vec<u8>, amount: i64, ttl: Option<Duration>) -> KeysFuture<'_, i64> {
+        Box::pin(async move {
+            let (amount, ttl) = (amount.to_string(), ttl.map(millis).unwrap_or_default());
+            let call = self.prepare_script(COUNT, &[&key], &[amount.as_bytes(), ttl.as_bytes()])?;
+            Ok(self.backend.call(call).await?.take(0)?)
+        })
+    }
+
+    fn batch(&self, batch: Batch, mut writer: BatchWriter) -> KeysFuture<'_, BatchWriter> {
+        Box::pin(async move {
+            if batch.keys().next().is_none() {
+                return Ok(writer);
+            }
+            let mut replies = self.backend.call(self.prepare_batch(batch)?).await?;
+            let Value::Array(values) = replies.take(0)? else { return Err(ApiError::LongBatch) };
+            off_loop_if_long(self.context, replies.bytes(), move || {
+                for value in values {
+                    writer.add(if let Value::BulkString(bytes) = &value { Some(bytes) } else { None })?;
+                }
+                drop(replies);
+                Ok(writer)
+            })
+            .await
+        })
+    }
+
+    fn describe(&self, key: Vec<u8>) -> KeysFuture<'_, Option<KeyDescription>> {
+        Box::pin(async move {
+            let mut replies = self.query(&key, &[&[b"TYPE", &key], &[b"PTTL", &key]]).await?;
+            let (kind, ttl_ms) = (replies.take::<String>(0)?, u64::try_from(replies.take::<i64>(1)?).ok());
+            if kind == "none" {
+                return Ok(None);
+            }
+            let mut description = KeyDescription { kind, ttl_ms, ..KeyDescription::default() };
+            if let Some(command) = count_command(&description.kind) {
+                description.elements = Some(self.query(&key, &[&[command.name().as_bytes(), &key]]).await?.take(0)?);
+            } else if description.kind == "string" {
+                let commands: [&[&[u8]]; 2] = [&[b"GETRANGE", &key, b"0", LAST_SHOWN_INDEX], &[b"STRLEN", &key]];
+                let mut replies = self.query(&key, &commands).await?;
+                description.bytes = Some(replies.take(1)?);
+                description.value = replies.into_value()?.map(|value| String::from_utf8_lossy(&value).into_owned());
+            }
+            Ok(Some(description))
+        })
+    }
+
+    fn stats(&self) -> KeysFuture<'_, Stats> {
+        Box::pin(async {
+            let mut infos = Vec::new();
+            for mut replies in self.backend.call_each(&[b"INFO"], &self.context.tenant.budget).await? {
+                infos.push(replies.take::<InfoDict>(0)?);
+            }
+            let sum = |name: &str| infos.iter().filter_map(|info| info.get::<u64>(name)).sum::<u64>();
+            let mut groups = self.backend.reads.groups().iter().map(|group| {
+                let (hits, misses) = (group.hits.load(Ordering::Relaxed), group.misses.load(Ordering::Relaxed));
+                NamespaceCounts { name: group.name.clone(), counts: KeyCounts { hits, misses, ..KeyCounts::default() } }
+            });
+            let counts = KeyCounts {
+                bytes: Some(sum("used_memory")),
+                expired: Some(sum("expired_keys")),
+                evicted: Some(sum("evicted_keys")),
+                // The first group stands for all keys.
+                ..groups.next().map(|all| all.counts).unwrap_or_default()
+            };
+            let usage = Usage {
+                counts,
+                keys: infos.iter().map(key_count).sum(),
+                limit_bytes: sum("maxmemory"),
+                clients: self.context.cache.clients.count(),
+                namespaces: groups.collect(),
+            };
+            let refused = self.backend.failed.load(Ordering::Relaxed);
+            Ok(Stats { usage, commands: self.backend.answered.load(Ordering::Relaxed) + refused, refused })
+        })
+    }
+
+    fn hot(&self, limit: usize) -> KeysFuture<'_, Vec<HotKey>> {
+        Box::pin(async move {
+            let mut keys = Vec::new();
+            for (key, frequency) in self.context.cache.observed.hot.most(limit, Instant::now()) {
+                // The backend may refuse these commands, and the key may be gone.
+                let mut replies = self.query(&key, &[&[b"TYPE", &key], &[b"MEMORY", b"USAGE", &key]]).await.ok();
+                keys.push(HotKey {
+                    key: String::from_utf8_lossy(&key).into_owned(),
+                    database: self.backend.url.database,
+                    kind: optional(replies.as_mut(), 0),
+                    frequency,
+                    bytes: optional(replies.as_mut(), 1),
+                });
+            }
+            Ok(keys)
+        })
+    }
+
+    fn poll_interval_max(&self) -> Duration {
+        LEASE_BACKEND_POLL_INTERVAL_MAX
     }
 }
 
-async fn read(visit: &Visit, key: &[u8]) -> Result<Option<Found>, ApiError> {
-    let Some(value) = text(visit, key).await? else { return Ok(None) };
-    let left_ms = ask(visit, &[b"PTTL", key]).await?.number().unwrap_or(-1);
-    Ok(Some(Found { tag: tag(&value), value, left_ms }))
+impl Replies {
+    /// Returns the first reply as a string value, which stays charged until its last clone is dropped.
+    fn into_value(mut self) -> Result<Option<Bytes>, ApiError> {
+        let Value::BulkString(value) = self.take(0)? else { return Ok(None) };
+        Ok(Some(paid(value.into(), self.into_memory())))
+    }
 }
 
-/// Where the lease for a key lies: in its slot.
+fn optional<T: FromRedisValue>(replies: Option<&mut Replies>, index: usize) -> Option<T> {
+    replies?.take(index).ok()
+}
+
+/// Adds up the keys of all databases, which `INFO` lists as `db0:keys=12,...`.
+fn key_count(info: &InfoDict) -> u64 {
+    let databases = info.keys().filter(|name| name.starts_with("db")).filter_map(|name| info.get::<String>(name));
+    databases.filter_map(|line| line.strip_prefix("keys=")?.split(',').next()?.parse::<u64>().ok()).sum()
+}
+
+/// Names the key that holds the lease for `key`, in the same slot.
 fn lease_key(key: &[u8]) -> Vec<u8> {
-    let wrapped = [b"outrigger:lease:{".as_slice(), key, b"}"].concat();
-    let plain = [b"outrigger:lease:".as_slice(), key].concat();
-    if resp::slot_of(&wrapped) == resp::slot_of(key) { wrapped } else { plain }
+    let tagged = [b"outrigger:lease:{".as_slice(), key, b"}"].concat();
+    if slot_of(&tagged) == slot_of(key) { tagged } else { [b"outrigger:lease:".as_slice(), key].concat() }
 }
 
-pub(super) async fn get(visit: &Visit, parts: &Parts, key: &[u8], query: &Query) -> Answer {
-    query.only(&["lease", "wait"])?;
-    let Some(lease) = query.duration("lease")? else {
-        return read(visit, key).await?.map(|found| respond(parts, found)).ok_or(ApiError::NotFound);
-    };
-    let deadline = Instant::now() + query.duration("wait")?.unwrap_or_default().min(LEASE_WAIT_MAX);
-    let (token, lease_key, lease) = (format!("{:016x}", random_u64()), lease_key(key), millis(lease));
-    let mut pause = LEASE_LOOK_INTERVAL;
-    loop {
-        if let Some(found) = read(visit, key).await? {
-            return Ok(respond(parts, found));
-        }
-        let taking: [&[u8]; 6] = [b"SET", &lease_key, token.as_bytes(), b"NX", b"PX", lease.as_bytes()];
-        if ask(visit, &taking).await? != Told::Nothing {
-            return Ok(leases::granted(&token));
-        }
-        if Instant::now() >= deadline {
-            return Err(ApiError::NotFound);
-        }
-        tokio::time::sleep(pause).await;
-        // Many may wait, and the backend has other things to do.
-        pause = (pause * 2).min(Duration::from_millis(200));
-    }
-}
-
-pub(super) async fn put(visit: &Visit, parts: &Parts, key: &[u8], query: &Query, value: &[u8]) -> Answer {
-    query.only(&["ttl"])?;
-    let ttl = query.duration("ttl")?.map(millis).unwrap_or_default();
-    let condition = condition(&parts.headers)?;
-    let mut words: Vec<&[u8]> = vec![b"SET", key, value];
-    if !ttl.is_empty() {
-        words.extend([b"PX".as_slice(), ttl.as_bytes()]);
-    }
-    match (condition, lease_of(&parts.headers)) {
-        (Condition::None, None) => {
-            ask(visit, &words).await?;
-        }
-        (Condition::None, Some(token)) => {
-            let arguments = [token.as_bytes(), value, ttl.as_bytes()];
-            if !has_done(visit, FILL, &[key, &lease_key(key)], &arguments).await? {
-                return Err(ApiError::NoLease);
-            }
-        }
-        (_, Some(_)) => {
-            let told = "a lease is a condition by itself; send it without If-Match and If-None-Match";
-            return Err(ApiError::Invalid(told.to_owned()));
-        }
-        (Condition::Absent, None) => {
-            words.push(b"NX");
-            if ask(visit, &words).await? == Told::Nothing {
-                return Err(ApiError::Changed);
-            }
-        }
-        (condition @ Condition::Tag(_), None) => {
-            let old = text(visit, key).await?.filter(|old| condition.is_met_by(old)).ok_or(ApiError::Changed)?;
-            if !has_done(visit, SET_IF, &[key], &[&old, value, ttl.as_bytes()]).await? {
-                return Err(ApiError::Changed);
-            }
-        }
-    }
-    Ok(written_tag(&tag(value)))
-}
-
-fn lease_of(headers: &HeaderMap) -> Option<String> {
-    headers.get("cache-lease").map(|token| String::from_utf8_lossy(token.as_bytes()).into_owned())
-}
-
-pub(super) async fn delete(visit: &Visit, parts: &Parts, key: &[u8]) -> Answer {
-    match condition(&parts.headers)? {
-        Condition::None => {
-            ask(visit, &[b"DEL", key]).await?;
-        }
-        Condition::Absent => {
-            return Err(ApiError::Invalid("there is nothing to delete where no value is".to_owned()));
-        }
-        condition @ Condition::Tag(_) => {
-            let old = text(visit, key).await?.filter(|old| condition.is_met_by(old)).ok_or(ApiError::Changed)?;
-            if !has_done(visit, DELETE_IF, &[key], &[&old]).await? {
-                return Err(ApiError::Changed);
-            }
-        }
-    }
-    Ok(empty(StatusCode::NO_CONTENT))
-}
-
-pub(super) async fn add(visit: &Visit, key: &[u8], query: &Query) -> Answer {
-    query.only(&["by", "ttl"])?;
-    let by = query.get("by").unwrap_or("1");
-    let ttl = query.duration("ttl")?.map(millis).unwrap_or_default();
-    if by.parse::<i64>().is_err() {
-        return Err(ApiError::Invalid(format!("by={by:?} is no whole number")));
-    }
-    let sum = run(visit, COUNT, &[key], &[by.as_bytes(), ttl.as_bytes()]).await?;
-    Ok(Response::new(full(sum.number().unwrap_or_default().to_string())))
-}
-
-/// Sets, deletes and gets in one step; returns the values that were asked for, in order.
-pub(super) async fn batch(
-    visit: &Visit,
-    puts: &[NewValue],
-    deletes: &[String],
-    gets: &[String],
-) -> Result<Vec<Option<Vec<u8>>>, ApiError> {
-    let keys = puts.iter().map(|(key, ..)| key).chain(deletes).chain(gets);
-    let keys: Vec<&[u8]> = keys.map(|key| key.as_bytes()).collect();
-    if keys.is_empty() {
-        return Ok(Vec::new());
-    }
-    let counts = [puts.len().to_string(), deletes.len().to_string()];
-    let most = BATCH_ANSWER_BYTES_MAX.to_string();
-    let values =
-        puts.iter().flat_map(|(_, value, ttl)| [value.as_slice(), ttl.as_deref().unwrap_or_default().as_bytes()]);
-    let arguments: Vec<&[u8]> =
-        counts.iter().map(|count| count.as_bytes()).chain(values).chain([most.as_bytes()]).collect();
-    let Told::List(found) = run(visit, BATCH, &keys, &arguments).await? else { return Err(ApiError::LongBatch) };
-    Ok(found.into_iter().map(|told| if let Told::Text(text) = told { Some(text) } else { None }).collect())
+fn token_text(token: u64) -> String {
+    format!("{token:016x}")
 }

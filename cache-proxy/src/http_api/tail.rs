@@ -1,21 +1,52 @@
-//! `/v1/tail`: commands as they are answered, one JSON object a line, until either side ends it.
+//! `/v1/tail`: commands as they are answered, one JSON object a line, until either side ends the response.
 
-use super::desk::{ApiError, Visit};
-use super::{Answer, Query};
+use super::ApiState;
+use super::context::{ApiResult, Parameters, RequestContext};
+use super::error::ApiError;
+use crate::limits::TAILS_MAX;
 use crate::observed::Filter;
-use http::{HeaderValue, Response, header};
-use http_body_util::BodyExt;
+use axum::body::Body;
+use axum::response::IntoResponse;
+use http::{Method, header};
 use resp::Command;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use service::openapi::{Operation, Routes};
 
-pub(super) fn begin(visit: &Visit, query: &Query) -> Answer {
-    query.only(&["service", "namespace", "command"])?;
-    let text = |name: &str| query.get(name).filter(|text| !text.is_empty()).map(str::to_owned);
-    let command = text("command").map(|name| name.to_ascii_lowercase());
+const JSON_LINES: &str = "application/x-ndjson";
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct TailParameters {
+    /// Only commands of this service.
+    service: Option<String>,
+    /// Only keys that begin with this name and a colon.
+    namespace: Option<String>,
+    /// Only this command, such as `get`.
+    command: Option<String>,
+}
+
+pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method) {
+    let lines = "One JSON object a line: time, service, command, key, outcome, took_us. left_out counts the commands that were \
+                 too many to show.";
+    let operation =
+        Operation::new(method.clone(), "/v1/tail", "Follow commands as they are answered, over both protocols")
+            .query::<TailParameters>()
+            .text(200, JSON_LINES, lines)
+            .errors(&[400, 429]);
+    routes.add(operation, tail);
+}
+
+async fn tail(context: RequestContext, Parameters(parameters): Parameters<TailParameters>) -> ApiResult {
+    let given = |text: Option<String>| text.filter(|text| !text.is_empty());
+    let command = given(parameters.command).map(|name| name.to_ascii_lowercase());
     if let Some(name) = command.as_ref().filter(|name| Command::find(name.as_bytes()).is_none()) {
-        return Err(ApiError::Invalid(format!("{name:?} is no command of Redis 7.0")));
+        return Err(ApiError::invalid(format_args!("{name:?} is no command of Redis 7.0")));
     }
-    let lines = visit.tail(Filter { service: text("service"), namespace: text("namespace"), command })?;
-    let mut response = Response::new(lines.map_err(|never| match never {}).boxed_unsync());
-    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/x-ndjson"));
-    Ok(response)
+    context.admit_to_all_keys()?;
+    let filter = Filter { service: given(parameters.service), namespace: given(parameters.namespace), command };
+    let lines = context.cache.observed.tail.begin(&context.caller, filter);
+    let lines =
+        lines.ok_or_else(|| ApiError::TooOften(format!("{TAILS_MAX} tails are open already; try again later")))?;
+    Ok(([(header::CONTENT_TYPE, JSON_LINES)], Body::new(lines)).into_response())
 }

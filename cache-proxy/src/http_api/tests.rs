@@ -1,26 +1,28 @@
+use super::values::key_of;
 use super::*;
 
 #[test]
 fn a_path_stands_for_a_key_with_its_namespace() {
     assert_eq!(key_of("/v1/cache/user/7").unwrap(), b"user:7");
-    assert_eq!(key_of("/v1/cache/user/a%20b/c%3a").unwrap(), b"user:a b/c:");
+    assert_eq!(key_of("/v1/cache/user/a%20b/c%3a%ff").unwrap(), b"user:a b/c:\xff");
     for path in ["/v1/cache/", "/v1/cache/user", "/v1/cache/user/", "/v1/cache//7"] {
-        assert!(key_of(path).is_err(), "{path}");
+        assert_eq!(key_of(path), None, "{path}");
     }
 }
 
 #[test]
-fn an_escape_that_is_none_stays_as_it_is() {
-    assert_eq!(&*decoded("100%"), b"100%");
-    assert_eq!(&*decoded("%zz%41"), b"%zzA");
+fn an_invalid_escape_stays_as_it_is() {
+    assert_eq!(key_of("/v1/cache/100%/%zz%41").unwrap(), b"100%:%zzA");
 }
 
 #[test]
-fn the_description_names_every_route() {
-    let document: Value = serde_json::from_str(DOCUMENT).unwrap();
-    for path in document["paths"].as_object().unwrap().keys() {
-        assert!(access(path).is_some(), "{path} is described and not there");
+fn every_documented_path_but_the_document_needs_the_scope_cache() {
+    let document = document();
+    let paths = document["paths"].as_object().unwrap();
+    assert_eq!(paths.len(), 8);
+    for path in paths.keys() {
+        let wanted = if path == "/v1/openapi.json" { Access::Open } else { Access::Needs(Scope::Cache) };
+        assert_eq!(access(&Method::GET, path), Some(wanted), "{path}");
     }
-    let routes = document["paths"].as_object().unwrap().len();
-    assert_eq!(routes, 8, "describe a new route in openapi.json");
+    assert_eq!(document["components"]["schemas"]["Stats"]["properties"]["hits"]["type"], "integer");
 }

@@ -1,152 +1,207 @@
-//! One value: get, put and delete, each on condition where the caller names one.
+//! One key: get, put, delete and count.
+//!
+//! With `?lease=`, one of the callers that miss a value gets the lease to fill it, and the others wait for the value. A put
+//! that presents an ended lease is refused, because its value was computed from old data.
 
-use super::desk::{ApiError, Desk, Told, Visit};
-use super::{Answer, Query, empty, leases, millis};
-use bytes::Bytes;
+use super::ApiState;
+use super::context::{ApiResult, Parameters, RequestContext, duration};
+use super::error::ApiError;
+use super::keys::{Entry, Lease, Lookup, Precondition, StoredValue};
+use crate::limits::{LEASE_POLL_INTERVAL, LEASE_WAIT_MAX};
+use axum::body::Body;
+use axum::extract::FromRequestParts;
+use axum::response::{IntoResponse, Response};
 use http::request::Parts;
-use http::{HeaderMap, HeaderName, HeaderValue, Method, Response, StatusCode, header};
+use http::{HeaderMap, HeaderName, StatusCode, header};
+use percent_encoding::percent_decode_str;
 use resp::Command;
-use service::{ResponseBody, full};
-use xxhash_rust::xxh3::xxh3_64;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use service::clock::random_u64;
+use service::openapi::{Operation, Routes};
+use tokio::time::{Instant, sleep};
 
-/// The tag of a value: the same bytes have the same one.
-pub(super) fn tag(value: &[u8]) -> String {
-    format!("\"{:016x}\"", xxh3_64(value))
+pub(super) const PATH_PREFIX: &str = "/v1/cache/";
+const PATH: &str = "/v1/cache/{namespace}/{*key}";
+const LEASE: HeaderName = HeaderName::from_static("cache-lease");
+const BYTES: &str = "application/octet-stream";
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct GetParameters {
+    /// If there is no value, one caller gets a lease of this duration, in the Cache-Lease header of its 404.
+    lease: Option<String>,
+    /// How long the other callers wait for the lease holder's value; at most 30s.
+    wait: Option<String>,
 }
 
-/// What a caller demands of the value that is there.
-#[derive(Clone)]
-pub(super) enum Condition {
-    None,
-    Absent,
-    Tag(String),
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct PutParameters {
+    /// How long the value lives: 500ms, 30s, 5m, 1h. By default, until it is deleted or evicted.
+    ttl: Option<String>,
 }
 
-pub(super) fn condition(headers: &HeaderMap) -> Result<Condition, ApiError> {
-    let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
-    match (text(header::IF_MATCH), text(header::IF_NONE_MATCH)) {
-        (None, None) => Ok(Condition::None),
-        (Some(tag), None) => Ok(Condition::Tag(tag.trim().to_owned())),
-        (None, Some(star)) if star.trim() == "*" => Ok(Condition::Absent),
-        _ => Err(ApiError::Invalid("a write takes `If-Match: TAG` or `If-None-Match: *`".to_owned())),
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct CountParameters {
+    /// The amount to add; 1 by default.
+    by: Option<i64>,
+    /// How long a new counter lives. An existing counter keeps its expiry.
+    ttl: Option<String>,
+}
+
+pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
+    let conditional = |operation: Operation| {
+        operation
+            .header("If-Match", "Only if the value still has this ETag.")
+            .header("If-None-Match", "`*`: only if there is no value.")
+            .errors(&[400, 409, 412, 429, 503])
+    };
+    let reading = Operation::get(PATH, "Get a value, or the lease to fill it")
+        .query::<GetParameters>()
+        .header("If-None-Match", "The ETag of the value that the caller already has.")
+        .text(200, BYTES, "The value, with its ETag, and with max-age if it expires.")
+        .empty(304, "The caller already has this value.")
+        .empty(404, "There is no value. If the response has a Cache-Lease header, this caller should fill it.")
+        .errors(&[400, 409, 429, 503]);
+    routes.add(reading, get);
+    let putting = conditional(Operation::put(PATH, "Set a value"))
+        .query::<PutParameters>()
+        .header("Cache-Lease", "The lease that a get granted. The value is refused if the lease has ended.")
+        .body_as::<String>(BYTES)
+        .empty(204, "The value is set. The response has its ETag.")
+        .errors(&[413]);
+    routes.add(putting, put);
+    let deleting = conditional(Operation::delete(PATH, "Delete a key, whether or not it exists"));
+    routes.add(deleting.empty(204, "The key does not exist any more."), delete);
+    let counting = Operation::post(PATH, "Add to a counter")
+        .query::<CountParameters>()
+        .text(200, "text/plain", "The sum.")
+        .errors(&[400, 409, 429, 503]);
+    routes.add(counting, count);
+}
+
+/// The key that the path names. axum's `Path` is of no use here, because keys need not be UTF-8.
+struct Key(Vec<u8>);
+
+impl FromRequestParts<ApiState> for Key {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &ApiState) -> Result<Key, ApiError> {
+        key_of(parts.uri.path()).map(Key).ok_or_else(invalid_path)
     }
 }
 
-impl Condition {
-    fn check(&self, desk: &mut Desk<'_, '_>, key: &[u8]) -> Result<(), ApiError> {
-        let is_met = match self {
-            Condition::None => true,
-            Condition::Absent => desk.ask(Command::Exists, &[key])? == Told::Number(0),
-            Condition::Tag(_) => desk.text(key)?.is_some_and(|value| self.is_met_by(&value)),
+pub(super) fn key_of(path: &str) -> Option<Vec<u8>> {
+    let (namespace, name) = path.strip_prefix(PATH_PREFIX)?.split_once('/')?;
+    let key = percent_decode_str(namespace).chain([b':']).chain(percent_decode_str(name));
+    (!namespace.is_empty() && !name.is_empty()).then(|| key.collect())
+}
+
+pub(super) fn invalid_path() -> ApiError {
+    ApiError::invalid("the path of a value is /v1/cache/NAMESPACE/KEY, which is the key NAMESPACE:KEY")
+}
+
+async fn get(
+    context: RequestContext,
+    Key(name): Key,
+    Parameters(parameters): Parameters<GetParameters>,
+    headers: HeaderMap,
+) -> ApiResult {
+    let handler = async {
+        let (key, keys) = (context.admit(Command::Get, &name)?, context.keys()?);
+        let lease = duration("lease", parameters.lease.as_deref())?;
+        let Some(lease) = lease.map(|duration| Lease { token: random_u64(), duration }) else {
+            return match keys.read(key, None).await? {
+                Lookup::Found(stored) => Ok(value_response(stored, &headers)),
+                Lookup::Leased | Lookup::Missing => Err(ApiError::NotFound),
+            };
         };
-        if is_met { Ok(()) } else { Err(ApiError::Changed) }
-    }
-
-    /// Whether this is the value that the caller means.
-    pub(super) fn is_met_by(&self, value: &[u8]) -> bool {
-        match self {
-            Condition::None => true,
-            Condition::Absent => false,
-            Condition::Tag(wanted) => wanted == "*" || tag(value) == *wanted,
-        }
-    }
-}
-
-pub(super) async fn get(visit: &Visit, parts: &Parts, key: &[u8], query: &Query) -> Answer {
-    query.only(&["lease", "wait"])?;
-    let found = match query.duration("lease")? {
-        None => {
-            let own = key.to_vec();
-            visit.step(&[key], 0, move |desk| read(desk, &own)).await?.ok_or(ApiError::NotFound)?
-        }
-        Some(lease) => {
-            let wait = query.duration("wait")?.unwrap_or_default();
-            match leases::value_or_lease(visit, key, lease, wait).await? {
-                leases::Outcome::Value(found) => found,
-                leases::Outcome::Lease(token) => return Ok(leases::granted(&token)),
-                leases::Outcome::Taken => return Err(ApiError::NotFound),
+        let wait = duration("wait", parameters.wait.as_deref())?.unwrap_or_default();
+        let (deadline, mut pause) = (Instant::now() + wait.min(LEASE_WAIT_MAX), LEASE_POLL_INTERVAL);
+        loop {
+            match keys.read(key.clone(), Some(lease)).await? {
+                Lookup::Found(stored) => return Ok(value_response(stored, &headers)),
+                Lookup::Leased => {
+                    return Ok((StatusCode::NOT_FOUND, [(LEASE, format!("{:016x}", lease.token))]).into_response());
+                }
+                Lookup::Missing if Instant::now() >= deadline => return Err(ApiError::NotFound),
+                Lookup::Missing => sleep(pause).await,
             }
+            pause = (pause * 2).min(keys.poll_interval_max());
         }
     };
-    Ok(respond(parts, found))
+    context.observe(Command::Get, &name, handler).await
 }
 
-/// A value and the milliseconds that it has left; below zero: for ever.
-pub(super) struct Found {
-    pub(super) value: Bytes,
-    /// Made where the value was found, since that takes long when it is.
-    pub(super) tag: String,
-    pub(super) left_ms: i64,
+fn value_response(StoredValue { value, etag, ttl_ms }: StoredValue, request: &HeaderMap) -> Response {
+    let is_known = request.get(header::IF_NONE_MATCH).is_some_and(|known| *known == *etag);
+    let max_age = ttl_ms.map(|ttl_ms| [(header::CACHE_CONTROL, format!("max-age={}", ttl_ms / 1000))]);
+    let headers = [(header::ETAG, etag)];
+    if is_known {
+        return (StatusCode::NOT_MODIFIED, max_age, headers).into_response();
+    }
+    (max_age, headers, value).into_response()
 }
 
-pub(super) fn read(desk: &mut Desk<'_, '_>, key: &[u8]) -> Result<Option<Found>, ApiError> {
-    let Some(value) = desk.text(key)? else { return Ok(None) };
-    let left_ms = match desk.ask(Command::Pttl, &[key])? {
-        Told::Number(left) => left,
-        Told::Done | Told::Nothing | Told::Text(_) => -1,
+async fn put(
+    context: RequestContext,
+    Key(name): Key,
+    Parameters(parameters): Parameters<PutParameters>,
+    headers: HeaderMap,
+    body: Body,
+) -> ApiResult {
+    let handler = async {
+        let (key, keys) = (context.admit(Command::Set, &name)?, context.keys()?);
+        let value = context.read_body(&headers, body).await?;
+        let entry = Entry { key, value, ttl: duration("ttl", parameters.ttl.as_deref())? };
+        let etag = keys.put(entry, precondition(&headers)?, lease_token(&headers)?).await?;
+        Ok((StatusCode::NO_CONTENT, [(header::ETAG, etag)]).into_response())
     };
-    Ok(Some(Found { tag: tag(&value), value, left_ms }))
+    context.observe(Command::Set, &name, handler).await
 }
 
-pub(super) fn respond(parts: &Parts, found: Found) -> Response<ResponseBody> {
-    let Found { value, tag, left_ms } = found;
-    let known = parts.headers.get(header::IF_NONE_MATCH).and_then(|known| known.to_str().ok());
-    let mut response = if known == Some(tag.as_str()) {
-        empty(StatusCode::NOT_MODIFIED)
-    } else if parts.method == Method::HEAD {
-        empty(StatusCode::OK)
-    } else {
-        Response::new(full(value))
+async fn delete(context: RequestContext, Key(name): Key, headers: HeaderMap) -> ApiResult {
+    let handler = async {
+        let (key, keys) = (context.admit(Command::Del, &name)?, context.keys()?);
+        keys.delete(key, precondition(&headers)?).await?;
+        Ok(StatusCode::NO_CONTENT.into_response())
     };
-    let headers = response.headers_mut();
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
-    let mut set = |name: HeaderName, text: String| {
-        if let Ok(value) = HeaderValue::from_str(&text) {
-            headers.insert(name, value);
+    context.observe(Command::Del, &name, handler).await
+}
+
+async fn count(
+    context: RequestContext,
+    Key(name): Key,
+    Parameters(parameters): Parameters<CountParameters>,
+    headers: HeaderMap,
+    body: Body,
+) -> ApiResult {
+    let handler = async {
+        let (key, keys) = (context.admit(Command::Incrby, &name)?, context.keys()?);
+        if !context.read_body(&headers, body).await?.is_empty() {
+            return Err(ApiError::invalid(
+                "POST counts and takes no body; PUT stores a value. To add 5 to a counter: POST with ?by=5",
+            ));
         }
+        let sum = keys.add(key, parameters.by.unwrap_or(1), duration("ttl", parameters.ttl.as_deref())?).await?;
+        Ok(sum.to_string().into_response())
     };
-    set(header::ETAG, tag);
-    if left_ms >= 0 {
-        set(header::CACHE_CONTROL, format!("max-age={}", left_ms / 1000));
+    context.observe(Command::Incrby, &name, handler).await
+}
+
+fn precondition(headers: &HeaderMap) -> Result<Precondition, ApiError> {
+    let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok()).map(str::trim);
+    match (text(header::IF_MATCH), text(header::IF_NONE_MATCH)) {
+        (None, None) => Ok(Precondition::None),
+        (Some(etag), None) => Ok(Precondition::Matches(etag.to_owned())),
+        (None, Some("*")) => Ok(Precondition::Absent),
+        _ => Err(ApiError::invalid("a write takes `If-Match: TAG` or `If-None-Match: *`")),
     }
-    response
 }
 
-pub(super) async fn put(visit: &Visit, parts: &Parts, key: &[u8], query: &Query, value: Bytes) -> Answer {
-    query.only(&["ttl"])?;
-    let ttl = query.duration("ttl")?.map(millis);
-    let condition = condition(&parts.headers)?;
-    let (own, headers) = (key.to_vec(), parts.headers.clone());
-    let length = value.len();
-    let put = move |desk: &mut Desk<'_, '_>| {
-        let key = own.as_slice();
-        condition.check(desk, key)?;
-        leases::check(desk, &headers, key)?;
-        match &ttl {
-            Some(ttl) => desk.ask(Command::Set, &[key, &value, b"px", ttl.as_bytes()])?,
-            None => desk.ask(Command::Set, &[key, &value])?,
-        };
-        Ok(tag(&value))
-    };
-    Ok(written_tag(&visit.step(&[key], length, put).await?))
-}
-
-/// The answer to a write: the tag of what is there from now on.
-pub(super) fn written_tag(tag: &str) -> Response<ResponseBody> {
-    let mut response = empty(StatusCode::NO_CONTENT);
-    if let Ok(tag) = HeaderValue::from_str(tag) {
-        response.headers_mut().insert(header::ETAG, tag);
-    }
-    response
-}
-
-pub(super) async fn delete(visit: &Visit, parts: &Parts, key: &[u8]) -> Answer {
-    let condition = condition(&parts.headers)?;
-    let own = key.to_vec();
-    let delete = move |desk: &mut Desk<'_, '_>| {
-        condition.check(desk, &own)?;
-        desk.ask(Command::Del, &[&own])
-    };
-    visit.step(&[key], 0, delete).await?;
-    Ok(empty(StatusCode::NO_CONTENT))
+fn lease_token(headers: &HeaderMap) -> Result<Option<u64>, ApiError> {
+    let parse = |value: &http::HeaderValue| u64::from_str_radix(value.to_str().ok()?, 16).ok();
+    headers.get(LEASE).map(|value| parse(value).ok_or(ApiError::NoLease)).transpose()
 }

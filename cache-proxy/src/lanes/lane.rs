@@ -7,7 +7,7 @@
 //! Start at [`Lane::run`].
 
 use super::Lanes;
-use crate::backend::{Layout, Node, Settled, written};
+use crate::backend::{ConnectionSettings, Layout, Node, encode};
 use crate::limits::{LANE_BYTES, READ_BYTES, REDIRECTS_MAX, UNCHARGED_BYTES};
 use crate::near::Fetch;
 use crate::relay::Book;
@@ -63,7 +63,7 @@ struct Inbox {
 #[derive(Debug)]
 pub(crate) struct Lane {
     node: Arc<Node>,
-    settled: Settled,
+    settled: ConnectionSettings,
     inbox: Mutex<Inbox>,
 }
 
@@ -192,7 +192,7 @@ impl Flow {
 }
 
 impl Lane {
-    pub(super) fn new(node: Arc<Node>, settled: Settled) -> Lane {
+    pub(super) fn new(node: Arc<Node>, settled: ConnectionSettings) -> Lane {
         Lane { node, settled, inbox: Mutex::default() }
     }
 
@@ -224,7 +224,7 @@ impl Lane {
         loop {
             poll_fn(|context| self.poll_inbox(context)).await;
             match backend.connect(&self.node, &self.settled).await {
-                Ok(mut stream) => {
+                Ok((mut stream, _)) => {
                     let mut flow = Flow::new();
                     let reason = self.serve(&mut stream, &mut flow, &lanes).await;
                     if let Some(near) = lanes.near.as_ref().filter(|_| self.settled.is_tracking) {
@@ -275,7 +275,7 @@ impl Lane {
                     Poll::Pending => {
                         if is_late(flow, timer.as_mut(), limit, context) {
                             // One request finds out whether it is there; the others do not wait for that.
-                            self.node.gate.doubt(Instant::now());
+                            self.node.breaker.doubt(Instant::now());
                             return Poll::Ready(Err("did not answer in time"));
                         }
                         Poll::Pending
@@ -436,7 +436,11 @@ impl Lane {
             cluster.nodes().iter().find(|node| node.address.as_deref() == Some(&*address)).cloned()
         });
         // A server that is new in the cluster has no slots yet, and is known by such answers alone.
-        let new = || Arc::new(Node { address: Some(address.clone()), ..Node::default() });
+        let new = || {
+            let mut node = Node::default();
+            node.address = Some(address.clone());
+            Arc::new(node)
+        };
         let node = known.or_else(|| (cluster.is_some() && !may_say_anything(request)).then(new));
         let node = node.filter(|_| ticket.sent < REDIRECTS_MAX);
         let lane = node.and_then(|node| lanes.lane(&node, &self.settled));
@@ -446,7 +450,7 @@ impl Lane {
         };
         let again = Ticket { sent: ticket.sent + 1, ..ticket.clone() };
         if is_asking {
-            let asking = written(&[b"ASKING"]);
+            let asking = encode([b"ASKING".as_slice()]);
             let first =
                 Ticket { to: To::Nobody, bytes: asking.len(), is_read: false, is_whole: false, sent: 0, group: 0 };
             lane.put(&[first, again], &[&asking, request].concat());
@@ -464,7 +468,6 @@ impl Lane {
             "the backend of the cache {reason} before the command was sent to it; the command was not carried out"
         );
         let is_begun = !flow.partial.is_empty() || !flow.scanner.is_between_replies();
-        let answered = backend.answered.load(Ordering::Relaxed);
         // A read behind which the same client has written would see what it must not see yet.
         let mut writers = HashSet::new();
         let mut retried = Vec::new();
@@ -478,7 +481,7 @@ impl Lane {
             let is_first = flow.waiting.is_empty() && is_begun;
             let has_written = client.is_some_and(|client| writers.contains(&client));
             let may_retry = ticket.is_read && ticket.sent == 0 && !is_first && !has_written;
-            if may_retry && backend.retries.take(answered, Instant::now()) {
+            if may_retry && backend.take_retry() {
                 retried.push((Ticket { sent: 1, ..ticket.clone() }, begin..end));
             } else {
                 writers.extend(client);

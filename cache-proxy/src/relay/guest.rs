@@ -1,6 +1,6 @@
 //! Who a client is, how its connection is set, and what each of its requests needs.
 
-use crate::backend::{Settled, written};
+use crate::backend::{ConnectionSettings, encode};
 use crate::cache::Cache;
 use crate::clients::Client;
 use crate::credentials::{NO_AUTH, by_certificate, identify, let_in};
@@ -72,7 +72,7 @@ pub(super) struct Guest {
     no_entry: &'static str,
     /// What its service may do, when there are rules for it.
     pub(super) rules: Option<Arc<Rules>>,
-    pub(super) settled: Settled,
+    pub(super) settled: ConnectionSettings,
     pub(super) bound: Bound,
     /// Why the last login failed, when nobody has looked at that yet.
     pub(super) failed_login: Option<&'static str>,
@@ -89,7 +89,7 @@ impl Guest {
             trust,
             no_entry: NO_AUTH,
             rules: None,
-            settled: Settled::default(),
+            settled: ConnectionSettings::default(),
             bound: Bound::default(),
             failed_login: None,
             queued: None,
@@ -212,7 +212,7 @@ impl Guest {
             return Plan::Answer(self.no_entry());
         }
         match version.as_deref() {
-            None | Some(b"2" | b"3") => Plan::Hello(version, written(&words)),
+            None | Some(b"2" | b"3") => Plan::Hello(version, encode(words)),
             Some(_) => Plan::Answer(b"-NOPROTO unsupported protocol version\r\n".to_vec()),
         }
     }

@@ -7,7 +7,7 @@ mod placing;
 
 use super::guest::{Note, Plan};
 use super::{NO_MEMORY, Next, Relay};
-use crate::backend::{BackendError, Layout, Node, written};
+use crate::backend::{BackendError, Layout, Node, encode};
 use crate::limits::{OWED_MAX, READ_BYTES, RELAYED_BYTES, SINGLE_REQUESTS, WRITE_STALLED};
 use crate::near::Forget;
 use crate::observed::Asked;
@@ -290,7 +290,7 @@ impl Relay {
             return self.pass_on(command, request, raw, KeysIn::Nowhere, asked);
         };
         let request = prefixed.request.borrow();
-        let raw = written(&request.from(0).collect::<Vec<_>>());
+        let raw = encode(request.from(0).collect::<Vec<_>>());
         self.pass_on(command, &request, &raw, prefixed.keys_in_reply, asked)
     }
 
@@ -360,7 +360,7 @@ impl Relay {
         if command == Some(Command::Wait) {
             // The server waits for what this connection has written, and that may have gone over another one. A message to
             // nobody stands behind all of it.
-            self.own.requests.extend_from_slice(&written(&[b"PUBLISH", b"outrigger:wait", b""]));
+            self.own.requests.extend_from_slice(&encode([b"PUBLISH".as_slice(), b"outrigger:wait", b""]));
             self.own.owed.push_back(Owed::Nobody);
         }
         self.own.changes.extend(self.cache.near.as_ref().and_then(|near| Forget::of(near, command, request)));
@@ -378,7 +378,7 @@ impl Relay {
             self.own.is_spoiled = true;
         } else if self.guest.bound.in_transaction {
             // The server refuses what it does not know, and the transaction with it.
-            self.own.requests.extend_from_slice(&written(&[b"outrigger:refused"]));
+            self.own.requests.extend_from_slice(&encode([b"outrigger:refused".as_slice()]));
             self.own.owed.push_back(Owed::Nobody);
         }
     }
@@ -514,7 +514,7 @@ impl Relay {
     async fn connect(&mut self) {
         let node = self.own.node.clone().unwrap_or_default();
         match self.backend.connect(&node, &self.guest.settled).await {
-            Ok(stream) => {
+            Ok((stream, _)) => {
                 self.own.upstream = Some(split(stream));
                 self.own.progress = Instant::now();
             }

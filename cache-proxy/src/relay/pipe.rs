@@ -3,7 +3,7 @@
 //! For a service with rules each request is looked at, and for one with a prefix each message too.
 
 use super::{Relay, slot_of_request};
-use crate::backend::{Cluster, Layout, Node, written};
+use crate::backend::{Cluster, Layout, Node, encode};
 use crate::limits::{READ_BYTES, REFUSALS_WAITING, UNCHARGED_BYTES};
 use crate::prefix::{KeysIn, Prefix};
 use crate::wire::Wire;
@@ -40,7 +40,11 @@ impl Relay {
                     Layout::Cluster(cluster) => node_of_request(cluster, &self.parser, &self.input),
                     Layout::Unknown | Layout::Away(_) => Arc::default(),
                 };
-                self.backend.connect(&node, &self.guest.settled).await.map_err(io::Error::other)
+                self.backend
+                    .connect(&node, &self.guest.settled)
+                    .await
+                    .map(|(stream, _)| stream)
+                    .map_err(io::Error::other)
             }
         };
         let mut upstream = match upstream {
@@ -94,7 +98,7 @@ impl Relay {
                         refuse.send(ONLY_LISTENING).await.map_err(io::Error::other)?;
                     } else if let Some(prefixed) = prefixed {
                         let words: Vec<&[u8]> = prefixed.request.borrow().from(0).collect();
-                        to_backend.write_all(&written(&words)).await?;
+                        to_backend.write_all(&encode(words)).await?;
                     } else {
                         to_backend.write_all(input.get(..length).unwrap_or_default()).await?;
                     }

@@ -4,7 +4,7 @@ use super::after::{After, Join, cursor_of};
 use super::book::Spoiled;
 use super::guest::{Note, Plan};
 use super::{NO_MEMORY, NO_SLOT, Next, Relay, SEVERAL_SLOTS, slot_of_request};
-use crate::backend::{Cluster, Layout, Node, Settled, written};
+use crate::backend::{Cluster, ConnectionSettings, Layout, Node, encode};
 use crate::lanes::{Lane, Ticket, To};
 use crate::limits::{
     CLUSTER_OWED_MAX, NEAR_GRACE, READ_BYTES, RELAYED_BYTES, SHARED_OWED_MAX, SINGLE_REQUESTS, WRITE_STALLED,
@@ -300,7 +300,7 @@ impl Relay {
             return self.route(Sent { command, request, raw, keys: &KeysIn::Nowhere }, now, owed);
         };
         let (request, keys) = (prefixed.request.borrow(), &prefixed.keys_in_reply);
-        let raw = written(&request.from(0).collect::<Vec<_>>());
+        let raw = encode(request.from(0).collect::<Vec<_>>());
         self.route(Sent { command, request: &request, raw: &raw, keys }, now, owed)
     }
 
@@ -420,7 +420,7 @@ impl Relay {
                 let after = Some(Box::new(After::Scan { place, servers: cluster.nodes().len() }));
                 let after = self.without_prefix(keys, after);
                 let errand = Errand { place, is_read, group: 0, after, forget: None };
-                self.send(errand, now, &written(&words), owed)
+                self.send(errand, now, &encode(words), owed)
             }
             Way::Everywhere(how) => {
                 let Layout::Cluster(cluster) = &*layout else { return Some(Step::Learn) };
@@ -494,7 +494,8 @@ impl Relay {
             self.book.answer_near(now, &reply, self.at_hand.as_ref());
             return None;
         }
-        let settled = Settled { hello: Some(b"3".to_vec()), is_tracking: true, ..Settled::default() };
+        let settled =
+            ConnectionSettings { hello: Some(b"3".to_vec()), is_tracking: true, ..ConnectionSettings::default() };
         let Some(lane) = self.node(place).and_then(|node| self.lanes.lane(&node, &settled)) else {
             return self.answer(now, format!("-UNAVAILABLE {TOO_MANY_LANES}\r\n").as_bytes());
         };
@@ -502,7 +503,7 @@ impl Relay {
         self.last_near = Some(number);
         let waiter = Waiter { book: Arc::clone(&self.book), number, protocol };
         if let Some(fetch) = near.wait(key, asked, now, waiter) {
-            let time = written(&[b"PTTL", key]);
+            let time = encode([b"PTTL".as_slice(), key]);
             let ticket =
                 |fetch, bytes| Ticket { to: To::Near(fetch), bytes, is_read: true, is_whole: true, sent: 0, group: 0 };
             let tickets = [ticket(fetch.clone(), raw.len()), ticket(fetch.time(), time.len())];

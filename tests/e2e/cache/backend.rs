@@ -167,6 +167,8 @@ fn a_read_is_sent_again_when_the_connection_breaks_and_a_write_is_not() {
     let (mut client, mut control) = (cache.open(), Typist::to(address));
     assert_eq!([client.say("set a 1"), control.say("auth behind")], ["OK", "OK"]);
     let mut say_while_it_breaks = |line: &str| {
+        // Reads and writes have a connection each, which must be open before it can break.
+        assert_eq!([client.say("set a 1"), client.say("get a")], ["OK", "1"]);
         // The server closes all other connections before it reads what has come meanwhile.
         control.send("debug sleep 0.2\r\nclient kill type normal");
         std::thread::sleep(Duration::from_millis(50));
@@ -213,6 +215,8 @@ fn a_server_is_reached_by_tls_when_its_url_wants_that() {
     run_client(&cache, "venv/bin/python", "clients.py", "backend");
     let long = "x".repeat(60_000);
     assert_eq!([cache.say(&format!("set long {long}")), cache.say("get long")], ["OK".to_owned(), long]);
+    assert_eq!(cache.say("flushall"), "OK");
+    super::http::check_cases(&cache);
     cache.stop();
     let stranger = start("");
     let told = stranger.say("get a");
@@ -358,6 +362,7 @@ fn a_client_keeps_its_connection_when_the_primary_fails_over() {
         assert!(begun.elapsed() < PATIENCE, "{}", client.say("info replication"));
         std::thread::sleep(Duration::from_millis(50));
     }
+    assert_eq!(ask(&cache, "POST", "/v1/cache/n/1", &[], ""), (200, "1".to_owned()));
     // Sentinels learn of replicas from the primary, every ten seconds.
     std::thread::sleep(Duration::from_secs(11));
     drop(primary);
@@ -367,5 +372,6 @@ fn a_client_keeps_its_connection_when_the_primary_fails_over() {
         std::thread::sleep(Duration::from_millis(50));
     }
     assert_eq!(client.say("get a"), "1");
+    assert_eq!(ask(&cache, "POST", "/v1/cache/n/1", &[], ""), (200, "2".to_owned()));
     cache.stop();
 }

@@ -2,7 +2,7 @@
 
 use super::backend::{RedisServer, check_script_leads_nowhere};
 use super::process::{CacheProcess, Typist};
-use super::run_client;
+use super::{ask, run_client};
 use crate::endings::PATIENCE;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -117,6 +117,17 @@ fn a_cluster_looks_like_one_server() {
 }
 
 #[test]
+fn the_http_api_answers_its_table_on_a_cluster() {
+    let cluster = Cluster::start(0);
+    let (_dir, cache) = cluster.before("");
+    super::http::check_cases(&cache);
+    let (status, text) = ask(&cache, "POST", "/v1/batch", &[], r#"{"delete": ["l:1", "n:1"]}"#);
+    assert!(status == 409 && text.contains("CROSSSLOT"), "{status} {text}");
+    assert_eq!(cache.talk(&["exists l:1", "exists n:1"]), ["1", "1"]);
+    cache.stop();
+}
+
+#[test]
 fn clients_of_a_cluster_need_not_know_that_it_is_one() {
     let cluster = Cluster::start(0);
     let (_dir, cache) = cluster.before("");
@@ -139,6 +150,9 @@ fn a_slot_that_moves_loses_and_doubles_nothing() {
             count += 1;
             assert_eq!(client.say("incr foo"), count.to_string());
             assert_eq!(client.say("incr {foo}new"), count.to_string());
+            for method in ["POST", "GET"] {
+                assert_eq!(ask(&cache, method, "/v1/cache/%7Bfoo%7D/http", &[], ""), (200, count.to_string()));
+            }
         }
     };
     incremented(10);
@@ -146,6 +160,7 @@ fn a_slot_that_moves_loses_and_doubles_nothing() {
     assert_eq!(cluster.server(2).say(&format!("cluster setslot 12182 migrating {target}")), "OK");
     incremented(10);
     assert_eq!(cluster.server(2).say(&format!("migrate 127.0.0.1 {port} foo 0 1000")), "OK");
+    assert_eq!(cluster.server(2).say(&format!("migrate 127.0.0.1 {port} {{foo}}:http 0 1000")), "OK");
     incremented(10);
     assert_eq!(cluster.server(2).say(&format!("migrate 127.0.0.1 {port} {{foo}}new 0 1000")), "OK");
     for place in [0, 2, 1] {

@@ -1,7 +1,7 @@
 use super::*;
 
 fn address_of(reply: &[u8]) -> Option<String> {
-    address_in(&Answer::read(reply).unwrap())
+    address_in(redis::parse_redis_value(reply).unwrap())
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //! has begun.
 
 use super::{Owed, Step};
-use crate::backend::{Layout, written};
+use crate::backend::{Layout, encode};
 use crate::relay::{NO_SLOT, Relay, SEVERAL_SLOTS, slot_of_request};
 use resp::{Command, Request};
 use std::sync::Arc;
@@ -77,7 +77,7 @@ impl Relay {
             self.own.node = wanted;
         }
         if std::mem::take(&mut self.own.has_begun) {
-            self.own.requests.extend_from_slice(&written(&[b"MULTI"]));
+            self.own.requests.extend_from_slice(&encode([b"MULTI".as_slice()]));
             self.own.owed.push_back(Owed::Nobody);
             if std::mem::take(&mut self.own.is_spoiled) {
                 self.spoil_transaction();

@@ -1,0 +1,28 @@
+use super::*;
+
+#[test]
+fn after_a_failure_one_caller_tries_the_server_and_the_others_follow() {
+    let breaker = Breaker::default();
+    let start = Instant::now();
+    let after = |millis| start + Duration::from_millis(millis);
+    assert!(breaker.admits(start) && breaker.admits(start));
+    breaker.note_failure(start);
+    assert!(!breaker.admits(after(199)));
+    assert!(breaker.admits(after(200)), "one tries it");
+    assert!(!breaker.admits(after(200)), "the others do not wait for that");
+    breaker.note_failure(after(300));
+    assert!(!breaker.admits(after(699)), "the pause is longer the second time");
+    assert!(breaker.admits(after(700)));
+    assert!(!breaker.is_closed());
+    breaker.note_success();
+    assert!(breaker.admits(after(700)) && breaker.admits(after(700)));
+}
+
+#[test]
+fn a_cancelled_probe_blocks_the_next_one_only_briefly() {
+    let breaker = Breaker::default();
+    let start = Instant::now();
+    breaker.doubt(start);
+    assert!(breaker.admits(start) && !breaker.admits(start));
+    assert!(breaker.admits(start + BACKEND_CONNECT_TIMEOUT * 2));
+}

@@ -1,0 +1,275 @@
+//! Sends the commands of the HTTP API to the node that has their keys, over a small pool of connections for each node.
+//!
+//! Routing is done here and not by the `redis` crate's cluster client, which repeats writes after a lost reply.
+//!
+//! Always true:
+//! - a write is sent again only after a redirect, which means that it was not carried out;
+//! - a read never waits for a connection that writes are using;
+//! - keys that a call may have changed leave the near cache before it returns.
+//!
+//! Start at [`Backend::call`].
+
+use super::client::RedisClient;
+use super::{
+    Backend, BackendError, Layout, NO_SLOT, Node, Redirect, SEVERAL_SLOTS, TOO_MANY_REDIRECTS, outcome_unknown,
+};
+use crate::limits::{POOLED_CONNECTIONS_MAX, REDIRECTS_MAX};
+use basics::{MemoryBudget, Reservation};
+use redis::{Cmd, FromRedisValue, Pipeline, ServerError, Value};
+use resp::slot_of;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout_at};
+
+/// The crate holds a request three times while it sends it: as a command, encoded, and in its write buffer.
+const REQUEST_COPIES: u64 = 3;
+
+/// Why a call has no usable reply.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum CallError {
+    /// A Redis error reply.
+    Refused(String),
+    NoMemory,
+    /// The text says whether the command may have been carried out.
+    Unavailable(String),
+}
+
+/// Commands that travel together.
+pub(crate) struct Call {
+    commands: Pipeline,
+    /// `None` if the keys are in several slots.
+    slot: Option<u16>,
+    /// The keys that it may change; empty for a read.
+    written_keys: Vec<Vec<u8>>,
+    memory: Reservation,
+}
+
+impl Call {
+    /// Prepares commands that only read `key`.
+    pub(crate) fn read(key: &[u8], commands: &[&[&[u8]]], budget: &MemoryBudget) -> Result<Call, CallError> {
+        let bytes = commands.iter().copied().flatten().map(|word| word.len() as u64).sum();
+        let memory = budget.try_reserve(bytes).ok_or(CallError::NoMemory)?;
+        let mut pipeline = Pipeline::with_capacity(commands.len());
+        for words in commands {
+            pipeline.add_command(command_of(words));
+        }
+        Ok(Call { commands: pipeline, slot: Some(slot_of(key)), written_keys: Vec::new(), memory })
+    }
+
+    /// Prepares one command that may change `keys`. There must be at least one.
+    pub(crate) fn write(keys: &[&[u8]], command: &[&[u8]], budget: &MemoryBudget) -> Result<Call, CallError> {
+        let mut call = Call::read(keys.first().copied().unwrap_or_default(), &[command], budget)?;
+        let key_bytes: u64 = keys.iter().map(|key| key.len() as u64).sum();
+        if !call.memory.try_grow_to(call.memory.bytes() + key_bytes) {
+            return Err(CallError::NoMemory);
+        }
+        call.slot = call.slot.filter(|slot| keys.iter().all(|key| slot_of(key) == *slot));
+        call.written_keys = keys.iter().map(|key| key.to_vec()).collect();
+        Ok(call)
+    }
+
+    fn is_read(&self) -> bool {
+        self.written_keys.is_empty()
+    }
+}
+
+/// The replies to a call, with their memory.
+pub(crate) struct Replies {
+    values: Vec<Value>,
+    memory: Reservation,
+}
+
+impl Replies {
+    /// Takes out and converts the reply to the command at `index`.
+    pub(crate) fn take<T: FromRedisValue>(&mut self, index: usize) -> Result<T, CallError> {
+        match self.values.get_mut(index).map_or(Value::Nil, |value| std::mem::replace(value, Value::Nil)) {
+            Value::ServerError(error) => Err(CallError::Refused(error_text(&error))),
+            value => T::from_redis_value(value)
+                .map_err(|_| CallError::Unavailable(outcome_unknown("sent a reply of an unexpected type"))),
+        }
+    }
+
+    /// Returns their length on the wire.
+    pub(crate) fn bytes(&self) -> usize {
+        usize::try_from(self.memory.bytes()).unwrap_or(usize::MAX)
+    }
+
+    pub(crate) fn into_memory(self) -> Reservation {
+        self.memory
+    }
+
+    fn first_error(&self, codes: &[&str]) -> Option<String> {
+        self.values.iter().find_map(|value| match value {
+            Value::ServerError(error) if codes.contains(&error.code()) => Some(error_text(error)),
+            _ => None,
+        })
+    }
+}
+
+/// The connections to one node.
+pub(super) struct Pool {
+    /// Each with the [`Backend::failovers`] at which it was opened.
+    idle: Mutex<Vec<(RedisClient, u64)>>,
+    reads: Semaphore,
+    writes: Semaphore,
+}
+
+impl Default for Pool {
+    fn default() -> Pool {
+        let permits = || Semaphore::new(POOLED_CONNECTIONS_MAX);
+        Pool { idle: Mutex::default(), reads: permits(), writes: permits() }
+    }
+}
+
+impl Pool {
+    fn idle(&self) -> MutexGuard<'_, Vec<(RedisClient, u64)>> {
+        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Why one attempt has no replies.
+enum Failure {
+    /// The connection broke after the call was sent.
+    Broken,
+    Final(CallError),
+}
+
+impl Backend {
+    /// Sends a call to the node of its slot, and follows redirects.
+    pub(crate) async fn call(&self, mut call: Call) -> Result<Replies, CallError> {
+        let layout = self.known_layout().await?;
+        let node = match (&*layout, call.slot) {
+            (Layout::Cluster(_), None) => return Err(CallError::Refused(SEVERAL_SLOTS.to_owned())),
+            (Layout::Cluster(cluster), Some(slot)) => cluster.place(slot).and_then(|place| cluster.nodes().get(place)),
+            (layout, _) => layout.nodes().first(),
+        };
+        let node = node.ok_or_else(|| CallError::Unavailable(NO_SLOT.to_owned()))?;
+        let replies = self.call_node(Arc::clone(node), &mut call).await;
+        if let Some(near) = &self.near {
+            call.written_keys.iter().for_each(|key| near.forget(key));
+        }
+        replies
+    }
+
+    /// Sends a read command without keys to every primary.
+    pub(crate) async fn call_each(&self, command: &[&[u8]], budget: &MemoryBudget) -> Result<Vec<Replies>, CallError> {
+        let mut all = Vec::new();
+        for node in self.known_layout().await?.nodes() {
+            all.push(self.call_node(Arc::clone(node), &mut Call::read(b"", &[command], budget)?).await?);
+        }
+        Ok(all)
+    }
+
+    async fn known_layout(&self) -> Result<Arc<Layout>, CallError> {
+        let layout = self.wait_for_layout().await;
+        match &*layout {
+            Layout::Away(reason) => Err(CallError::Unavailable(super::not_carried_out(reason))),
+            Layout::Unknown | Layout::One(_) | Layout::Cluster(_) => Ok(layout),
+        }
+    }
+
+    async fn call_node(&self, node: Arc<Node>, call: &mut Call) -> Result<Replies, CallError> {
+        if !call.memory.try_grow_to(call.memory.bytes() * REQUEST_COPIES) {
+            return Err(CallError::NoMemory);
+        }
+        let replies = self.follow_redirects(node, call).await;
+        let counter = if replies.is_ok() { &self.answered } else { &self.failed };
+        counter.fetch_add(call.commands.len() as u64, Ordering::Relaxed);
+        replies
+    }
+
+    async fn follow_redirects(&self, node: Arc<Node>, call: &mut Call) -> Result<Replies, CallError> {
+        let deadline = Instant::now() + self.timeout;
+        let (mut target, mut may_retry) = (Redirect { node, is_ask: false }, call.is_read());
+        for _ in 0..=REDIRECTS_MAX {
+            let replies = match timeout_at(deadline, self.attempt(&target, call)).await {
+                Ok(Ok(replies)) => replies,
+                Ok(Err(Failure::Final(error))) => return Err(error),
+                Ok(Err(Failure::Broken)) => {
+                    self.doubt_layout();
+                    if std::mem::take(&mut may_retry) && self.take_retry() {
+                        continue;
+                    }
+                    return Err(CallError::Unavailable(outcome_unknown("closed the connection")));
+                }
+                Err(_) => {
+                    // A healthy server may hold writes back: see CLIENT PAUSE.
+                    if call.is_read() {
+                        target.node.breaker.doubt(Instant::now());
+                    }
+                    self.doubt_layout();
+                    return Err(CallError::Unavailable(outcome_unknown("did not answer in time")));
+                }
+            };
+            let error = replies.first_error(&["MOVED", "ASK"]);
+            match error.and_then(|error| self.redirect(&target.node, error.as_bytes(), || true)) {
+                None => return Ok(replies),
+                Some(Ok(redirect)) => target = redirect,
+                Some(Err(_)) => break,
+            }
+        }
+        Err(CallError::Unavailable(TOO_MANY_REDIRECTS.to_owned()))
+    }
+
+    async fn attempt(&self, Redirect { node, is_ask }: &Redirect, call: &mut Call) -> Result<Replies, Failure> {
+        let permits = if call.is_read() { &node.pool.reads } else { &node.pool.writes };
+        let _permit = permits.acquire().await;
+        let unusable = |error| Failure::Final(CallError::Unavailable(super::not_carried_out(error)));
+        let (mut client, failovers) = self.pooled_client(node).await.map_err(unusable)?;
+        let asking = is_ask.then(|| with_asking(&call.commands));
+        let memory = call.memory.split_off(0);
+        let (mut values, memory) = match client.query_charged(asking.as_ref().unwrap_or(&call.commands), memory).await {
+            Ok(replies) => replies,
+            Err(BackendError::NoMemory) => return Err(Failure::Final(CallError::NoMemory)),
+            Err(_) => {
+                // The idle connections are probably broken too.
+                node.pool.idle().clear();
+                return Err(Failure::Broken);
+            }
+        };
+        if *is_ask {
+            values = values.into_iter().skip(1).step_by(2).collect();
+        }
+        let replies = Replies { values, memory };
+        if self.may_fail_over() && replies.first_error(&["READONLY"]).is_some() {
+            self.note_failover();
+        } else if client.is_reusable() {
+            node.pool.idle().push((client, failovers));
+        }
+        Ok(replies)
+    }
+
+    async fn pooled_client(&self, node: &Node) -> Result<(RedisClient, u64), BackendError> {
+        loop {
+            let Some((mut client, failovers)) = node.pool.idle().pop() else { break };
+            if node.breaker.is_closed() && failovers == self.failovers() && client.is_reusable() {
+                return Ok((client, failovers));
+            }
+        }
+        self.through_breaker(node, self.healthy_client(node)).await
+    }
+}
+
+/// Builds a command of the `redis` crate from its name and arguments.
+pub(super) fn command_of(words: &[&[u8]]) -> Cmd {
+    let mut command = Cmd::with_capacity(words.len(), words.iter().map(|word| word.len()).sum());
+    for word in words {
+        command.arg(*word);
+    }
+    command
+}
+
+/// Returns an error reply as the server wrote it.
+pub(super) fn error_text(error: &ServerError) -> String {
+    error.details().map_or_else(|| error.code().to_owned(), |details| format!("{} {details}", error.code()))
+}
+
+/// `ASKING` holds for one command only.
+fn with_asking(commands: &Pipeline) -> Pipeline {
+    let mut pipeline = Pipeline::new();
+    for command in commands.cmd_iter() {
+        pipeline.cmd("ASKING").add_command(command.clone());
+    }
+    pipeline
+}

@@ -1,0 +1,172 @@
+//! The request context: who the caller is, what its service may do, and whose memory it uses.
+
+use super::ApiState;
+use super::embedded::EmbeddedKeys;
+use super::error::ApiError;
+use super::keys::Keys;
+use super::remote::RemoteKeys;
+use crate::cache::Cache;
+use crate::limits::BODY_BYTES_MAX;
+use crate::observed::{Asked, Outcome, Seen};
+use crate::services::Rules;
+use crate::tenants::Tenant;
+use axum::extract::{FromRequestParts, Query};
+use axum::response::{IntoResponse, Response};
+use basics::{MemoryBudget, Reservation, TenantName};
+use bytes::Bytes;
+use http::request::Parts;
+use http::{HeaderMap, StatusCode, header};
+use resp::{Command, OwnedRequest};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use service::config::ConfigDuration;
+use service::openapi::JSON;
+use service::{BodyLimits, Caller, CollectError, Scope, collect, paid};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The result of a handler.
+pub(super) type ApiResult = Result<Response, ApiError>;
+
+/// One request's view of the cache.
+pub(super) struct RequestContext {
+    pub(super) cache: Arc<Cache>,
+    pub(super) caller: Caller,
+    pub(super) tenant: Arc<Tenant>,
+    rules: Option<Arc<Rules>>,
+}
+
+impl FromRequestParts<ApiState> for RequestContext {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> Result<RequestContext, ApiError> {
+        let caller = parts.extensions.remove::<Caller>().ok_or(ApiError::Internal)?;
+        let cache = Arc::clone(&state.cache);
+        let (tenant, rules) = (cache.tenants.get(&caller.tenant), cache.services.get(&*caller.name).cloned());
+        Ok(RequestContext { cache, caller, tenant, rules })
+    }
+}
+
+impl RequestContext {
+    /// Returns the caller's keys: those of the backend if there is one, else those of its tenant's engine.
+    pub(super) fn keys(&self) -> Result<Box<dyn Keys + '_>, ApiError> {
+        let Some(backend) = &self.cache.backend else { return Ok(Box::new(EmbeddedKeys::new(self))) };
+        if self.owns_backend() {
+            return Ok(Box::new(RemoteKeys::new(self, backend)));
+        }
+        Err(ApiError::NotAllowed(format!(
+            "the keys of a backend belong to the tenant `default`, and this request is for `{}`; a token that may act for \
+             both names the first in X-Scope-OrgID",
+            self.caller.tenant.as_str()
+        )))
+    }
+
+    /// A backend has one set of keys, which belongs to the tenant `default`.
+    pub(super) fn owns_backend(&self) -> bool {
+        self.caller.tenant == TenantName::default_tenant()
+    }
+
+    /// Tells whether the caller may see the counts of all tenants.
+    pub(super) fn is_admin(&self) -> bool {
+        self.caller.scopes.has(Scope::Admin)
+    }
+
+    /// Applies the rules of the caller's service to a command on one key. Returns the key with the service's prefix.
+    pub(super) fn admit(&self, command: Command, key: &[u8]) -> Result<Vec<u8>, ApiError> {
+        let Some(rules) = &self.rules else { return Ok(key.to_vec()) };
+        let request = OwnedRequest::of([command.name().as_bytes(), key]);
+        rules.admit(Some(command), &request.borrow(), Instant::now()).map_err(|refusal| {
+            if refusal.starts_with("NOPERM") { ApiError::NotAllowed(refusal) } else { ApiError::TooOften(refusal) }
+        })?;
+        Ok(rules.prefix.as_ref().map_or_else(|| key.to_vec(), |prefix| prefix.with(key)))
+    }
+
+    /// Refuses callers that may not see the names of all keys.
+    pub(super) fn admit_to_all_keys(&self) -> Result<(), ApiError> {
+        self.admit(Command::Keys, b"*")?;
+        match self.rules.as_ref().filter(|rules| rules.is_kept_to_some_keys()) {
+            None => Ok(()),
+            Some(rules) => Err(ApiError::NotAllowed(format!(
+                "NOPERM this shows all keys, and service `{}` is restricted to some (cache.services)",
+                rules.name
+            ))),
+        }
+    }
+
+    /// Runs a handler, and reports it as `command` to the metrics, the tail and the caller's trace.
+    pub(super) async fn observe(
+        &self,
+        command: Command,
+        key: &[u8],
+        handler: impl Future<Output = ApiResult>,
+    ) -> ApiResult {
+        let request = OwnedRequest::of([command.name().as_bytes(), key]);
+        let asked = Asked::of(Some(command), &request.borrow(), Instant::now());
+        let result = handler.await;
+        let outcome = match &result {
+            Ok(response) if response.status() == StatusCode::NOT_FOUND => Outcome::Miss,
+            Ok(_) => Outcome::of(Some(command), b""),
+            Err(ApiError::NotFound) => Outcome::Miss,
+            Err(error) => Outcome::Error(error.status().1),
+        };
+        if let Some(rules) = &self.rules {
+            rules.count(outcome);
+        }
+        let (service, took) = ((&*self.caller.name).into(), asked.at().elapsed());
+        self.cache.observed.show(&Seen { service, tenant: &self.caller.tenant, asked: &asked, outcome, took }, false);
+        result
+    }
+
+    /// Reads a request body. It is charged as it arrives, and for as long as it is kept.
+    pub(super) async fn read_body(&self, headers: &HeaderMap, body: axum::body::Body) -> Result<Bytes, ApiError> {
+        let announced = headers.get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
+        let limits = BodyLimits { budget: self.tenant.budget.clone(), bytes_max: BODY_BYTES_MAX };
+        match collect(body, announced, &limits).await {
+            Ok((body, memory)) => Ok(paid(body, memory)),
+            Err(CollectError::TooLarge { .. }) => Err(ApiError::TooLarge),
+            Err(CollectError::Memory { .. }) => Err(ApiError::NoMemory),
+            Err(error @ CollectError::Incomplete(_)) => Err(ApiError::invalid(error)),
+        }
+    }
+
+    /// Reserves memory of the caller's tenant.
+    pub(super) fn reserve(&self, bytes: usize) -> Result<Reservation, ApiError> {
+        reserve(&self.tenant.budget, bytes)
+    }
+
+    /// Builds a JSON response that stays charged until it is sent.
+    pub(super) fn json(&self, value: &impl Serialize) -> ApiResult {
+        let text = serde_json::to_vec(value).map_err(|_| ApiError::Internal)?;
+        let memory = self.reserve(text.len())?;
+        Ok(([(header::CONTENT_TYPE, JSON)], paid(text.into(), memory)).into_response())
+    }
+}
+
+pub(super) fn reserve(budget: &MemoryBudget, bytes: usize) -> Result<Reservation, ApiError> {
+    budget.try_reserve(u64::try_from(bytes).unwrap_or(u64::MAX)).ok_or(ApiError::NoMemory)
+}
+
+/// Query parameters. Their structs deny unknown fields, so a mistyped parameter is an error.
+pub(super) struct Parameters<T>(pub(super) T);
+
+impl<T: DeserializeOwned> FromRequestParts<ApiState> for Parameters<T> {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &ApiState) -> Result<Parameters<T>, ApiError> {
+        let Query(parameters) =
+            Query::try_from_uri(&parts.uri).map_err(|error| ApiError::invalid(error.body_text()))?;
+        Ok(Parameters(parameters))
+    }
+}
+
+/// Parses the optional duration called `name`, which must be above zero.
+pub(super) fn duration(name: &str, text: Option<&str>) -> Result<Option<Duration>, ApiError> {
+    let Some(text) = text else { return Ok(None) };
+    // The parser's own error would quote the text, whatever its length.
+    let parsed = Some(text).filter(|text| text.len() <= 64).and_then(|text| text.parse::<ConfigDuration>().ok());
+    match parsed {
+        Some(ConfigDuration(duration)) if !duration.is_zero() => Ok(Some(duration)),
+        _ => Err(ApiError::invalid(format_args!("{name}={text:?} is not a duration; examples: 500ms, 30s, 5m, 1h"))),
+    }
+}

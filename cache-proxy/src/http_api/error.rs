@@ -1,0 +1,144 @@
+//! Why an HTTP request is refused, and the one table that maps errors to statuses.
+
+use crate::backend::CallError;
+use crate::limits::ERROR_MESSAGE_BYTES_MAX;
+use axum::Json;
+use axum::response::{IntoResponse, Response};
+use basics::ErrorClass;
+use http::{HeaderValue, StatusCode, header};
+use schemars::JsonSchema;
+use serde::Serialize;
+use std::fmt::{self, Write};
+
+/// Why an HTTP request is refused.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(super) enum ApiError {
+    /// The request is malformed. Built by [`ApiError::invalid`].
+    #[error("{0}")]
+    Invalid(String),
+    /// The engine or the backend answered with this Redis error.
+    #[error("{0}")]
+    Refused(String),
+    #[error("there is no such key")]
+    NotFound,
+    #[error(
+        "this is the cache, and there is nothing at this path; /v1/openapi.json describes its API. The search for logs is at \
+         the collector, on port 7070 unless collector.http.listen says otherwise"
+    )]
+    NoRoute,
+    #[error("the value has changed; read it again, and retry with its ETag")]
+    Changed,
+    #[error("this lease has ended: it expired, or the value was set or deleted in the meantime")]
+    NoLease,
+    #[error("a body may have 16 MiB; use the Redis protocol for larger values")]
+    TooLarge,
+    #[error("the values that this batch gets have more than 16 MiB together; ask for fewer at once")]
+    LongBatch,
+    #[error("the memory of the cache or of the process is used up; try again later")]
+    NoMemory,
+    #[error("{0}")]
+    Backend(String),
+    /// The rules of the caller's service forbid the request.
+    #[error("{0}")]
+    NotAllowed(String),
+    /// The caller is over a rate limit.
+    #[error("{0}")]
+    TooOften(String),
+    #[error("the change is in memory and could not be made durable; the log of the process says why")]
+    NotDurable,
+    #[error("this path does not take that method; /v1/openapi.json lists the methods of each path")]
+    Method,
+    #[error("internal error; the log of the process says more")]
+    Internal,
+}
+
+/// The body of an error response.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct ErrorBody {
+    /// A stable name for programs, such as `not_found` or `changed`.
+    error: &'static str,
+    /// What went wrong, for people.
+    message: String,
+}
+
+impl ApiError {
+    /// Reports a malformed request. The message is cut short, because it may quote megabytes of that request.
+    pub(super) fn invalid(message: impl fmt::Display) -> ApiError {
+        let mut text = BoundedText(String::new());
+        if write!(text, "{message}").is_err() {
+            text.0.push('…');
+        }
+        ApiError::Invalid(text.0)
+    }
+
+    /// Translates a Redis error reply.
+    pub(super) fn from_reply(text: String) -> ApiError {
+        if text.starts_with("OOM") { ApiError::NoMemory } else { ApiError::Refused(text) }
+    }
+
+    fn class(&self) -> ErrorClass {
+        match self {
+            ApiError::NotFound | ApiError::NoRoute => ErrorClass::NotFound,
+            ApiError::TooLarge | ApiError::LongBatch => ErrorClass::TooLarge,
+            ApiError::NoMemory => ErrorClass::Overloaded,
+            ApiError::NotDurable | ApiError::Backend(_) => ErrorClass::Unavailable,
+            ApiError::NotAllowed(_) => ErrorClass::Forbidden,
+            ApiError::TooOften(_) => ErrorClass::Quota,
+            ApiError::Internal => ErrorClass::Internal,
+            ApiError::Invalid(_) | ApiError::Refused(_) | ApiError::Changed | ApiError::NoLease | ApiError::Method => {
+                ErrorClass::Invalid
+            }
+        }
+    }
+
+    /// Returns the status and the name of the error.
+    pub(super) fn status(&self) -> (StatusCode, &'static str) {
+        match self {
+            ApiError::Invalid(_) => (StatusCode::BAD_REQUEST, "invalid"),
+            ApiError::Refused(_) => (StatusCode::CONFLICT, "refused"),
+            ApiError::NotFound | ApiError::NoRoute => (StatusCode::NOT_FOUND, "not_found"),
+            ApiError::Changed => (StatusCode::PRECONDITION_FAILED, "changed"),
+            ApiError::NoLease => (StatusCode::CONFLICT, "no_lease"),
+            ApiError::TooLarge | ApiError::LongBatch => (StatusCode::PAYLOAD_TOO_LARGE, "too_large"),
+            ApiError::NoMemory => (StatusCode::SERVICE_UNAVAILABLE, "no_memory"),
+            ApiError::NotDurable => (StatusCode::SERVICE_UNAVAILABLE, "not_durable"),
+            ApiError::Backend(_) => (StatusCode::SERVICE_UNAVAILABLE, "backend"),
+            ApiError::NotAllowed(_) => (StatusCode::FORBIDDEN, "not_allowed"),
+            ApiError::TooOften(_) => (StatusCode::TOO_MANY_REQUESTS, "too_often"),
+            ApiError::Method => (StatusCode::METHOD_NOT_ALLOWED, "method"),
+            ApiError::Internal => (StatusCode::INTERNAL_SERVER_ERROR, "internal"),
+        }
+    }
+}
+
+impl From<CallError> for ApiError {
+    fn from(error: CallError) -> ApiError {
+        match error {
+            CallError::Refused(text) => ApiError::from_reply(text),
+            CallError::NoMemory => ApiError::NoMemory,
+            CallError::Unavailable(text) => ApiError::Backend(text),
+        }
+    }
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        let (status, error) = self.status();
+        let mut response = (status, Json(ErrorBody { error, message: self.to_string() })).into_response();
+        if self.class().is_retryable() {
+            response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
+        }
+        response
+    }
+}
+
+/// Fails once more than [`ERROR_MESSAGE_BYTES_MAX`] were written, and keeps the beginning.
+struct BoundedText(String);
+
+impl Write for BoundedText {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        let fits = text.floor_char_boundary(ERROR_MESSAGE_BYTES_MAX - self.0.len());
+        self.0.push_str(&text[..fits]);
+        if fits == text.len() { Ok(()) } else { Err(fmt::Error) }
+    }
+}

@@ -1,0 +1,107 @@
+//! The seam between the HTTP handlers and the place where the keys are.
+//!
+//! Always true: each write is atomic for other clients, together with the check of its precondition.
+
+use super::batch::{Batch, BatchWriter};
+use super::error::ApiError;
+use super::inspect::KeyDescription;
+use super::stats::{HotKey, Stats};
+use bytes::Bytes;
+use std::pin::Pin;
+use std::time::Duration;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The result of an operation on [`Keys`].
+pub(super) type KeysFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, ApiError>> + Send + 'a>>;
+
+/// The keys of one caller. Key names include the prefix of the caller's service.
+pub(super) trait Keys: Send + Sync {
+    /// Reads a string. If there is none and `lease` is given, tries to take that lease.
+    fn read(&self, key: Vec<u8>, lease: Option<Lease>) -> KeysFuture<'_, Lookup>;
+
+    /// Sets a string, and returns its ETag.
+    fn put(&self, entry: Entry, precondition: Precondition, lease: Option<u64>) -> KeysFuture<'_, String>;
+
+    /// Deletes a key, whether or not it exists.
+    fn delete(&self, key: Vec<u8>, precondition: Precondition) -> KeysFuture<'_, ()>;
+
+    /// Adds to a counter, and returns the sum. `ttl` applies only if this creates the counter.
+    fn add(&self, key: Vec<u8>, amount: i64, ttl: Option<Duration>) -> KeysFuture<'_, i64>;
+
+    /// Applies the puts, then the deletes, then passes the value of each get to `writer`.
+    fn batch(&self, batch: Batch, writer: BatchWriter) -> KeysFuture<'_, BatchWriter>;
+
+    /// Describes a key of any type.
+    fn describe(&self, key: Vec<u8>) -> KeysFuture<'_, Option<KeyDescription>>;
+
+    fn stats(&self) -> KeysFuture<'_, Stats>;
+
+    /// Lists the most used keys.
+    fn hot(&self, limit: usize) -> KeysFuture<'_, Vec<HotKey>>;
+
+    /// The longest pause between two reads of a caller that waits for a value.
+    fn poll_interval_max(&self) -> Duration;
+}
+
+/// A string to be set.
+pub(super) struct Entry {
+    pub(super) key: Vec<u8>,
+    pub(super) value: Bytes,
+    pub(super) ttl: Option<Duration>,
+}
+
+/// The right to fill a missing value.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Lease {
+    pub(super) token: u64,
+    pub(super) duration: Duration,
+}
+
+/// The result of a read.
+pub(super) enum Lookup {
+    Found(StoredValue),
+    /// There is no value, and the caller has the lease.
+    Leased,
+    /// There is no value, and the caller has no lease.
+    Missing,
+}
+
+/// A string as it was read.
+pub(super) struct StoredValue {
+    pub(super) value: Bytes,
+    /// Computed by the reader, because hashing a long value belongs on the thread that read it.
+    pub(super) etag: String,
+    pub(super) ttl_ms: Option<u64>,
+}
+
+impl StoredValue {
+    /// `pttl` is the reply to `PTTL`, which is negative for a key that does not expire.
+    pub(super) fn new(value: Bytes, pttl: i64) -> StoredValue {
+        StoredValue { etag: etag(&value), value, ttl_ms: u64::try_from(pttl).ok() }
+    }
+}
+
+/// What a write demands of the current value.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Precondition {
+    None,
+    /// `If-None-Match: *`
+    Absent,
+    /// `If-Match`: an ETag, or `*` for any string.
+    Matches(String),
+}
+
+/// Tells whether a value satisfies `If-Match: wanted`.
+pub(super) fn matches(wanted: &str, value: &[u8]) -> bool {
+    wanted == "*" || etag(value) == wanted
+}
+
+/// Equal bytes have equal ETags.
+pub(super) fn etag(value: &[u8]) -> String {
+    format!("\"{:016x}\"", xxh3_64(value))
+}
+
+/// Formats a duration as an argument of `PX` or `PEXPIRE`.
+pub(super) fn millis(duration: Duration) -> String {
+    duration.as_millis().to_string()
+}
