@@ -11,7 +11,6 @@ use crate::{logs, spans};
 use basics::{MIB, OsDisk, TenantId, Timestamp};
 use model::Signal;
 use parts::MergeOutcome;
-use parts::merge_plan::MergeSettings;
 use signals::{NewRecords, RecordStore};
 use std::fs;
 use std::io;
@@ -80,7 +79,7 @@ pub(crate) fn run_day<D: Day>(name: &'static str, day: &D, dir: Option<&Path>) -
     let mut merged = 0;
     measured(&mut cost.merge, || {
         loop {
-            match store.parts().merge(MergeSettings::default(), START.saturating_add(2 * SPAN), &|| false)? {
+            match store.parts().merge(START.saturating_add(2 * SPAN), &|| false)? {
                 MergeOutcome::Merged(merge) => merged += merge.records,
                 MergeOutcome::Idle => return Ok::<(), signals::StoreError>(()),
                 other => tell(&other),

@@ -102,7 +102,7 @@ fn rebuilt(signal: Signal, done: &RebuildReport) -> String {
 
 fn report(signal: Telemetry, found: &StoreCheck) -> String {
     let signal = signal.name();
-    let StoreCheck { parts, records, file_bytes, damaged, unread, quarantined, damaged_tombstones, orphans } = found;
+    let StoreCheck { parts, records, file_bytes, damaged, unread, quarantined, damaged_side_files, orphans } = found;
     let mut text = format!("{signal}: {parts} parts with {records} records in {file_bytes} bytes\n");
     for (part, what) in damaged {
         text.push_str(&format!("{signal}: part {part} is damaged: {what}\n"));
@@ -113,7 +113,7 @@ fn report(signal: Telemetry, found: &StoreCheck) -> String {
     for (part, what) in quarantined {
         text.push_str(&format!("{signal}: part {part} is in quarantine: {what}\n"));
     }
-    for what in damaged_tombstones {
+    for what in damaged_side_files {
         text.push_str(&format!("{signal}: {what}\n"));
     }
     for dir in orphans {
@@ -131,9 +131,11 @@ fn report(signal: Telemetry, found: &StoreCheck) -> String {
 fn verdict(found: &StoreCheck) -> Result<(), Failure> {
     let bad = found.damaged.len() + found.quarantined.len();
     let parts = found.parts;
-    let bad_tombstones = found.damaged_tombstones.len();
+    let bad_side_files = found.damaged_side_files.len();
     match found.unread.len() {
-        _ if bad == 0 && bad_tombstones > 0 => Err(Failure::corrupt("a tombstone is damaged".to_owned())),
+        _ if bad == 0 && bad_side_files > 0 => {
+            Err(Failure::corrupt("a tombstone or the file of newest values is damaged".to_owned()))
+        }
         _ if bad > 0 => Err(Failure::corrupt(format!("{bad} of {parts} parts are damaged"))),
         0 => Ok(()),
         unread => Err(Failure::unavailable(format!("{unread} of {parts} parts cannot be read"))),

@@ -150,6 +150,7 @@ pub struct StateFile {
     generation: u64,
     open: Option<OpenFile>,
     is_in_doubt: bool,
+    damaged_copy: Option<StateError>,
 }
 
 struct OpenFile {
@@ -167,7 +168,7 @@ impl StateFile {
         let StateLayout::Mirrored { spare_bytes } = format.layout else {
             panic!("only a mirrored file is overwritten")
         };
-        StateFile { disk, path, format, spare_bytes, generation: 0, open: None, is_in_doubt: false }
+        StateFile { disk, path, format, spare_bytes, generation: 0, open: None, is_in_doubt: false, damaged_copy: None }
     }
 
     /// Reads the state at a start; `None` when there is no file. After an error the file can still be written.
@@ -175,10 +176,17 @@ impl StateFile {
     /// The state may be in the page cache only. Write it again before deleting anything because of it.
     pub fn read(&mut self) -> Result<Option<Vec<u8>>, StateError> {
         let Some(file) = open_existing(&*self.disk, &self.path, OpenMode::ReadWrite)? else { return Ok(None) };
-        let FoundSlot { number, slot_bytes, generation, state } = slot::read_newest(&self.format, &*file, &self.path)?;
-        self.generation = generation;
+        let FoundSlot { number, slot_bytes, generation, state, other_damage } =
+            slot::read_newest(&self.format, &*file, &self.path)?;
+        (self.generation, self.damaged_copy) = (generation, other_damage);
         self.open = Some(OpenFile { file, slot_bytes, intact_slot: number, is_inherited: true });
         Ok(Some(state))
+    }
+
+    /// Why [`StateFile::read`] could use only one of the two copies: a crash tore the other, or the disk damaged it. The next write
+    /// repairs it.
+    pub fn damaged_copy(&self) -> Option<&StateError> {
+        self.damaged_copy.as_ref()
     }
 
     /// Makes `state` durable. Needs no free space while it fits its slot. After an error, see [`StateFile::is_in_doubt`].

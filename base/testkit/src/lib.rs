@@ -11,6 +11,7 @@ pub mod naive;
 pub mod openapi;
 pub mod random_cases;
 pub mod spans;
+pub mod store_faults;
 
 pub mod faulty_disk;
 

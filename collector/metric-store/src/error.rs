@@ -1,16 +1,16 @@
-//! What can go wrong with the history of series.
+//! Errors of the store of series.
 
 use basics::ErrorClass;
 use parts::StoreError;
 use std::path::PathBuf;
 
-/// A store that cannot be opened, or work on its parts that could not be done.
+/// Why the store could not be opened, sealed, checked or backed up.
 #[derive(Debug, thiserror::Error)]
 pub enum MetricStoreError {
     /// Parts or their manifest could not be read or written.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The caller's own file is damaged or missing.
+    /// The file of newest values is damaged or missing.
     #[error(
         "cannot use {}: {what}; it holds the newest values up to where the write-ahead log begins: restore the data directory from a \
          backup, or move the file away to go on with what senders still repeat",

@@ -1,13 +1,13 @@
-//! The table of series that are written to, and their samples since the last seal.
+//! The active series, and their samples since the last seal.
 //!
-//! A head is frozen at one position of the write-ahead log and never changes afterwards; [`Head::successor`] is the one that takes
-//! what comes, and has the same series under the same numbers. So whoever holds a head keeps all that was in it.
+//! A head is frozen at one position of the write-ahead log and never changes afterwards, so a snapshot can keep reading it.
+//! [`Head::successor`] takes further samples, and has the same series under the same numbers.
 //!
 //! Always true:
-//! - a series has one number as long as the table has it; the number of one that has left is never that of another;
-//! - samples are always taken: their senders have heard yes. What has no room in the memory budget shows in
+//! - a series keeps its number while it is in the table, and a number is never reused;
+//! - samples are always accepted, because they were acknowledged. Bytes beyond the memory budget show in
 //!   [`HeadStats::uncharged_bytes`], and new series are refused;
-//! - whoever asks holds the lock for a thousand series at most, whoever appends for one batch.
+//! - a query holds the lock for at most a thousand series, the writer for one batch.
 //!
 //! Start at [`HeadWriter`].
 
@@ -28,28 +28,28 @@ pub(crate) struct Moment {
 }
 
 impl Moment {
-    /// Series that came later are in no answer, nor are the samples of one that had none since the last seal.
+    /// Excludes series that were added later, and those whose first sample since the last seal came later.
     fn has(self, slot: &Slot) -> bool {
-        // The counts may begin anew after four billion.
+        // The counters wrap around.
         let is_before = |count: u32, end: u32| end.wrapping_sub(count).cast_signed() > 0;
         is_before(slot.birth, self.births) && (slot.open.is_none() || is_before(slot.first_write, self.writes))
     }
 }
 
-/// What is in memory.
+/// What a head holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct HeadStats {
-    /// Series that are written to, or were lately.
+    /// Series that had a sample recently.
     pub series: u64,
-    /// Samples that are in no part yet.
+    /// Samples that are not sealed yet.
     pub samples: u64,
-    /// Bytes of all that, about.
+    /// The approximate memory of both.
     pub bytes: u64,
-    /// Those of them that the memory budget had no room for.
+    /// The part of it that did not fit into the memory budget.
     pub uncharged_bytes: u64,
 }
 
-/// See the module.
+/// The series and unsealed samples of all tenants.
 pub(crate) struct Head {
     table: RwLock<Table>,
 }
@@ -57,15 +57,15 @@ pub(crate) struct Head {
 struct Table {
     slots: Vec<Slot>,
     free: Vec<u32>,
-    /// How many series there ever were, which is the birth of the next one.
+    /// The number of series ever added, which is the birth of the next one.
     births: u32,
-    /// How many batches there were since the last seal.
+    /// The number of batches since the last seal.
     writes: u32,
     by_hash: HashTable<u32>,
     tenants: BTreeMap<TenantId, ByName>,
     /// The sum of [`unshared_bytes`] for each tenant.
     tenant_bytes: BTreeMap<TenantId, u64>,
-    /// Names and values of labels, each held once.
+    /// Interned names and values of labels.
     texts: HashSet<Arc<str>, TextHash>,
     text_bytes: usize,
     label_bytes: usize,
@@ -84,22 +84,22 @@ pub(crate) struct Slot {
     pub(crate) tenant: TenantId,
     pub(crate) labels: LabelSet,
     pub(crate) hash: u64,
-    /// The number of this series among all there ever were: a slot is given to another one when its own has left.
+    /// The ordinal of this series among all that were ever added. It tells apart series that use one slot in turn.
     pub(crate) birth: u32,
     /// Which batch brought the first of its samples.
     first_write: u32,
-    /// Seals in a row without a sample.
+    /// Consecutive seals without a sample.
     idle_seals: u8,
     pub(crate) is_free: bool,
     pub(crate) open: Option<Box<OpenSamples>>,
 }
 
-/// Parts tell their times in nanoseconds, as all of the house: from the year 1678 to 2261.
+/// The manifest stores times in nanoseconds, which cover the years 1678 to 2261.
 const TIMES_MS: std::ops::Range<i64> = -9_200_000_000_000..9_200_000_000_000;
 const PAIR_BYTES: usize = size_of::<(Arc<str>, Arc<str>)>();
-/// Counts of references stand in front of what they count.
+/// The reference counts of an `Arc`.
 const ARC_BYTES: usize = 16;
-/// A series in the tables by hash and by name, about.
+/// The approximate size of a series' entries in the tables by hash and by name.
 const INDEX_BYTES: usize = 16;
 
 impl Head {
@@ -143,10 +143,10 @@ impl Head {
         }
     }
 
-    /// A head with the same series and no samples, to take the place of this one. Series that had none for long are not in it.
+    /// The head that replaces this one: the same series, except for idle ones, and no samples.
     pub(crate) fn successor(&self) -> Head {
         let mut table = self.write();
-        // Only a table that is written to needs them.
+        // Only the active table interns texts.
         let mut texts = std::mem::take(&mut table.texts);
         texts.retain(|text| Arc::strong_count(text) > 1);
         let slots = table.slots.iter().map(|slot| Slot {
@@ -156,7 +156,7 @@ impl Head {
             ..*slot
         });
         let slots = slots.collect();
-        // Series go on in the next table, and their labels count there.
+        // The labels are charged to the next table, where their series continue.
         let (text_bytes, label_bytes) = (std::mem::take(&mut table.text_bytes), std::mem::take(&mut table.label_bytes));
         let mut next = Table {
             slots,
@@ -180,14 +180,14 @@ impl Head {
         Head { table: RwLock::new(next) }
     }
 
-    /// What is there is in a snapshot taken now.
+    /// Marks what a snapshot taken now contains.
     pub(crate) fn moment(&self) -> Moment {
         let table = self.read();
         Moment { births: table.births, writes: table.writes }
     }
 
-    /// Hands out the series of a tenant, those of one metric or all, and the slots they have. The lock is held for some of them at a
-    /// time, and for as long as `each` takes.
+    /// Calls `each` for the series of a tenant, or of one of its metrics, with their slot numbers. Holds the lock for one chunk of
+    /// series at a time, including the calls.
     pub(crate) fn each_series<E>(
         &self,
         tenant: TenantId,
@@ -217,20 +217,20 @@ impl Head {
         Ok(())
     }
 
-    /// All slots, of a head that is frozen: nobody waits for the lock then.
+    /// All slots at once. For a frozen head, whose lock no writer waits for.
     pub(crate) fn with_slots<T>(&self, work: impl FnOnce(&[Slot]) -> T) -> T {
         work(&self.read().slots)
     }
 }
 
-/// Takes samples of one tenant. Holds the head's lock, so there is one for a batch and not for longer.
+/// Takes samples of one tenant. It holds the head's lock, so it should live for one batch only.
 pub(crate) struct HeadWriter<'a> {
     table: RwLockWriteGuard<'a, Table>,
     tenant: TenantId,
     hash: &'a LabelHash,
-    /// Series that there was no room for.
+    /// Series that were refused for lack of memory.
     pub(crate) refused_series: u64,
-    /// Samples of a time that no part can tell.
+    /// Samples whose time a part cannot store.
     pub(crate) refused_samples: u64,
 }
 
@@ -265,7 +265,7 @@ impl Drop for HeadWriter<'_> {
     }
 }
 
-/// One set of labels is another series for another tenant, and stands at another place.
+/// Mixes in the tenant: equal labels of two tenants are two series.
 fn placed(tenant: TenantId, hash: u64) -> u64 {
     hash.wrapping_add(u64::from(tenant.0).wrapping_mul(0x9e37_79b9_7f4a_7c15))
 }
@@ -280,7 +280,7 @@ impl Table {
         (slots + self.text_bytes + self.label_bytes + self.sample_bytes) as u64
     }
 
-    /// Has the memory budget know what is held, in steps. True when it has room for that.
+    /// Reserves the table's memory, in steps. False when the budget has no room for it.
     fn charge(&mut self) -> bool {
         let bytes = self.bytes();
         bytes <= self.charged.bytes()
@@ -333,7 +333,7 @@ impl Table {
         Some(number(place, birth))
     }
 
-    /// The one copy of a text.
+    /// Interns a text.
     fn text(&mut self, text: &Arc<str>) -> Arc<str> {
         if let Some(known) = self.texts.get(&**text) {
             return known.clone();
@@ -357,7 +357,7 @@ impl Table {
             none => {
                 let open = none.insert(Box::new(OpenSamples::new(time_ms, value)));
                 self.sample_bytes += size_of::<OpenSamples>() + open.heap_bytes();
-                // The first batch has the number 1, and what it brings is in a snapshot taken after it.
+                // Batches are numbered from 1; a snapshot taken after a batch contains it.
                 slot.first_write = self.writes.wrapping_sub(1);
             }
         }
@@ -365,7 +365,7 @@ impl Table {
         true
     }
 
-    /// Has series go that had no sample for long.
+    /// Evicts series that have been idle for too long.
     fn forget_idle(&mut self) {
         let mut has_gone = false;
         for place in 0..self.slots.len() {
@@ -397,7 +397,7 @@ impl Table {
     }
 }
 
-/// With its place among all of them.
+/// Includes its entry in the set of interned texts.
 fn text_bytes_of(text: &str) -> usize {
     text.len() + ARC_BYTES * 2
 }

@@ -1,8 +1,8 @@
-//! The caller's own file: what it knows at exactly the position up to which samples are in parts. Drawn in
+//! The file of newest values: the caller's state at the position up to which samples are in parts. Drawn in
 //! docs/formats/series-part.md.
 //!
-//! It is named after the position and written before the manifest says that. So whichever position counts after a crash, its file is
-//! there; the others go.
+//! It is named after the position and written before the manifest commits that position. Whichever position is valid after a crash,
+//! its file exists.
 
 use crate::MetricStoreError;
 use basics::{Disk, StateError, StateFormat, StateLayout, carry_on};
@@ -22,8 +22,11 @@ pub(crate) fn write(disk: &dyn Disk, dir: &Path, position: u64, bytes: &[u8]) ->
     Ok(FORMAT.write(disk, &path_of(dir, position), &[bytes, &position.to_le_bytes()])?)
 }
 
-/// Reads the file of a position.
-pub(crate) fn read(disk: &dyn Disk, dir: &Path, position: u64) -> Result<Vec<u8>, MetricStoreError> {
+/// Reads the file of a position. Position 0, before the first seal, has none.
+pub(crate) fn read(disk: &dyn Disk, dir: &Path, position: u64) -> Result<Option<Vec<u8>>, MetricStoreError> {
+    if position == 0 {
+        return Ok(None);
+    }
     let path = path_of(dir, position);
     let unusable = |what: &str| MetricStoreError::Newest { path: path.clone(), what: what.to_owned() };
     let mut bytes = match FORMAT.read(disk, &path) {
@@ -32,17 +35,17 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path, position: u64) -> Result<Vec<u8>
     };
     let content = bytes.strip_suffix(&position.to_le_bytes()).ok_or_else(|| unusable("it is of another position"))?;
     bytes.truncate(content.len());
-    Ok(bytes)
+    Ok(Some(bytes))
 }
 
 /// Removes the files of all positions but one.
 pub(crate) fn remove_others(disk: &dyn Disk, dir: &Path, position: u64) {
     let kept = path_of(dir, position);
-    let Some(found) = carry_on(disk.list(dir), "they take room until the next seal") else { return };
+    let Some(found) = carry_on(disk.list(dir), "old files only take space until the next seal") else { return };
     for entry in found.into_iter().filter(|entry| !entry.is_dir && entry.name.starts_with(PREFIX)) {
         let path = dir.join(entry.name);
         if path != kept {
-            carry_on(disk.remove_file(&path), "it takes room until the next seal");
+            carry_on(disk.remove_file(&path), "it only takes space until the next seal");
         }
     }
 }

@@ -1,8 +1,8 @@
-//! The samples of one series that are not sealed yet, packed as they come: some 2 bytes each instead of 16.
+//! The unsealed samples of one series, packed as they arrive: about 2 bytes each instead of 16.
 //!
-//! A sample is a byte that says how its time and value are written, then these. A time is written only where it is not as far from
-//! the one before as that was from its own; a value as the difference of two whole numbers where both are decimals of few digits,
-//! else with all of its bits. Samples may come in any order; whoever unpacks them brings them into order.
+//! A sample is a tag byte, then its time and value. The time is written only when its distance from the previous one changes.
+//! The value is written as a difference of integers when both values are short decimals, and otherwise with all its bits.
+//! Samples may arrive in any order; unpacking sorts them.
 
 use parts::series::{EXPONENT_MAX, scaled, unscaled};
 
@@ -13,7 +13,7 @@ pub(crate) struct OpenSamples {
     count: u32,
     /// Each time is later than the one before.
     is_rising: bool,
-    /// Values in a row that were no decimals: a series of such ones is not tried again and again.
+    /// Consecutive values that were not decimals. Such a series is not tested for decimals again and again.
     misses: u8,
     exponent: u8,
     scaled: i64,
@@ -26,7 +26,7 @@ pub(crate) struct OpenSamples {
 
 /// The time is written, as the difference between two steps.
 const HAS_TIME: u8 = 0x80;
-/// How the value is written: not at all, since it is the one before.
+/// The forms of a value. Omitted, because it equals the previous one.
 const SAME: u8 = 0;
 /// As a difference to the one before, both with the same exponent.
 const DELTA: u8 = 1;
@@ -34,9 +34,9 @@ const DELTA: u8 = 1;
 const SCALED: u8 = 2;
 /// All bits.
 const BITS: u8 = 3;
-/// The buffer grows by so much: doubling would leave a quarter of it empty.
+/// The buffer grows by this much. Doubling would leave a quarter of it empty on average.
 const GROWTH_BYTES: usize = 32;
-/// After so many values that are no decimals the next ones are not tried.
+/// After this many values that are not decimals, the next ones are not tested.
 const MISSES_MAX: u8 = 4;
 
 impl OpenSamples {
@@ -58,7 +58,7 @@ impl OpenSamples {
         samples
     }
 
-    /// What it takes in memory beside itself.
+    /// Its memory on the heap.
     pub(crate) fn heap_bytes(&self) -> usize {
         self.bytes.capacity()
     }
@@ -99,7 +99,7 @@ impl OpenSamples {
                 (self.scaled, self.misses) = (number, 0);
                 return DELTA;
             }
-            // Lower exponents are not tried: what comes next is like what came before.
+            // Lower exponents are not tried: the next values usually resemble the previous ones.
             let longer =
                 (self.exponent + 1..=EXPONENT_MAX).find_map(|exponent| Some((exponent, scaled(value, exponent)?)));
             if let Some((exponent, number)) = longer {
@@ -114,7 +114,7 @@ impl OpenSamples {
         BITS
     }
 
-    /// Adds all samples to these lists: by time, and of several of one time the last that came.
+    /// Appends all samples to these lists, sorted by time. Of several with one time, the last arrival wins.
     pub(crate) fn unpack(&self, times_ms: &mut Vec<i64>, values: &mut Vec<f64>) {
         let start = times_ms.len();
         let mut rest = self.bytes.as_slice();
@@ -152,10 +152,10 @@ impl OpenSamples {
     }
 }
 
-/// A head, an exponent, and two numbers of 64 bits by groups of seven.
+/// A tag, an exponent, and two varints of 64 bits.
 const SAMPLE_BYTES_MAX: usize = 22;
 
-/// Sorts what stands behind `start` by time, and keeps the last of each time.
+/// Sorts the samples from `start` on by time, and keeps the last one of each time.
 pub(crate) fn put_in_order(times_ms: &mut Vec<i64>, values: &mut Vec<f64>, start: usize) {
     let mut samples: Vec<(i64, f64)> = times_ms.drain(start..).zip(values.drain(start..)).collect();
     samples.sort_by_key(|(time_ms, _)| *time_ms);

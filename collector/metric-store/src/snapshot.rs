@@ -1,7 +1,7 @@
 //! The series of one tenant at one moment: which there are, and their samples.
 //!
-//! Series are found in the parts, oldest first, then in memory; a label set that is met again is the same series. The samples that a
-//! series has in memory are taken over when it is found first, so whoever asks twice is answered alike.
+//! Series are found in the parts, oldest first, then in the heads; equal label sets are one series. The unsealed samples of a series
+//! are copied when it is first found, so repeated reads return the same samples.
 //!
 //! Start at [`SeriesSnapshot::find`] and [`SeriesSnapshot::read`], which are those of [`SeriesSource`].
 
@@ -10,8 +10,8 @@ mod series_table;
 
 use crate::head::{Head, Moment, Slot};
 use crate::limits::SAMPLES_AT_ONCE;
-use crate::live_part::LivePart;
 use crate::open_samples::{OpenSamples, put_in_order};
+use crate::series_kind::LiveSeriesPart;
 use basics::{TenantId, TextHash, error_chain};
 use model::{
     FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection,
@@ -25,13 +25,13 @@ use std::cmp::Ordering;
 use std::collections::hash_map::{Entry, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
-/// See the module.
+/// The series of one tenant at one moment.
 pub struct SeriesSnapshot {
     pub(crate) tenant: TenantId,
-    /// The frozen one and the active one, each with what of it is in the snapshot.
+    /// The frozen head and the active one, each with the mark of what the snapshot contains.
     pub(crate) heads: Vec<(Arc<Head>, Moment)>,
-    /// By the order in which their samples came.
-    pub(crate) parts: Vec<Arc<LivePart>>,
+    /// In order of arrival.
+    pub(crate) parts: Arc<Vec<Arc<LiveSeriesPart>>>,
     pub(crate) quarantined: Vec<Arc<PartEntry>>,
     pub(crate) taken: Mutex<HashMap<(usize, u32), Arc<OpenSamples>>>,
     pub(crate) found: RwLock<Vec<Arc<Sources>>>,
@@ -49,13 +49,13 @@ pub(crate) struct Sources {
 /// Takes the number of a head, a slot's place in it, the slot, and its samples.
 type EachOpen<'e> = &'e mut dyn FnMut(usize, u32, &Slot, &OpenSamples) -> Result<(), SeriesError>;
 
-/// What an expression said of texts, by where they lie: series share them. The texts are held, so that no other one comes to lie there.
+/// The results of a regular expression, by the address of the interned text. Holding the text keeps its address from being reused.
 type Known = HashMap<usize, (Arc<str>, bool), TextHash>;
 
-/// What one series takes until a question is answered, its samples aside, about.
+/// The approximate memory of one found series during a query, without its samples.
 const FOUND_BYTES: isize = 160;
 
-/// An entry of [`Known`], with the free room of its table.
+/// An entry of [`Known`], including its share of the table's free space.
 const KNOWN_BYTES: usize = 64;
 
 fn signed(bytes: usize) -> isize {
@@ -67,18 +67,18 @@ fn hold(watch: &dyn QuestionWatch, series: usize) -> Result<(), SeriesError> {
 }
 
 impl SeriesSnapshot {
-    /// Has damaged parts left out where they would end a question. [`SeriesSnapshot::damage`] then says what is missing.
+    /// Skips damaged parts instead of failing the query. [`SeriesSnapshot::damage`] then says what is missing.
     #[must_use]
     pub fn past_damage(self) -> SeriesSnapshot {
         SeriesSnapshot { damage: Some(Mutex::default()), ..self }
     }
 
-    /// What was left out so far, for people.
+    /// Describes what was skipped so far.
     pub fn damage(&self) -> Vec<String> {
         self.damage.as_ref().map(|damage| lock(damage).clone()).unwrap_or_default()
     }
 
-    /// Ends a question, or notes what is missing.
+    /// Fails the query, or notes what is missing.
     fn miss(&self, what: String) -> Result<(), SeriesError> {
         let Some(damage) = &self.damage else { return Err(SeriesError::Damaged(what)) };
         let mut damage = lock(damage);
@@ -88,13 +88,16 @@ impl SeriesSnapshot {
         Ok(())
     }
 
-    fn miss_part(&self, part: &LivePart, error: &PartError) -> Result<(), SeriesError> {
+    fn miss_part(&self, part: &LiveSeriesPart, error: &PartError) -> Result<(), SeriesError> {
         part.report_damage(error);
-        self.miss(missing(&part.entry, &format!("cannot be read: {}", without_paths(error))))
+        self.miss(missing(part.entry(), &format!("cannot be read: {}", without_paths(error))))
     }
 
-    /// Parts that may have samples in a range. Those that are put aside are missing in every answer about their time.
-    fn parts_in(&self, selection: &SeriesSelection) -> Result<impl Iterator<Item = (u32, &LivePart)>, SeriesError> {
+    /// The parts that may have samples in a range. Reports the quarantined parts of that range as missing.
+    fn parts_in(
+        &self,
+        selection: &SeriesSelection,
+    ) -> Result<impl Iterator<Item = (u32, &LiveSeriesPart)>, SeriesError> {
         let SeriesSelection { first_ms, last_ms, .. } = *selection;
         let meets = move |entry: &PartEntry| {
             millis(entry.time_min.0) <= last_ms && millis(entry.time_max.0) >= first_ms && first_ms <= last_ms
@@ -103,11 +106,11 @@ impl SeriesSnapshot {
             self.miss(missing(entry, "were damaged and put aside"))?;
         }
         let parts = (0u32..).zip(self.parts.iter().map(|part| &**part));
-        Ok(parts.filter(move |(_, part)| meets(&part.entry)))
+        Ok(parts.filter(move |(_, part)| meets(part.entry())))
     }
 
-    /// Puts the values of a label to an expression. That may take long, and writers wait for the lock of a head: so they are taken out of
-    /// it first.
+    /// Matches the values of a label against a regular expression. That may be slow and the writer waits for the head's lock, so the
+    /// values are copied out first.
     fn match_texts(
         &self,
         head: &Head,
@@ -141,7 +144,7 @@ impl SeriesSnapshot {
         Ok(())
     }
 
-    /// Hands out the series in memory that match and may have samples in the range.
+    /// Calls `each` for the matching series in memory that may have samples in the range.
     fn each_open(
         &self,
         selection: &SeriesSelection,
@@ -177,7 +180,7 @@ impl SeriesSource for SeriesSnapshot {
         let mut table = SeriesTable::default();
         let mut found = Vec::new();
         for (number, part) in self.parts_in(selection)? {
-            let mut finder = match part.series.finder(selection) {
+            let mut finder = match part.part().finder(selection) {
                 Ok(finder) => finder,
                 Err(error) => {
                     self.miss_part(part, &error)?;
@@ -193,7 +196,7 @@ impl SeriesSource for SeriesSnapshot {
                         break;
                     }
                 }
-                // Before they are.
+                // Reserve before allocating.
                 hold(watch, found.len())?;
                 let before = table.sources.len();
                 for row in &found {
@@ -202,7 +205,7 @@ impl SeriesSource for SeriesSnapshot {
                     let series = known.unwrap_or_else(|| table.add(hash, finder.labels(row)));
                     table.sources[series].rows.push((number, row.group, row.row));
                 }
-                // Those that other parts have too were held before.
+                // Series that an earlier part had were reserved then.
                 let known = found.len() - (table.sources.len() - before);
                 watch.holds(-isize::try_from(known).unwrap_or(0).saturating_mul(FOUND_BYTES))?;
             }
@@ -232,7 +235,7 @@ impl SeriesSource for SeriesSnapshot {
         drop(all);
         let mut series: Vec<FoundSeries> =
             (first..).zip(table.labels).map(|(place, labels)| FoundSeries { labels, place }).collect();
-        // Most of them are in order already: those of parts.
+        // The series from parts, which are most, are sorted already.
         series.sort_by(|one, other| compare(&one.labels, &other.labels));
         Ok(series)
     }
@@ -260,7 +263,7 @@ impl SeriesSource for SeriesSnapshot {
                 let read = match &mut readers[part_number] {
                     Some(reader) => reader.read((*group, *row), range, &mut samples),
                     none => part
-                        .series
+                        .part()
                         .reader()
                         .and_then(|reader| none.insert(reader).read((*group, *row), range, &mut samples)),
                 };
@@ -292,7 +295,7 @@ impl SeriesSource for SeriesSnapshot {
     }
 }
 
-/// The order of label sets. Texts that are held once are not compared with themselves.
+/// Orders label sets. Skips the comparison of texts that have one address.
 fn compare(one: &LabelSet, other: &LabelSet) -> Ordering {
     let text =
         |one: &Arc<str>, other: &Arc<str>| if Arc::ptr_eq(one, other) { Ordering::Equal } else { one.cmp(other) };
@@ -301,7 +304,7 @@ fn compare(one: &LabelSet, other: &LabelSet) -> Ordering {
     orders.find(|order| order.is_ne()).unwrap_or_else(|| one.len().cmp(&other.len()))
 }
 
-/// The one metric that a matcher lets through, where it is such a one.
+/// The metric that a matcher selects, if it selects exactly one.
 pub fn metric_of(matcher: &LabelMatcher) -> Option<&str> {
     match &matcher.test {
         LabelTest::Equal(name) if *matcher.name == *NAME_LABEL && !matcher.is_negated => Some(name),
@@ -309,7 +312,7 @@ pub fn metric_of(matcher: &LabelMatcher) -> Option<&str> {
     }
 }
 
-/// Whoever asks is told of times, not of files.
+/// Names times and no paths, because the text goes to the client.
 fn missing(entry: &PartEntry, how: &str) -> String {
     format!("{} samples from {} to {} {how}", entry.records, entry.time_min, entry.time_max)
 }

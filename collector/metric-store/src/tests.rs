@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::faulty_disk::{FaultyDisk, Unsynced};
 use testkit::random_cases::cases;
 
 mod answers;
@@ -154,7 +154,7 @@ pub(crate) fn check_all(store: &MetricStore, requests: &[Request]) {
 pub(crate) const LATER: Timestamp = Timestamp(i64::MAX / 2);
 
 pub(crate) fn merge_all(store: &MetricStore) {
-    while let MergeOutcome::Merged(_) = store.merge(LATER, &|| false).unwrap() {}
+    while let MergeOutcome::Merged(_) = store.lifecycle().merge(LATER, &|| false).unwrap() {}
 }
 
 fn value() -> impl Strategy<Value = u64> {
@@ -212,7 +212,7 @@ proptest! {
                     requests.push(request);
                 }
                 Step::Seal => seal(&store, &requests).unwrap(),
-                Step::Merge => drop(store.merge(LATER, &|| false).unwrap()),
+                Step::Merge => drop(store.lifecycle().merge(LATER, &|| false).unwrap()),
                 Step::Restart => {
                     drop(store);
                     disk.cut_power(Unsynced::Lost);

@@ -76,6 +76,11 @@ impl Batch {
         found.map(|(number, _)| self.typed_column(number))
     }
 
+    /// The key of each typed column, by number. Reads no column.
+    pub fn typed_column_keys(&self) -> impl Iterator<Item = &str> {
+        self.typed_keys().iter().map(|typed| &*typed.key)
+    }
+
     /// All columns of strings, whatever their key.
     pub fn string_attribute_columns(&self) -> impl Iterator<Item = Strings<'_>> {
         let numbers = self.typed_keys().iter().enumerate().filter(|(_, typed)| typed.kind == ValueKind::Str);

@@ -3,7 +3,7 @@
 
 use crate::manifest::{Edit, Manifest, PartEntry, PartFile, PartId};
 use crate::part::{FileFacts, INDEX_FILE, RECORDS_FILE, mend_chunk_checksums, mend_index_checksums};
-use crate::store::{INDEX_KIND, PARTS_DIR, RECORDS_KIND, dir_name};
+use crate::store::{PARTS_DIR, PartKind, Records, dir_name};
 use basics::{Disk, OpenMode, TenantId, Timestamp};
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -48,8 +48,11 @@ pub fn lay_out(disk: &std::sync::Arc<dyn Disk>, dir: &Path, tenant: TenantId, fi
         format_version: 1,
         min_reader: 1,
         files: vec![
-            file(RECORDS_KIND, records_facts(&records)),
-            file(INDEX_KIND, FileFacts { bytes: index.len() as u64, tail_crc32c: crc32c::crc32c(index_tail(&index)) }),
+            file(Records::FORMAT.data_file.0, records_facts(&records)),
+            file(
+                Records::FORMAT.index_file.0,
+                FileFacts { bytes: index.len() as u64, tail_crc32c: crc32c::crc32c(index_tail(&index)) },
+            ),
         ],
     };
     manifest.commit(&[Edit::AddPart(entry)]).map_err(io::Error::other)

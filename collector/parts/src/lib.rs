@@ -1,7 +1,8 @@
-//! The engine under logs and traces: recent records in memory, as immutable Arrow batches; all others in parts on disk.
+//! The storage engine of all telemetry: recent data in a head in memory, older data in immutable parts on disk.
 //!
-//! What a record is stays the caller's business: a [`Layout`] names its own columns. What is common to all telemetry
-//! is known here: a record has a time, a sequence, a stream and attributes.
+//! [`Store`] is the life cycle of parts: seal, merge, expiry, quarantine, backup and check. It serves two formats: records
+//! ([`PartStore`], for logs and spans) and [`series`] (for `metric-store`). Every record has a time, a sequence, a stream and
+//! attributes; a [`Layout`] adds the columns of one signal.
 //!
 //! Always true:
 //! - a [`Batch`] never changes; in the head its records are sorted by (time, sequence), in a part they stand as the part
@@ -12,9 +13,9 @@
 //! - what a batch holds in memory is charged to the reservation that came with it, or shows in
 //!   [`HeadStats::uncharged_bytes`].
 //!
-//! Not done here: deciding what matches; threads, which call what is due (seals, merges, forgets).
+//! Not done here: deciding what matches a query, and deciding when to seal, merge or expire.
 //!
-//! Start at [`PartStore`].
+//! Start at [`Store`], then [`PartStore`].
 
 mod attributes;
 mod batch;
@@ -38,12 +39,13 @@ pub use hidden::HiddenSequences;
 pub use layout::{Layout, Message, OwnColumn, Storage};
 pub use manifest::PartId;
 pub use part::{
-    BytesRead, FileFacts, KeyPlace, Part, PartError, PartFiles, PartSettings, PassedPage, Rollup, RollupPiece,
-    RollupSlot, StoredGroup, StringColumn, WrittenPart, write_part,
+    BytesRead, FileFacts, KeyPlace, MergeFailure, Part, PartError, PartFiles, PartSettings, PassedPage, Rollup,
+    RollupPiece, RollupSlot, StoredGroup, StringColumn, WrittenPart, write_part,
 };
 pub use store::{
-    DeletedRecords, ForgetReport, LivePart, MergeOutcome, MergeReport, PartStats, PartStore, RebuildReport, SealReport,
-    StoreBackup, StoreCheck, StoreError, StoreSnapshot,
+    DeletedRecords, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport, MergedPart,
+    PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, SealReport, SealWriter, Store, StoreBackup,
+    StoreCheck, StoreError, StoreSnapshot, TenantView,
 };
 
 #[cfg(test)]

@@ -24,6 +24,14 @@ pub(crate) const GROUP_RECORDS_MAX: u32 = 1 << 20;
 pub const GROUP_TEXT_BYTES: u64 = 32 * MIB;
 /// Of footers and indexes of parts, this much is kept in memory.
 pub const KEPT_BYTES: u64 = 128 * MIB;
+/// The cache of footers and indexes takes at most this fraction of the memory budget.
+pub(crate) const KEPT_SHARE_OF_BUDGET: u64 = 16;
+/// The text of a row group takes at most this fraction of the memory budget.
+pub(crate) const GROUP_SHARE_OF_BUDGET: u64 = 64;
+/// The shapes of a sealed part take at most this fraction of the memory budget. Further messages are stored without a shape.
+pub(crate) const SHAPES_SHARE_OF_BUDGET: u64 = 64;
+/// One seal or merge reserves at most this fraction of its budget, so that requests are still admitted beside both.
+pub(crate) const WORK_SHARE_OF_BUDGET: u64 = 3;
 /// In a part, a key gets a column when at least one in this many records has it. An empty value costs next to nothing on
 /// disk; what a column costs is its entry in the footer, once for each row group.
 pub const PART_RECORDS_PER_VALUE_MAX: usize = 64;

@@ -27,7 +27,7 @@ pub use edit::{Edit, PartEntry, PartFile, PartId, Tombstone, TombstoneId};
 pub use error::ManifestError;
 pub use state::{Broken, ManifestState};
 
-use basics::{Disk, StateError, StateFile, StateFormat, StateLayout, sync_ancestors};
+use basics::{Disk, OpenMode, StateError, StateFile, StateFormat, StateLayout, error_chain, sync_ancestors};
 use limits::{SPARE_BYTES, STATE_BYTES_MAX};
 use std::path::Path;
 use std::sync::Arc;
@@ -44,6 +44,7 @@ const FORMAT: StateFormat = StateFormat {
 pub struct Manifest {
     file: StateFile,
     state: Arc<ManifestState>,
+    repair: Option<String>,
 }
 
 impl Manifest {
@@ -53,19 +54,21 @@ impl Manifest {
     /// durable when this returns, even if the previous process crashed before its sync.
     pub fn open(disk: Arc<dyn Disk>, dir: &Path) -> Result<(Manifest, Arc<ManifestState>), ManifestError> {
         let mut file = StateFile::new(disk.clone(), dir.join(NAME), FORMAT);
-        let mut state = match file.read()? {
+        let mut state = match file.read().map_err(|error| explain(error, &*disk, dir))? {
             Some(bytes) => decode(&bytes, dir)?,
             None => prepare_dir(&*disk, dir).map(|()| ManifestState::default())?,
         };
         state.close_open_ids();
         file.write(&layout::encode(&state))?;
         let state = Arc::new(state);
-        Ok((Manifest { file, state: state.clone() }, state))
+        let repair = file.damaged_copy().map(|error| error_chain(error));
+        Ok((Manifest { file, state: state.clone(), repair }, state))
     }
 
     /// Reads the manifest of `dir` and changes nothing; `None` when there is none.
     pub fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<ManifestState>, ManifestError> {
-        FORMAT.read(disk, &dir.join(NAME))?.map(|bytes| decode(&bytes, dir)).transpose()
+        let found = FORMAT.read(disk, &dir.join(NAME)).map_err(|error| explain(error, disk, dir))?;
+        found.map(|bytes| decode(&bytes, dir)).transpose()
     }
 
     /// Writes a manifest that says `state` into a directory that has none, and makes it durable.
@@ -76,6 +79,11 @@ impl Manifest {
     /// The current state.
     pub fn state(&self) -> &Arc<ManifestState> {
         &self.state
+    }
+
+    /// What was wrong with one of the file's two copies when it was opened. [`Manifest::open`] has rewritten both.
+    pub fn repair(&self) -> Option<&str> {
+        self.repair.as_deref()
     }
 
     /// Tells whether a commit that failed may be true after a restart.
@@ -116,6 +124,24 @@ impl Manifest {
 
 fn decode(bytes: &[u8], dir: &Path) -> Result<ManifestState, ManifestError> {
     Ok(layout::decode(bytes).map_err(|reason| StateError::damaged(&dir.join(NAME), reason))?)
+}
+
+/// Tells a manifest of an earlier build from a damaged one.
+fn explain(error: StateError, disk: &dyn Disk, dir: &Path) -> ManifestError {
+    let is_earlier = match error {
+        StateError::OtherVersion { version, .. } => version < FORMAT.version,
+        StateError::Damaged { .. } => has_earlier_header(disk, &dir.join(NAME)),
+        StateError::Disk { .. } => false,
+    };
+    if is_earlier { ManifestError::EarlierBuild { dir: dir.to_path_buf() } } else { error.into() }
+}
+
+/// Versions 1 and 2 began with a header of 60 bytes and its checksum.
+fn has_earlier_header(disk: &dyn Disk, path: &Path) -> bool {
+    let mut start = [0; 64];
+    let read = disk.open(path, OpenMode::Read).and_then(|file| file.read_exact_at(&mut start, 0));
+    let (header, checksum) = start.split_at(60);
+    read.is_ok() && header.starts_with(&FORMAT.magic) && checksum == crc32c::crc32c(header).to_le_bytes()
 }
 
 /// Creates the directory of a new store durably. It may hold a first manifest that was never finished, and nothing else.

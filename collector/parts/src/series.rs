@@ -24,23 +24,19 @@ mod write;
 pub use decimal::{EXPONENT_MAX, scaled, unscaled};
 pub use hash::LabelHash;
 pub use labels::{LabelTexts, compare_labels};
-pub use merge::{MergedSeries, SeriesMergeError, merge_series};
+pub use merge::{MergedSeries, merge_series};
 pub use part::{FoundRow, GroupFinder, SeriesPart, SeriesShelf};
 pub use reader::RowReader;
 pub use write::{SeriesSettings, SeriesWriter, WrittenSeries};
 
-/// The version of the format that this program writes.
-pub const SERIES_FORMAT_VERSION: u32 = 1;
-/// The oldest program version that reads what this one writes.
-pub const SERIES_READER_VERSION: u32 = 1;
-/// Name of the file with the series.
-pub const SERIES_FILE: &str = "series.parquet";
-/// Name of the file with the index.
-pub const SERIES_INDEX_FILE: &str = crate::part::INDEX_FILE;
-/// What the file with the series is, in the manifest.
-pub const SERIES_KIND: u8 = 3;
-/// What its index is, in the manifest.
-pub const SERIES_INDEX_KIND: u8 = 4;
+use crate::store::PartFormat;
+
+/// The files and versions of a part with series.
+pub const SERIES_FORMAT: PartFormat =
+    PartFormat { version: 1, reader_version: 1, data_file: (3, SERIES_FILE), index_file: (4, SERIES_INDEX_FILE) };
+
+const SERIES_FILE: &str = "series.parquet";
+const SERIES_INDEX_FILE: &str = crate::part::INDEX_FILE;
 
 #[cfg(test)]
 mod tests;

@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// The records of one request, decoded.
 #[derive(Debug)]
 pub struct NewRecords {
-    /// Whose they are.
+    /// Their tenant.
     pub tenant: TenantId,
     /// Position of the request's entry in the write-ahead log.
     pub position: u64,
@@ -234,7 +234,7 @@ impl Whole {
         cuts
     }
 
-    /// The streams that these rows use, and for each row which of them.
+    /// The streams that these rows use, and each row's index into them.
     fn streams_of(&self, rows: &[usize]) -> (Vec<u32>, Vec<Arc<Stream>>) {
         let mut places: Vec<Option<u32>> = vec![None; self.streams.len()];
         let mut streams = Vec::new();
@@ -249,8 +249,8 @@ impl Whole {
     }
 }
 
-/// For each key of a request its number in the batch at hand, where that batch has it. One for all batches of a request,
-/// because a request may have a million keys and each of its batches only some thousand of them.
+/// Maps the keys of a request to their numbers in the current batch. One map serves all batches of a request, because
+/// a request may have a million keys and each batch only a few thousand.
 struct KeyNumbers {
     /// The batch that gave the number, and the number.
     given: Vec<(u32, u32)>,
@@ -310,7 +310,7 @@ impl Rows<'_> {
         Arc::new(PrimitiveArray::<N::Type>::new(ScalarBuffer::from(values), None))
     }
 
-    /// A column of bytes that are made of something else.
+    /// A column of bytes that are computed from other values.
     pub(crate) fn bytes<T>(self, column: &[T], byte: impl Fn(&T) -> u8) -> ArrayRef {
         Arc::new(match self {
             Rows::All => UInt8Array::from_iter_values(column.iter().map(byte)),
@@ -328,7 +328,7 @@ impl Rows<'_> {
         Arc::new(FixedSizeBinaryArray::new(width, bytes, None))
     }
 
-    /// A column of texts. All of them are taken over without a copy, but for room that a growing buffer left unused.
+    /// A column of texts. A whole column is moved without a copy, unless its buffer has much unused capacity.
     pub(crate) fn texts(self, column: &mut TextColumn) -> ArrayRef {
         match self {
             Rows::All => {

@@ -1,7 +1,7 @@
-//! The columns of a record besides those that all telemetry has, and how they are read.
+//! Reads the columns that logs and spans have besides the common ones.
 //!
-//! Each signal has a layout of its own ([`logs`](crate::logs), [`spans`](crate::spans)). What both have is read alike here;
-//! a column that a signal lacks is `None`, or what stands for it.
+//! Each signal has its own layout ([`logs`](crate::logs), [`spans`](crate::spans)). Columns that both have are read the same way;
+//! a column that a signal lacks is `None` or a substitute.
 
 use crate::{logs, spans};
 use arrow_array::{Array, FixedSizeBinaryArray, Int64Array, StringArray, UInt8Array, UInt32Array};
@@ -16,7 +16,7 @@ pub(crate) const TRACE_ID_BYTES: i32 = 16;
 /// Bytes of a span id.
 pub(crate) const SPAN_ID_BYTES: i32 = 8;
 
-/// Where the columns that both signals have stand among a layout's own.
+/// The indexes, among a layout's own columns, of those that both signals have.
 pub(crate) struct Places {
     pub(crate) severity: usize,
     /// The body of a log record, the name of a span.
@@ -40,7 +40,7 @@ pub(crate) fn column(name: &str, data_type: DataType, storage: Storage) -> OwnCo
     OwnColumn { field: Field::new(name, data_type, false), storage }
 }
 
-/// Batches tell what they hold by how many columns they have.
+/// The number of columns tells which signal a batch holds.
 const _: () = assert!(logs::COLUMNS != spans::COLUMNS);
 
 /// The columns of one batch. Each is looked up, and in a part read, when it is asked for.
@@ -103,17 +103,17 @@ impl<'a> RecordColumns<'a> {
         own(self.batch, self.places().body)
     }
 
-    /// The bodies of some neighbouring records: of a row group no more is unpacked for them than need be.
+    /// The bodies of a range of records. Decodes no more of a row group than necessary.
     pub fn bodies_of(&self, rows: Range<usize>) -> Texts<'a> {
         self.batch.messages(self.places().body, rows)
     }
 
-    /// The same for who reads few of them, in their order; `None` where the bodies have to be asked for after all.
+    /// The bodies for a caller that reads a few rows in order; `None` when the whole column must be read instead.
     pub fn passed_bodies(&self, rows: Range<usize>) -> Option<PassedPage> {
         self.batch.passed_messages(self.places().body, rows)
     }
 
-    /// True when the bodies are in memory: they are read when they are asked for.
+    /// True when the bodies are in memory. They are loaded on first use.
     pub fn has_read_body(&self) -> bool {
         self.batch.has_read_messages(self.places().body)
     }
@@ -186,7 +186,7 @@ impl<'a> RecordColumns<'a> {
             | ValueKind::Bytes
             | ValueKind::Array
             | ValueKind::Map => {
-                // A text that is none, which only a file of another's making can hold, is kept as text rather than lost.
+                // Only a file from another writer can hold a text that does not parse. It is returned as a string rather than lost.
                 Value::parse_text_form(text).unwrap_or_else(|| Value::Str(text.into()))
             }
         }

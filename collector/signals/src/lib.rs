@@ -1,5 +1,5 @@
-//! Log records and spans as columns of `parts`: what comes from the wire becomes batches of the head, and what a question
-//! needs to know of a batch is read back here. A signal is one file: its columns, and how decoded records become such.
+//! Log records and spans as columns of `parts`. Turns decoded requests into batches of the head, and reads those columns back for
+//! queries. Each signal has one file, which defines its columns and how they are filled.
 //!
 //! Always true:
 //! - a record's time is the one sent, else the observed one, else the time of receipt; the same after a replay;
@@ -8,7 +8,7 @@
 //! - nothing of a record is lost or retyped: [`RecordColumns::record`] gives back what was sent;
 //! - records that [`RecordStore::append`] took are in every snapshot taken after it returned.
 //!
-//! Not done here: deciding what matches (`query`), making anything durable before the yes (`ingest`), deciding when the head
+//! Not done here: deciding what matches (`query`), making requests durable before they are acknowledged (`ingest`), deciding when the head
 //! is sealed (`collector`).
 //!
 //! Start at [`RecordStore::append`] for writing, at [`RecordStore::seal`] for what moves to disk, at [`RecordColumns`] for

@@ -1,4 +1,4 @@
-//! Log records: their columns, and how decoded ones become such.
+//! Log records: their columns, and how they are filled from decoded records.
 
 use crate::assemble::{Rows, Whole};
 use crate::columns::{Places, SPAN_ID_BYTES, TRACE_ID_BYTES, column};

@@ -1,4 +1,4 @@
-//! Spans: their columns, and how decoded ones become such.
+//! Spans: their columns, and how they are filled from decoded spans.
 
 use crate::assemble::{Rows, Whole};
 use crate::columns::{Places, SPAN_ID_BYTES, TRACE_ID_BYTES, column};

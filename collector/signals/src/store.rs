@@ -1,9 +1,9 @@
-//! The store: one writer appends, one thread moves records into parts, anybody asks.
+//! The store of one signal: one thread appends, another seals, and any thread takes snapshots.
 
 use crate::assemble::{NewRecords, assemble, position_of};
 use crate::columns::layout;
 use crate::streams::StreamTable;
-use basics::{Disk, TenantId, Timestamp};
+use basics::{Disk, MemoryBudget, TenantId, Timestamp};
 use model::Signal;
 use parts::manifest::PartEntry;
 use parts::retention::{DaysLeft, RetentionSettings};
@@ -24,7 +24,7 @@ pub const DELETE_RECORDS_MAX: usize = parts::limits::HIDDEN_PER_DELETE_MAX;
 pub struct RecordStore {
     signal: Signal,
     parts: PartStore,
-    /// Held by the writer while it appends, and for a moment by who freezes the head.
+    /// Held by the writer while it appends, and briefly while the head is frozen.
     writing: Mutex<Writing>,
     is_replaying: AtomicBool,
 }
@@ -33,7 +33,7 @@ pub struct RecordStore {
 #[derive(Debug, Default)]
 struct Writing {
     streams: HashMap<TenantId, StreamTable>,
-    /// The position of the write-ahead log behind the last request that was appended.
+    /// The position of the write-ahead log after the last appended request.
     next: u64,
 }
 
@@ -59,7 +59,7 @@ impl RecordStore {
         RecordStore::open_with(signal, disk, dir, PartSettings::SEALED)
     }
 
-    /// The same with parts written in another way, or less of them kept in memory.
+    /// Like [`RecordStore::open`], with other settings for parts.
     pub fn open_with(
         signal: Signal,
         disk: Arc<dyn Disk>,
@@ -69,7 +69,7 @@ impl RecordStore {
         Ok(RecordStore::with(signal, PartStore::open(disk, dir, layout(signal), settings)?))
     }
 
-    /// Makes damaged indexes of a store that nobody uses anew; `None` when there is none. See [`RebuildReport::run`].
+    /// Rebuilds the damaged indexes of a store that is not in use; `None` when there is none. See [`RebuildReport::run`].
     pub fn rebuild_indexes(
         signal: Signal,
         disk: &Arc<dyn Disk>,
@@ -78,9 +78,15 @@ impl RecordStore {
         RebuildReport::run(disk, dir, layout(signal), PartSettings::SEALED)
     }
 
-    /// Reads all of a store that nobody uses, and changes nothing; `None` when there is none. See [`StoreCheck::run`].
+    /// Checks a store that is not in use; `None` when there is none. See [`StoreCheck::run`].
     pub fn check(signal: Signal, disk: &Arc<dyn Disk>, dir: &Path) -> Result<Option<StoreCheck>, StoreError> {
         StoreCheck::run(disk, dir, layout(signal))
+    }
+
+    /// Charges the buffers of its seals and merges to `budget`.
+    #[must_use]
+    pub fn charging(self, budget: &MemoryBudget) -> RecordStore {
+        RecordStore { parts: self.parts.charging(budget), ..self }
     }
 
     fn with(signal: Signal, parts: PartStore) -> RecordStore {
@@ -106,16 +112,16 @@ impl RecordStore {
         }
     }
 
-    /// Ends the head behind the last request, so that it can be sealed. False when there is nothing to seal, or the last
-    /// one is not sealed yet.
+    /// Ends the head after the last request, so that it can be sealed. False when it is empty, or the previous
+    /// head is not sealed yet.
     pub fn freeze(&self) -> bool {
         let writing = self.writing();
         self.parts.freeze(writing.next)
     }
 
-    /// True while a frozen head is on its way to disk and the next one has grown to so many bytes.
+    /// True while a frozen head is being sealed and the active one has reached `head_bytes`.
     ///
-    /// False when the last try to seal failed: who waits then waits for the disk, not for work to be done.
+    /// False after a failed seal: a sender would then wait for a broken disk, not for work in progress.
     pub fn is_sealing_behind(&self, head_bytes: u64) -> bool {
         self.parts.is_sealing() && self.parts.active_stats().memory_bytes >= head_bytes
     }
@@ -127,11 +133,11 @@ impl RecordStore {
 
     /// Turns the frozen head into parts; see [`PartStore::seal`].
     pub fn seal(&self) -> Result<Option<SealReport>, StoreError> {
-        self.parts.seal()
+        self.parts.lifecycle().seal()
     }
 
-    /// Hides records of a tenant, which a snapshot showed, from all snapshots that are taken afterwards, and for good. The
-    /// times are those of the oldest and the newest of them. Returns how many are hidden; see [`PartStore::hide`].
+    /// Deletes records that a snapshot of this tenant showed: no later snapshot has them. `times` are those of the oldest
+    /// and the newest of them. Returns how many were hidden; see [`PartStore::hide`].
     pub fn hide(
         &self,
         tenant: TenantId,
@@ -143,12 +149,12 @@ impl RecordStore {
         self.parts.hide(DeletedRecords { tenant, sequences, time_min: times.0, time_max: times.1, next, now })
     }
 
-    /// The position of the write-ahead log behind the last request that was appended.
+    /// The position of the write-ahead log after the last appended request.
     pub fn appended(&self) -> u64 {
         self.writing().next
     }
 
-    /// Moves all records that were appended before the call into parts; others may go with them.
+    /// Seals all records that were appended before the call, and possibly later ones.
     pub fn seal_all(&self) -> Result<(), StoreError> {
         let appended = self.appended();
         loop {
@@ -156,7 +162,7 @@ impl RecordStore {
             if self.sealed() >= appended || self.stats().records == 0 {
                 return Ok(());
             }
-            // Somebody else may freeze it first; then it is sealed in the next round.
+            // If another thread freezes it first, the next iteration seals it anyway.
             self.freeze();
         }
     }
@@ -173,7 +179,7 @@ impl RecordStore {
 
     /// The records of a tenant. A tenant that never sent anything has none.
     pub fn snapshot(&self, tenant: TenantId) -> Snapshot {
-        // Read before the head is: a replay that ends in between may be reported once too often, never once too seldom.
+        // Read before the head: a replay that ends in between is then reported needlessly, but never missed.
         let is_replaying = self.is_replaying.load(Ordering::Acquire);
         let snapshot = self.parts.snapshot(tenant);
         Snapshot {
@@ -190,12 +196,12 @@ impl RecordStore {
         self.writing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Says whether records of the time before a restart are still missing.
+    /// Sets whether records of the previous run are still being replayed.
     pub fn set_replaying(&self, is_replaying: bool) {
         self.is_replaying.store(is_replaying, Ordering::Release);
     }
 
-    /// True while records of the time before a restart may be missing.
+    /// True while records of the previous run may be missing.
     pub fn is_replaying(&self) -> bool {
         self.is_replaying.load(Ordering::Acquire)
     }
@@ -211,7 +217,7 @@ impl RecordStore {
     }
 }
 
-/// How long the room of stores on one disk lasts, for each of them; see [`PartStore::days_left`].
+/// How long the free space lasts for each of several stores on one disk; see [`PartStore::days_left`].
 pub fn days_left<'a>(
     stores: impl Iterator<Item = (&'a RecordStore, RetentionSettings)> + Clone,
     now: Timestamp,
@@ -228,17 +234,23 @@ impl Snapshot {
         self.signal
     }
 
+    /// A snapshot of some of its batches and parts. Deleted records stay hidden; the state of the rest is not reported.
+    pub fn restricted_to(&self, batches: &[Arc<Batch>], parts: &[Arc<LivePart>]) -> Snapshot {
+        let (batches, parts) = (batches.into(), parts.into());
+        Snapshot { batches, parts, quarantined: Arc::default(), is_replaying: false, ..self.clone() }
+    }
+
     /// The batches in memory, oldest arrival first. Their times may overlap.
     pub fn batches(&self) -> &[Arc<Batch>] {
         &self.batches
     }
 
-    /// The parts, in no order that matters. Their times may overlap.
+    /// The parts. Their times may overlap.
     pub fn parts(&self) -> &[Arc<LivePart>] {
         &self.parts
     }
 
-    /// The records that were deleted: they may be in batches and parts, and belong into no answer.
+    /// The deleted records. Batches and parts may still hold them; answers must not.
     pub fn hidden(&self) -> &Arc<HiddenSequences> {
         &self.hidden
     }
@@ -248,7 +260,7 @@ impl Snapshot {
         &self.quarantined
     }
 
-    /// True when records of the time before a restart may be missing.
+    /// True when records of the previous run may be missing.
     pub fn is_replaying(&self) -> bool {
         self.is_replaying
     }

@@ -1,7 +1,7 @@
-//! Streams of one tenant, each held once however many requests repeat it.
+//! Interns the streams of one tenant, so that each is stored once however many requests repeat it.
 //!
-//! Two streams are one when all their fields and values are, bit by bit: `-0.0` and `0.0` differ, and a `NaN` is itself.
-//! Their text form says so exactly, which `==` on doubles would not.
+//! Two streams are equal when all their fields are, bit by bit: `-0.0` and `0.0` differ, and a `NaN` equals itself.
+//! They are compared by their text form, because `==` on doubles does not work that way.
 
 use model::{Attributes, EntityRef, Stream, Value};
 use std::collections::HashMap;

@@ -26,6 +26,8 @@ pub(super) struct FoundSlot {
     pub(super) slot_bytes: u64,
     pub(super) generation: u64,
     pub(super) state: Vec<u8>,
+    /// Why the other slot of a mirrored file could not be used.
+    pub(super) other_damage: Option<StateError>,
 }
 
 impl<'s> NewSlot<'s> {
@@ -88,7 +90,7 @@ pub(super) fn read_newest(format: &StateFormat, file: &dyn DiskFile, path: &Path
             Err(StateError::damaged(path, format!("the copies at byte 0 and at byte {} differ", second.slot_bytes)))
         }
         [Ok(first), Ok(second)] => Ok(if first.generation > second.generation { first } else { second }),
-        [Ok(found), Err(_)] | [Err(_), Ok(found)] => Ok(found),
+        [Ok(found), Err(error)] | [Err(error), Ok(found)] => Ok(FoundSlot { other_damage: Some(error), ..found }),
         // A slot that could not be read may be intact.
         [Err(_), Err(error @ StateError::Disk { .. })] | [Err(error), Err(_)] => Err(error),
     }
@@ -132,7 +134,7 @@ fn read_slot(
     if version != format.version {
         return Err(StateError::OtherVersion { path: path.to_owned(), version, supported: format.version });
     }
-    Ok(FoundSlot { number, slot_bytes, generation, state })
+    Ok(FoundSlot { number, slot_bytes, generation, state, other_damage: None })
 }
 
 /// A second read tells a bit that flipped on its way from a bit that flipped on the disk.

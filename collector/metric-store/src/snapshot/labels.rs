@@ -1,7 +1,7 @@
-//! Which labels there are, for lists to choose from.
+//! Lists the names and values of labels.
 
 use super::SeriesSnapshot;
-use crate::live_part::LivePart;
+use crate::series_kind::LiveSeriesPart;
 use basics::TextHash;
 use model::{QuestionWatch, SeriesError, SeriesSelection};
 use parts::PartError;
@@ -49,7 +49,7 @@ impl SeriesSnapshot {
         values.all()
     }
 
-    /// Hands out the rows that match, row group by row group.
+    /// Calls back with the matching rows, one row group at a time.
     fn each_group(
         &self,
         selection: &SeriesSelection,
@@ -57,8 +57,8 @@ impl SeriesSnapshot {
         each: &mut dyn FnMut(&mut GroupFinder<'_>, &[FoundRow]),
     ) -> Result<(), SeriesError> {
         for (_, part) in self.parts_in(selection)? {
-            let mut search = |part: &LivePart| -> Result<Result<(), SeriesError>, PartError> {
-                let mut finder = part.series.finder(selection)?;
+            let mut search = |part: &LiveSeriesPart| -> Result<Result<(), SeriesError>, PartError> {
+                let mut finder = part.part().finder(selection)?;
                 let mut found = Vec::new();
                 for group in 0..finder.groups() {
                     if let Err(stopped) = watch.worked(0) {
@@ -80,7 +80,7 @@ impl SeriesSnapshot {
     }
 }
 
-/// Texts in memory that were met, by where they lie: series share them.
+/// The interned texts that were seen, by address.
 #[derive(Default)]
 struct Seen(HashSet<usize, TextHash>);
 
@@ -90,14 +90,14 @@ impl Seen {
     }
 }
 
-/// Texts in their order, each once, held for the question.
+/// Distinct texts, sorted, and charged to the query.
 struct Texts<'w> {
     texts: BTreeSet<Box<str>>,
     watch: &'w dyn QuestionWatch,
     refused: Option<SeriesError>,
 }
 
-/// What a text takes beside its bytes.
+/// The overhead of one text.
 const TEXT_BYTES: usize = 32;
 
 impl<'w> Texts<'w> {
@@ -105,7 +105,7 @@ impl<'w> Texts<'w> {
         Texts { texts: BTreeSet::new(), watch, refused: None }
     }
 
-    /// Takes a text, unless one was refused before: then the question has no answer.
+    /// Adds a text. Does nothing once memory was refused, because the query then fails.
     fn add(&mut self, text: &str) {
         if self.refused.is_some() || self.texts.contains(text) {
             return;

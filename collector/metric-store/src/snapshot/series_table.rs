@@ -1,4 +1,4 @@
-//! The series that a question has found so far, by their labels.
+//! The series that a query has found so far, by their labels.
 
 use super::Sources;
 use hashbrown::HashTable;

@@ -61,7 +61,7 @@ fn files_of_merged_parts_stay_as_long_as_somebody_reads_them() {
     assert_eq!(answered(&snapshot, &all_time()).unwrap(), expected(&requests, 0, &all_time()));
     drop(snapshot);
     assert_eq!(files(), 1);
-    assert_eq!(store.part_stats().records, 3);
+    assert_eq!(store.lifecycle().part_stats().records, 3);
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn parts_go_by_age() {
     requests.iter().for_each(|request| write(&store, request));
     seal(&store, &requests).unwrap();
     let keep = RetentionSettings { keep: Duration::from_secs(86_400), bytes_max: None };
-    let report = store.forget(keep, Timestamp::from_millis(DAY_MS * 5)).unwrap();
+    let report = store.lifecycle().expire(keep, Timestamp::from_millis(DAY_MS * 5)).unwrap();
     assert_eq!((report.aged, report.records), (1, 1));
     assert_eq!(answered(&store.snapshot(TENANTS[0]), &all_time()).unwrap(), expected(&requests[1..], 0, &all_time()));
     assert_eq!(store.ledger_bases(), [(TENANTS[0], 2)], "what went was stored all the same");

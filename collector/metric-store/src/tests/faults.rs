@@ -1,6 +1,7 @@
 //! Every call of the disk fails once, in each way it can.
 
 use super::*;
+use testkit::store_faults::{StoreWorkload, check_every_fault};
 
 fn workload() -> Vec<Step> {
     let write = |tenant, number: usize, time_ms| {
@@ -18,9 +19,9 @@ fn workload() -> Vec<Step> {
 }
 
 /// Runs the workload as a process would: what fails is tried again once, or left to the next one.
-fn run(disk: &FaultyDisk, steps: &[Step]) -> Vec<Request> {
+fn run(disk: &FaultyDisk, steps: &[Step]) -> (Option<MetricStore>, Vec<Request>) {
     let mut requests = Vec::new();
-    let Ok(store) = open(disk) else { return requests };
+    let Ok(store) = open(disk) else { return (None, requests) };
     for step in steps {
         match step {
             Step::Write(request) => {
@@ -32,7 +33,7 @@ fn run(disk: &FaultyDisk, steps: &[Step]) -> Vec<Request> {
                     let _again = store.seal();
                 }
             }
-            Step::Merge => drop(store.merge(LATER, &|| false)),
+            Step::Merge => drop(store.lifecycle().merge(LATER, &|| false)),
             Step::Restart => unreachable!("a fault restarts"),
         }
         // What has failed or not: all that was written is there.
@@ -44,69 +45,44 @@ fn run(disk: &FaultyDisk, steps: &[Step]) -> Vec<Request> {
             }
         }
     }
-    requests
+    (Some(store), requests)
 }
 
-/// All of them in a soak. In the test command each call gets one, and its neighbours the others.
-fn for_call<T: Copy>(all: &[T], call: usize) -> Vec<T> {
-    let is_soak = cases(1).cases > 1;
-    if is_soak { all.to_vec() } else { vec![all[call % all.len()]] }
-}
+struct Workload(Vec<Step>);
 
-#[test]
-fn nothing_is_lost_or_altered_when_the_process_ends_or_the_power_goes_at_any_call() {
-    let steps = workload();
-    let whole = FaultyDisk::new(1);
-    run(&whole, &steps);
-    let calls = whole.calls();
-    for (number, call) in calls.iter().enumerate().filter(|(_, call)| call.alters()) {
-        for fault in for_call(&[Fault::StopBefore, Fault::StopAfter], number) {
-            for unsynced in for_call(&[Unsynced::Lost, Unsynced::Kept, Unsynced::ByLot], number) {
-                let disk = FaultyDisk::new(number as u64);
-                disk.fail_at(number, fault);
-                let requests = run(&disk, &steps);
-                disk.fail_no_more();
-                disk.cut_power(unsynced);
-                let store = open(&disk).unwrap_or_else(|error| panic!("call {number} {call:?} {fault:?}: {error:?}"));
-                replay(&store, &requests);
-                check_all(&store, &requests);
-                seal(&store, &requests).unwrap();
-                merge_all(&store);
-                check_all(&store, &requests);
-            }
-        }
+impl StoreWorkload for Workload {
+    type Store = MetricStore;
+    type Written = Vec<Request>;
+
+    fn run(&self, disk: &FaultyDisk) -> (Option<MetricStore>, Vec<Request>) {
+        run(disk, &self.0)
+    }
+
+    fn check_running(&self, store: &MetricStore, requests: &Vec<Request>) {
+        check_all(store, requests);
+    }
+
+    fn check_restart(&self, disk: &FaultyDisk, requests: &Vec<Request>) {
+        let store = open(disk).unwrap();
+        replay(&store, requests);
+        check_all(&store, requests);
+        let part_dirs = disk.list(&Path::new(DIR).join("parts")).unwrap().len() as u64;
+        assert_eq!(part_dirs, store.lifecycle().part_stats().parts, "nothing is left over");
+        seal(&store, requests).unwrap();
+        merge_all(&store);
+        check_all(&store, requests);
     }
 }
 
 #[test]
-fn a_disk_that_refuses_or_is_full_costs_time_and_no_sample() {
-    let steps = workload();
-    let whole = FaultyDisk::new(1);
-    run(&whole, &steps);
-    for number in 0..whole.call_count() {
-        let faults = [Fault::Eio, Fault::Enospc, Fault::ShortWrite, Fault::TornWrite, Fault::LostSync];
-        for fault in for_call(&faults, number) {
-            for is_lasting in for_call(&[false, true], number) {
-                let disk = FaultyDisk::new(number as u64);
-                match is_lasting {
-                    false => disk.fail_at(number, fault),
-                    true => disk.fail_from(number, fault),
-                }
-                let requests = run(&disk, &steps);
-                disk.fail_no_more();
-                disk.cut_power(Unsynced::ByLot);
-                let store = open(&disk).unwrap();
-                replay(&store, &requests);
-                check_all(&store, &requests);
-            }
-        }
-    }
+fn no_fault_at_any_call_loses_or_alters_a_sample() {
+    check_every_fault(&Workload(workload()), 0);
 }
 
 #[test]
 fn a_flipped_bit_is_damage_and_never_another_answer() {
     let disk = FaultyDisk::new(3);
-    let requests = run(&disk, &workload());
+    let (_, requests) = run(&disk, &workload());
     let parts: Vec<_> = disk.paths().into_iter().filter(|path| path.starts_with("data/metrics/parts")).collect();
     assert!(parts.len() > 4, "{parts:?}");
     let mut damaged = 0;
@@ -130,7 +106,7 @@ fn a_flipped_bit_is_damage_and_never_another_answer() {
             if offset % 24 == 0 {
                 let disk: Arc<dyn Disk> = Arc::new(disk);
                 let check = MetricStore::check(&disk, Path::new(DIR)).unwrap().unwrap();
-                assert_eq!(check.parts.damaged.len(), 1, "{path:?} at {offset}");
+                assert_eq!(check.damaged.len(), 1, "{path:?} at {offset}");
             }
         }
     }
@@ -152,7 +128,7 @@ fn a_damaged_part_is_put_aside_and_the_others_answer() {
     (4..disk.bytes_of(&path).len() as u64).for_each(|offset| disk.flip(&path, offset, 1));
     let damage = |selection: &SeriesSelection| answered(&store.snapshot(TENANTS[0]), selection);
     assert!(matches!(damage(&all_time()), Err(SeriesError::Damaged(_))));
-    assert!(store.quarantine_damaged().len() <= 1);
+    assert!(store.lifecycle().quarantine_damaged().len() <= 1);
     let second_day = SeriesSelection { first_ms: DAY_MS, ..all_time() };
     assert_eq!(damage(&second_day).unwrap(), expected(&requests, 0, &second_day), "another day is not affected");
     assert!(matches!(damage(&all_time()), Err(SeriesError::Damaged(_))), "what is missing is still said");

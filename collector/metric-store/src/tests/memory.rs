@@ -65,3 +65,33 @@ fn without_room_in_memory_new_series_are_refused_and_samples_are_taken() {
     assert!(store.head_stats().uncharged_bytes > 0);
     assert_eq!(store.head_stats().samples, known.len() as u64 * 10_000);
 }
+
+#[test]
+fn seals_and_merges_reserve_about_what_they_allocate() {
+    let (dir, budget) = (tempfile::tempdir().unwrap(), MemoryBudget::new(GIB));
+    let settings = MetricStoreSettings::default().fit_into(8 << 20);
+    let store = MetricStore::open(Arc::new(basics::OsDisk), dir.path(), settings, &budget).unwrap();
+    let is_close = |allocated: u64, reserved: u64| allocated <= reserved * 5 / 4 && reserved <= allocated * 3;
+    for round in 0..4i32 {
+        store.write(TENANTS[0], |sink| {
+            for number in 0..3_000 {
+                let series = sink.series(&many(number)).unwrap();
+                for step in round * 40..(round + 1) * 40 {
+                    sink.append(series, i64::from(step) * 15_000, f64::from(step) * number as f64);
+                }
+            }
+        });
+        let reserved = store.seal_memory_bytes();
+        assert!(store.freeze(u64::from(round.unsigned_abs()) + 1, Vec::new));
+        let allocated = measure(|| store.seal().unwrap()).1.peak_bytes;
+        assert!(is_close(allocated, reserved), "a seal allocates {allocated} bytes and reserves {reserved}");
+    }
+    let (before, reserved) = (budget.used_bytes(), std::cell::Cell::new(0));
+    let note_reserved = || {
+        reserved.set(budget.used_bytes() - before);
+        false
+    };
+    let (allocated, reserved) =
+        (measure(|| store.lifecycle().merge(LATER, &note_reserved)).1.peak_bytes, reserved.get());
+    assert!(is_close(allocated, reserved), "a merge allocates {allocated} bytes and reserves {reserved}");
+}

@@ -54,7 +54,7 @@ pub enum ManifestError {
     Corrupt(StateError),
     /// There is no manifest beside files that only a manifest can explain.
     #[error(
-        "there is no manifest in {}, though {beside} is there; without it nobody knows which parts count: restore the \
+        "there is no manifest in {}, though {beside} is there; without it the valid parts are unknown: restore the \
          store's directory from a backup",
         dir.display()
     )]
@@ -64,7 +64,17 @@ pub enum ManifestError {
         /// One of those files.
         beside: String,
     },
-    /// Another version of the program wrote the file.
+    /// A build from before the first release wrote the store.
+    #[error(
+        "{} was written by an earlier build, whose format this one cannot read; the data is not damaged: run the build that \
+         wrote it, or move the whole data directory away to start with an empty one",
+        dir.display()
+    )]
+    EarlierBuild {
+        /// The store's directory.
+        dir: PathBuf,
+    },
+    /// A newer version of the program wrote the file.
     #[error(transparent)]
     OtherVersion(StateError),
 }
@@ -85,9 +95,10 @@ impl ManifestError {
         match self {
             ManifestError::Contradiction { .. } => ErrorClass::Internal,
             ManifestError::Full { .. } => ErrorClass::Overloaded,
-            ManifestError::Disk { .. } | ManifestError::InDoubt { .. } | ManifestError::OtherVersion(_) => {
-                ErrorClass::Unavailable
-            }
+            ManifestError::Disk { .. }
+            | ManifestError::InDoubt { .. }
+            | ManifestError::EarlierBuild { .. }
+            | ManifestError::OtherVersion(_) => ErrorClass::Unavailable,
             ManifestError::Corrupt(_) | ManifestError::Missing { .. } => ErrorClass::Corrupt,
         }
     }
@@ -107,6 +118,7 @@ impl ManifestError {
             | ManifestError::Full { .. }
             | ManifestError::Corrupt(_)
             | ManifestError::Missing { .. }
+            | ManifestError::EarlierBuild { .. }
             | ManifestError::OtherVersion(_) => false,
         }
     }

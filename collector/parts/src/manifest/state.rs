@@ -129,6 +129,16 @@ impl ManifestState {
         self.quarantined.get(&id).map(|reason| &**reason)
     }
 
+    /// True for a part that exists and is not in quarantine.
+    pub fn is_live(&self, id: PartId) -> bool {
+        self.part(id).is_some() && self.quarantine_of(id).is_none()
+    }
+
+    /// The number of records that its tombstones hide.
+    pub fn hidden_records(&self) -> u64 {
+        self.tombstones().map(|tombstone| tombstone.records).sum()
+    }
+
     /// The parts in quarantine, and why.
     pub fn quarantined(&self) -> impl ExactSizeIterator<Item = (PartId, &str)> {
         self.quarantined.iter().map(|(id, reason)| (*id, &**reason))

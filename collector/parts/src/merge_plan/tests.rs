@@ -1,13 +1,10 @@
 mod simulation;
 
-use super::{
-    CLOSED_DAY_PARTS_MAX, MERGE_PARTS_MAX, MERGE_PARTS_MIN, Merge, MergeCandidate, MergeSettings, OPEN_DAY_PARTS_MAX,
-    UNFULL_PARTS_MIN, candidates, is_closed, plan,
-};
+use super::{MERGE_PARTS_MAX, Merge, MergeCandidate, MergePolicy, UNFULL_PARTS_MIN, candidates, is_closed, plan};
 use crate::manifest::{Edit, Manifest, PartEntry, PartFile, PartId};
 use basics::{GIB, MIB, TenantId, Timestamp};
 use proptest::prelude::*;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use testkit::faulty_disk::FaultyDisk;
@@ -22,7 +19,7 @@ fn at(hours: i64) -> Timestamp {
 
 fn part(id: u64, day: i32, raw_bytes: u64) -> MergeCandidate {
     let time_min = Timestamp(i64::from(day) * 24 * NANOS_PER_HOUR + i64::try_from(id).unwrap());
-    MergeCandidate { id: PartId(id), tenant: TenantId::DEFAULT, day, time_min, raw_bytes }
+    MergeCandidate { id: PartId(id), tenant: TenantId::DEFAULT, day, time_min, sequence_min: id, raw_bytes }
 }
 
 /// Parts of one day with these sizes, numbered from 1.
@@ -40,7 +37,7 @@ fn told(merges: &[Merge]) -> String {
 
 #[track_caller]
 fn check(parts: &[MergeCandidate], hours: i64, want: &str) {
-    assert_eq!(told(&plan(parts, MergeSettings::default(), at(hours))), want);
+    assert_eq!(told(&plan(parts, MergePolicy::RECORDS, at(hours))), want);
 }
 
 #[test]
@@ -81,7 +78,7 @@ fn a_closed_day_with_more_than_twelve_parts_is_merged_at_any_price() {
     let sizes: Vec<u64> = (0..13).map(|power| 3u64.pow(power)).collect();
     check(&parts(DAY, &sizes), 24, "");
     check(&parts(DAY, &sizes[..12]), 25, "");
-    let merges = plan(&parts(DAY, &sizes), MergeSettings::default(), at(25));
+    let merges = plan(&parts(DAY, &sizes), MergePolicy::RECORDS, at(25));
     assert_eq!(merges.len(), 1);
     assert!(told(&merges).starts_with("TooMany tenant 0 day 0: "), "{}", told(&merges));
 }
@@ -91,7 +88,7 @@ fn a_closed_day_with_more_than_twelve_parts_is_merged_at_any_price() {
 fn an_open_day_is_bounded_too() {
     let sizes: Vec<u64> = (0..37).map(|power| 10 * 3u64.pow(power) / 2u64.pow(power)).collect();
     check(&parts(DAY, &sizes[..36]), 10, "");
-    assert!(told(&plan(&parts(DAY, &sizes), MergeSettings::default(), at(10))).starts_with("TooMany"));
+    assert!(told(&plan(&parts(DAY, &sizes), MergePolicy::RECORDS, at(10))).starts_with("TooMany"));
 }
 
 #[test]
@@ -102,14 +99,14 @@ fn the_most_pressing_merge_comes_first() {
     all.extend(alike.iter().map(|part| MergeCandidate { id: PartId(part.id.0 + 100), ..*part }));
     let late: Vec<u64> = (0..13).map(|power| 5u64.pow(power)).collect();
     all.extend(parts(DAY - 3, &late).iter().map(|part| MergeCandidate { id: PartId(part.id.0 + 200), ..*part }));
-    let days: Vec<i32> = plan(&all, MergeSettings::default(), at(10)).iter().map(|merge| merge.day - DAY).collect();
+    let days: Vec<i32> = plan(&all, MergePolicy::RECORDS, at(10)).iter().map(|merge| merge.day - DAY).collect();
     assert_eq!(days, [-3, -1, 0]);
 }
 
 /// Seven fit into 2 GiB; the part that they make is never merged again.
 #[test]
 fn parts_too_large_for_eight_are_merged_as_far_as_the_bytes_allow() {
-    let merges = plan(&parts(DAY, &[300 * MIB; 12]), MergeSettings::default(), at(10));
+    let merges = plan(&parts(DAY, &[300 * MIB; 12]), MergePolicy::RECORDS, at(10));
     assert!(merges[0].raw_bytes > GIB && merges[0].raw_bytes <= 2 * GIB, "{merges:?}");
     check(&parts(DAY, &[GIB + 1; 40]), 30, "");
     check(&parts(DAY, &[GIB, MIB]), 10, "");
@@ -119,13 +116,13 @@ fn parts_too_large_for_eight_are_merged_as_far_as_the_bytes_allow() {
 fn a_closed_day_with_full_parts_keeps_at_most_twelve_while_it_can() {
     let sizes = |full: usize, small: usize| [vec![GIB + 1; full], (0..small).map(|n| 9 << (3 * n)).collect()].concat();
     check(&parts(DAY, &sizes(4, 8)), 30, "");
-    assert_eq!(plan(&parts(DAY, &sizes(5, 8)), MergeSettings::default(), at(30)).len(), 1);
+    assert_eq!(plan(&parts(DAY, &sizes(5, 8)), MergePolicy::RECORDS, at(30)).len(), 1);
     check(&parts(DAY, &sizes(30, UNFULL_PARTS_MIN)), 30, "");
-    assert_eq!(plan(&parts(DAY, &sizes(30, UNFULL_PARTS_MIN + 1)), MergeSettings::default(), at(30)).len(), 1);
+    assert_eq!(plan(&parts(DAY, &sizes(30, UNFULL_PARTS_MIN + 1)), MergePolicy::RECORDS, at(30)).len(), 1);
 }
 
 #[test]
-fn parts_in_quarantine_and_parts_that_are_being_merged_are_left_out() {
+fn parts_in_quarantine_are_left_out() {
     let disk = Arc::new(FaultyDisk::new(0));
     let (mut manifest, _) = Manifest::open(disk, Path::new("store")).unwrap();
     let entry = |id| PartEntry {
@@ -146,52 +143,92 @@ fn parts_in_quarantine_and_parts_that_are_being_merged_are_left_out() {
     let edits: Vec<Edit> = (1..=10).map(|id| Edit::AddPart(entry(id))).collect();
     manifest.commit(&edits).unwrap();
     manifest.commit(&[Edit::quarantine(PartId(3), "checksum")]).unwrap();
-    let free = candidates(manifest.state(), &BTreeSet::from([PartId(5)]));
-    check(&free, 10, "Alike tenant 0 day 0: 1 2 4 6 7 8 9 10");
-    let busy = candidates(manifest.state(), &BTreeSet::from([PartId(5), PartId(6)]));
-    check(&busy, 10, "");
+    manifest.commit(&[Edit::quarantine(PartId(5), "checksum")]).unwrap();
+    check(&candidates(manifest.state()), 10, "Alike tenant 0 day 0: 1 2 4 6 7 8 9 10");
+    manifest.commit(&[Edit::quarantine(PartId(6), "checksum")]).unwrap();
+    check(&candidates(manifest.state()), 10, "");
+}
+
+/// Replaces the inputs of a merge by its output, and checks the rules that every merge keeps.
+fn apply(parts: &mut Vec<MergeCandidate>, merge: &Merge, policy: MergePolicy, output: u64) {
+    let find = |id: &PartId| *parts.iter().find(|part| part.id == *id).unwrap();
+    let inputs: Vec<MergeCandidate> = merge.parts.iter().map(find).collect();
+    let is_of_day = |part: &MergeCandidate| (part.tenant, part.day) == (merge.tenant, merge.day);
+    assert!((2..=MERGE_PARTS_MAX).contains(&inputs.len()) && inputs.iter().all(is_of_day), "{inputs:?}");
+    let raw_bytes: u64 = inputs.iter().map(|part| part.raw_bytes).sum();
+    assert!(raw_bytes == merge.raw_bytes && raw_bytes <= policy.raw_bytes_max, "{merge:?}");
+    let count_before = parts.len();
+    parts.retain(|part| !merge.parts.contains(&part.id));
+    assert_eq!(count_before - parts.len(), inputs.len(), "no part is taken twice");
+    if policy.keeps_arrival_order {
+        assert!(inputs.is_sorted_by_key(|part| part.sequence_min), "{inputs:?}");
+        let covered = inputs[0].sequence_min..=inputs[inputs.len() - 1].sequence_min;
+        assert!(!parts.iter().any(|part| is_of_day(part) && covered.contains(&part.sequence_min)), "{merge:?}");
+    }
+    let (tenant, sequence_min) = (merge.tenant, inputs[0].sequence_min);
+    parts.push(MergeCandidate { tenant, sequence_min, ..part(output, merge.day, raw_bytes) });
+}
+
+/// Seals a day of series and then late parts, with all due merges after each. Returns how often a sample was rewritten on
+/// average, and how many parts are left.
+fn day_of_series(seals: usize, late: &[u64]) -> (f64, usize) {
+    let (mut parts, mut ids, mut sealed_bytes, mut merged_bytes) = (Vec::new(), 1.., 0, 0);
+    let in_time = std::iter::repeat_n((Some(1_000), at(23)), seals);
+    for (seal, now) in in_time.chain(late.iter().map(|bytes| (Some(*bytes), at(72)))).chain([(None, at(72))]) {
+        parts.extend(seal.map(|bytes| part(ids.next().unwrap(), DAY, bytes)));
+        sealed_bytes += seal.unwrap_or(0);
+        while let Some(merge) = plan(&parts, MergePolicy::SERIES, now).first() {
+            merged_bytes += merge.raw_bytes;
+            apply(&mut parts, merge, MergePolicy::SERIES, ids.next().unwrap());
+        }
+    }
+    (merged_bytes as f64 / sealed_bytes as f64, parts.len())
+}
+
+#[test]
+fn a_day_of_series_becomes_one_part_and_each_sample_is_rewritten_at_most_three_times() {
+    let (rewrites, parts) = day_of_series(144, &[]);
+    assert!(rewrites <= 3.0, "{rewrites}");
+    assert_eq!(parts, 1);
+}
+
+#[test]
+fn late_samples_do_not_rewrite_their_day_each_time() {
+    let (rewrites, parts) = day_of_series(144, &[10; 40]);
+    assert!(rewrites <= 3.1, "{rewrites}");
+    assert!(parts <= MergePolicy::SERIES.closed_day_parts_max, "{parts}");
 }
 
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..testkit::random_cases::cases(300) })]
 
-    /// Whatever the parts: a merge keeps the rules, and merging ends, with every day within its bounds.
+    /// For any parts and both policies: every merge keeps the rules, and merging ends with every day within its bounds.
     #[test]
     fn merging_ends_and_leaves_few_parts(
         sizes in proptest::collection::vec((0u32..3, 0i32..3, 0u32..32, 1u64..1000), 0..150),
         hours in 0i64..80,
     ) {
-        let mut parts: Vec<MergeCandidate> = (1..).zip(&sizes).map(|(id, (tenant, day, power, size))| {
-            MergeCandidate { tenant: TenantId(*tenant), ..part(id, DAY + day, (size << power) / 1000) }
-        }).collect();
-        let (settings, now) = (MergeSettings::default(), at(hours));
-        let mut next = 1_000;
-        loop {
-            let merges = plan(&parts, settings, now);
-            if merges.is_empty() {
-                break;
+        for policy in [MergePolicy::RECORDS, MergePolicy::SERIES] {
+            let scale = policy.raw_bytes_max / MergePolicy::RECORDS.raw_bytes_max;
+            let mut parts: Vec<MergeCandidate> = (1..).zip(&sizes).map(|(id, (tenant, day, power, size))| {
+                MergeCandidate { tenant: TenantId(*tenant), ..part(id, DAY + day, (size << power) / 1000 * scale) }
+            }).collect();
+            let (now, mut ids) = (at(hours), 1_000..);
+            while let Some(merges) = Some(plan(&parts, policy, now)).filter(|merges| !merges.is_empty()) {
+                merges.iter().for_each(|merge| apply(&mut parts, merge, policy, ids.next().unwrap()));
             }
-            for merge in merges {
-                let lot: Vec<_> = parts.iter().filter(|part| merge.parts.contains(&part.id)).copied().collect();
-                prop_assert_eq!(lot.len(), merge.parts.len());
-                prop_assert!(lot.len() >= 2 && lot.len() <= MERGE_PARTS_MAX);
-                prop_assert!(lot.iter().all(|part| (part.tenant, part.day) == (merge.tenant, merge.day)));
-                let bytes: u64 = lot.iter().map(|part| part.raw_bytes).sum();
-                prop_assert!(bytes == merge.raw_bytes && bytes <= settings.raw_bytes_max);
-                parts.retain(|part| !merge.parts.contains(&part.id));
-                parts.push(MergeCandidate { tenant: merge.tenant, ..part(next, merge.day, bytes) });
-                next += 1;
+            let mut days: BTreeMap<_, (usize, usize)> = BTreeMap::new();
+            for part in &parts {
+                let (full, unfull) = days.entry((part.tenant, part.day)).or_default();
+                *(if policy.is_full(part.raw_bytes) { full } else { unfull }) += 1;
+            }
+            for ((_, day), (full, unfull)) in days {
+                let most = if is_closed(day, now) { policy.closed_day_parts_max } else { policy.open_day_parts_max };
+                // In the order of arrival, a part between two full ones has no neighbour to be merged with.
+                let isolated = if policy.keeps_arrival_order { full + 1 } else { 0 };
+                let is_bounded = unfull <= UNFULL_PARTS_MIN.max(isolated) || full + unfull <= most;
+                prop_assert!(is_bounded, "{full} full and {unfull} others");
             }
         }
-        let mut days: BTreeMap<_, (usize, usize)> = BTreeMap::new();
-        for part in &parts {
-            let (full, unfull) = days.entry((part.tenant, part.day)).or_default();
-            *(if part.raw_bytes > settings.raw_bytes_max / 2 { full } else { unfull }) += 1;
-        }
-        for ((_, day), (full, unfull)) in days {
-            let most = if is_closed(day, now) { CLOSED_DAY_PARTS_MAX } else { OPEN_DAY_PARTS_MAX };
-            prop_assert!(unfull <= UNFULL_PARTS_MIN || full + unfull <= most, "{full} full and {unfull} others");
-        }
-        prop_assert!(MERGE_PARTS_MIN <= CLOSED_DAY_PARTS_MAX);
     }
 }

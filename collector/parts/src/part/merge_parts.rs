@@ -11,7 +11,7 @@
 //! - numbers of shapes are final from the start: the shapes of all inputs are known, and no other is taken;
 //! - of records that were deleted nothing is taken, not even a key or a shape that only they had.
 //!
-//! Not done here: what is merged, ids, the manifest. Whoever calls removes what a failed merge has left.
+//! Not done here: what is merged, ids, the manifest. The caller deletes the output of a failed merge.
 //!
 //! Start at [`merge_parts`].
 
@@ -35,10 +35,10 @@ use std::sync::Arc;
 use text_index::ShapeTable;
 use text_index::limits::ShapeLimits;
 
-/// Why parts did not become one.
+/// Why a merge wrote no part.
 #[derive(Debug)]
-pub(crate) enum MergeFailure {
-    /// Somebody wished so.
+pub enum MergeFailure {
+    /// The caller asked to stop.
     Stopped,
     /// An input could not be read.
     Input {

@@ -133,7 +133,7 @@ fn look(part: &Part, layout: &Layout, settings: &PartSettings) -> Result<Found, 
         let facts = GroupFacts {
             has_other_messages: words.has_other_messages,
             has_unshaped: words.has_unshaped,
-            ..facts_of(&batch, layout, [words.message_keys.len(), words.value_keys.len()])
+            ..facts_of(&batch, layout, [words.message_words.count, words.value_words.count])
         };
         if let Some(damage) = batch.damage() {
             return Err(PartError::malformed(part.dir(), error_chain(damage)));

@@ -8,8 +8,9 @@ use crate::part::write::RowAt;
 use arrow_array::{FixedSizeBinaryArray, StringArray, UInt8Array};
 use model::{Value, ValueKind};
 use std::sync::Arc;
+use text_index::limits::{MESSAGE_WORD_ODDS, VALUE_WORD_ODDS, WORD_SET_BYTES_MAX};
 use text_index::{
-    CharacterSet, LetterTrigrams, ShapeForms, ShapeTable, Splitter, VariableForm, for_each_key_in_variables,
+    CharacterSet, LetterTrigrams, ShapeForms, ShapeTable, Splitter, VariableForm, WordSet, for_each_key_in_variables,
     for_each_word_key, key_of_plain_word,
 };
 
@@ -21,10 +22,10 @@ pub(crate) const UNSHAPED: u32 = u32::MAX;
 pub(crate) struct GroupWords {
     /// For each record the number that the table gave to its shape, or [`UNSHAPED`].
     pub(crate) shapes: Vec<u32>,
-    /// Words of variables, and all words of messages without a shape; sorted, each once.
-    pub(crate) message_keys: Vec<u64>,
-    /// Words of strings among the attributes, and ids; sorted, each once.
-    pub(crate) value_keys: Vec<u64>,
+    /// Words of variables, and all words of messages without a shape.
+    pub(crate) message_words: PackedWords,
+    /// Words of strings among the attributes, and ids.
+    pub(crate) value_words: PackedWords,
     /// Letters of the variables.
     pub(crate) letters: LetterTrigrams,
     /// Letters of strings among the attributes.
@@ -33,6 +34,16 @@ pub(crate) struct GroupWords {
     pub(crate) has_other_messages: bool,
     /// Some message that is a string has no shape: the letters say nothing about it.
     pub(crate) has_unshaped: bool,
+}
+
+/// A set of words as the index stores it. A seal holds the sets of all its row groups, and their keys would take several times
+/// the memory.
+#[derive(Debug, Default)]
+pub(crate) struct PackedWords {
+    /// The number of distinct words.
+    pub(crate) count: usize,
+    /// `None` when the set is too large to store. Such a row group may hold any word.
+    pub(crate) bytes: Option<Vec<u8>>,
 }
 
 /// Which shapes have a variable that may hold letters beside its known beginning and end: ids mostly. Messages of these stand
@@ -95,27 +106,27 @@ impl WordReader {
     ) -> GroupWords {
         let mut words = GroupWords {
             shapes: Vec::new(),
-            message_keys: Vec::new(),
-            value_keys: Vec::new(),
+            message_words: PackedWords::default(),
+            value_words: PackedWords::default(),
             letters: LetterTrigrams::new(),
             value_letters: LetterTrigrams::new(),
             has_other_messages: false,
             has_unshaped: false,
         };
         self.messages(layout, batches, rows, table, &mut words);
-        words.message_keys = self.take_keys();
+        words.message_words = self.take_words(MESSAGE_WORD_ODDS);
         self.values(layout, batches, rows, &mut words.value_letters);
-        words.value_keys = self.take_keys();
+        words.value_words = self.take_words(VALUE_WORD_ODDS);
         words
     }
 
-    /// The keys that came, sorted, each once, in memory of their own.
-    fn take_keys(&mut self) -> Vec<u64> {
+    /// Packs the keys that were collected.
+    fn take_words(&mut self, odds: u16) -> PackedWords {
         self.keys.sort_unstable();
         self.keys.dedup();
-        let keys = self.keys.as_slice().into();
+        let words = PackedWords { count: self.keys.len(), bytes: WordSet::pack(&self.keys, odds, WORD_SET_BYTES_MAX) };
         self.keys.clear();
-        keys
+        words
     }
 
     fn messages(

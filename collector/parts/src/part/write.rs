@@ -3,7 +3,10 @@
 use crate::attributes::{KeyCounts, TypedKey, frequent};
 use crate::batch::Batch;
 use crate::layout::Layout;
-use crate::limits::{ATTRIBUTE_COLUMNS_MAX, GROUP_RECORDS, GROUP_TEXT_BYTES, KEPT_BYTES, PART_RECORDS_PER_VALUE_MAX};
+use crate::limits::{
+    ATTRIBUTE_COLUMNS_MAX, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES, KEPT_BYTES, KEPT_SHARE_OF_BUDGET,
+    PART_RECORDS_PER_VALUE_MAX, SHAPES_SHARE_OF_BUDGET,
+};
 use crate::part::column_characters::ColumnCharacters;
 use crate::part::error::PartError;
 use crate::part::gather::{Gatherer, Group};
@@ -21,10 +24,8 @@ use model::TimeRange;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
-use text_index::limits::{
-    MERGED_SHAPES, MESSAGE_WORD_ODDS, SEALED_SHAPES, ShapeLimits, VALUE_WORD_ODDS, WORD_SET_BYTES_MAX,
-};
-use text_index::{LetterTrigrams, ShapeForms, ShapeIndex, ShapeTable, WordSet};
+use text_index::limits::{MERGED_SHAPES, SEALED_SHAPES, ShapeLimits};
+use text_index::{LetterTrigrams, ShapeForms, ShapeIndex, ShapeTable};
 
 /// How a part is written.
 #[derive(Debug, Clone, Copy)]
@@ -57,6 +58,24 @@ impl PartSettings {
 
     /// For parts that others are merged into.
     pub const MERGED: PartSettings = PartSettings { shapes: MERGED_SHAPES, ..PartSettings::SEALED };
+
+    /// Lowers the sizes that determine memory to fractions of a memory budget.
+    #[must_use]
+    pub fn fit_into(self, budget_bytes: u64) -> PartSettings {
+        let shape_bytes = usize::try_from(budget_bytes / SHAPES_SHARE_OF_BUDGET).unwrap_or(usize::MAX);
+        PartSettings {
+            shapes: ShapeLimits { text_bytes_max: self.shapes.text_bytes_max.min(shape_bytes), ..self.shapes },
+            group_text_bytes: self.group_text_bytes.min(budget_bytes / GROUP_SHARE_OF_BUDGET),
+            kept_bytes: self.kept_bytes.min(budget_bytes / KEPT_SHARE_OF_BUDGET),
+            ..self
+        }
+    }
+
+    /// The settings for merging parts that were sealed with these. A merged part may have twice the text of shapes.
+    pub(crate) fn for_merges(self) -> PartSettings {
+        let text_bytes_max = MERGED_SHAPES.text_bytes_max.min(self.shapes.text_bytes_max.saturating_mul(2));
+        PartSettings { shapes: ShapeLimits { text_bytes_max, ..MERGED_SHAPES }, ..self }
+    }
 }
 
 /// What a part's files are, as the manifest keeps it.
@@ -294,14 +313,10 @@ impl PartWriter {
     pub(crate) fn add(&mut self, group: &Group, words: &GroupWords, streams: &StreamNumbers) -> Result<(), PartError> {
         self.records.write_group(&group.columns)?;
         let number = u32::try_from(self.groups.len()).expect("a part has fewer than 2^32 row groups");
-        let sets = [
-            (Section::MessageWordSet, &words.message_keys, MESSAGE_WORD_ODDS),
-            (Section::ValueWordSet, &words.value_keys, VALUE_WORD_ODDS),
-        ];
-        for (section, keys, odds) in sets {
-            // A set that would be too large is left out: such a row group may hold every word.
-            if let Some(bytes) = WordSet::pack(keys, odds, WORD_SET_BYTES_MAX) {
-                self.index.add(section, number, &bytes)?;
+        let sets = [(Section::MessageWordSet, &words.message_words), (Section::ValueWordSet, &words.value_words)];
+        for (section, set) in sets {
+            if let Some(bytes) = &set.bytes {
+                self.index.add(section, number, bytes)?;
             }
         }
         for (section, letters) in [(Section::Letters, &words.letters), (Section::ValueLetters, &words.value_letters)] {
@@ -324,8 +339,8 @@ impl PartWriter {
         self.groups.push(GroupFacts {
             has_other_messages: words.has_other_messages,
             has_unshaped: words.has_unshaped,
-            message_keys: u32::try_from(words.message_keys.len()).unwrap_or(u32::MAX),
-            value_keys: u32::try_from(words.value_keys.len()).unwrap_or(u32::MAX),
+            message_keys: u32::try_from(words.message_words.count).unwrap_or(u32::MAX),
+            value_keys: u32::try_from(words.value_words.count).unwrap_or(u32::MAX),
             ..group.facts
         });
         Ok(())

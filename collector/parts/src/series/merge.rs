@@ -2,35 +2,17 @@
 //!
 //! Of two samples of one time the one counts that is in the later input.
 
-use crate::part::PartError;
+use crate::part::{MergeFailure, PartError};
 use crate::series::index::GroupRows;
 use crate::series::labels::{LabelTexts, Pair};
 use crate::series::part::{Contents, SeriesPart};
 use crate::series::reader::RowReader;
 use crate::series::write::{SeriesSettings, SeriesWriter, WrittenSeries};
-use basics::{Disk, ErrorClass, error_chain};
+use basics::Disk;
 use model::{NAME_LABEL, Samples};
 use std::cmp::Ordering;
 use std::path::Path;
 use std::sync::Arc;
-
-/// Why parts did not become one.
-#[derive(Debug)]
-pub enum SeriesMergeError {
-    /// Somebody wished so.
-    Stopped,
-    /// An input could not be read.
-    Input {
-        /// Which one.
-        number: usize,
-        /// Whether it is damaged, or the disk did not give it.
-        class: ErrorClass,
-        /// What is wrong.
-        what: String,
-    },
-    /// The new part could not be written.
-    Output(PartError),
-}
 
 /// What became of several parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,29 +38,31 @@ struct Input {
 }
 
 /// Writes the series of all inputs, the oldest first, into a new directory `dir`, and makes them durable, the directory's own name
-/// aside. Asks `is_stopped` before each series. Whoever calls removes what a failed merge has left.
+/// aside. Asks `is_stopped` before each series. The caller deletes the output of a failed merge.
 pub fn merge_series(
     disk: &dyn Disk,
     dir: &Path,
     inputs: &[&SeriesPart],
     settings: SeriesSettings,
     is_stopped: &dyn Fn() -> bool,
-) -> Result<MergedSeries, SeriesMergeError> {
-    let mut writer = SeriesWriter::create(disk, dir, settings).map_err(SeriesMergeError::Output)?;
+) -> Result<MergedSeries, MergeFailure> {
+    let mut writer = SeriesWriter::create(disk, dir, settings).map_err(MergeFailure::Output)?;
     let mut open = Vec::with_capacity(inputs.len());
     for (number, part) in inputs.iter().enumerate() {
-        open.extend(Input::open(number, part, writer.texts()).map_err(|error| failed(number, &error))?);
+        open.extend(Input::open(number, part, writer.texts()).map_err(|error| MergeFailure::input(number, &error))?);
     }
     let (mut samples, mut labels, mut doubled) = (Samples::default(), Vec::new(), 0);
     while let Some(least) = least(&open) {
         if is_stopped() {
-            return Err(SeriesMergeError::Stopped);
+            return Err(MergeFailure::Stopped);
         }
         samples.clear();
         labels.clone_from(&open[least].labels);
         for input in &mut open {
             while !input.is_done() && input.labels == labels {
-                input.take_row(&mut samples, writer.texts()).map_err(|error| failed(input.number, &error))?;
+                input
+                    .take_row(&mut samples, writer.texts())
+                    .map_err(|error| MergeFailure::input(input.number, &error))?;
             }
         }
         open.retain(|input| !input.is_done());
@@ -87,15 +71,11 @@ pub fn merge_series(
             put_in_order(&mut samples);
         }
         doubled += (before - samples.times_ms.len()) as u64;
-        writer.push(&labels, &samples.times_ms, &samples.values).map_err(SeriesMergeError::Output)?;
+        writer.push(&labels, &samples.times_ms, &samples.values).map_err(MergeFailure::Output)?;
     }
-    let nothing = || SeriesMergeError::Output(PartError::malformed(dir, "parts without a sample were to be merged"));
-    let written = writer.finish(disk).map_err(SeriesMergeError::Output)?.ok_or_else(nothing)?;
+    let nothing = || MergeFailure::Output(PartError::malformed(dir, "parts without a sample were to be merged"));
+    let written = writer.finish(disk).map_err(MergeFailure::Output)?.ok_or_else(nothing)?;
     Ok(MergedSeries { written, doubled })
-}
-
-fn failed(number: usize, error: &PartError) -> SeriesMergeError {
-    SeriesMergeError::Input { number, class: error.class(), what: error_chain(error) }
 }
 
 /// The input whose next series comes first.

@@ -3,19 +3,24 @@
 use crate::part::index_file::{IndexWriter, Section};
 use crate::part::pack::is_packed_by_hand;
 use crate::part::records_file::{Column, RecordsWriter};
-use crate::part::{PartError, PartFiles};
+use crate::part::{PartError, PartFiles, WrittenPart};
 use crate::series::index::{GroupFacts, GroupRows, KeySets, RowFacts, ValueForm, encode_groups, encode_texts};
 use crate::series::labels::{LabelTexts, Pair};
 use crate::series::pages::{ListForm, Lists, pack_texts};
 use crate::series::schema::{self, DOUBLES, LABEL_NAMES, LABEL_VALUES, NAME, NUMBERS, TIMES};
 use crate::series::{EXPONENT_MAX, SERIES_FILE, SERIES_INDEX_FILE, scaled};
 use arrow_array::{ArrayRef, Int64Array, TimestampMillisecondArray, UInt8Array, UInt32Array};
-use basics::Disk;
-use model::NAME_LABEL;
+use basics::{Disk, Timestamp};
+use model::{NAME_LABEL, TimeRange};
 use parquet::errors::{ParquetError, Result as ParquetResult};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use zstd::bulk::Compressor;
+
+/// The raw size of a sample: a time and a value.
+const SAMPLE_BYTES: u64 = 16;
+const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// How a part with series is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,6 +53,22 @@ pub struct WrittenSeries {
     pub groups: u32,
     /// The files.
     pub files: PartFiles,
+}
+
+impl WrittenSeries {
+    /// Describes the part for the manifest. `positions` are those of the write-ahead log that its samples came from.
+    pub fn into_part(self, positions: Range<u64>) -> WrittenPart {
+        let nanos = |time_ms: i64| time_ms.saturating_mul(NANOS_PER_MILLI);
+        let (start, end) = (Timestamp(nanos(self.least_ms)), Timestamp(nanos(self.most_ms).saturating_add(1)));
+        WrittenPart {
+            records: self.samples,
+            text_bytes: self.samples.saturating_mul(SAMPLE_BYTES),
+            times: TimeRange { start, end },
+            sequences: positions,
+            groups: self.groups,
+            files: self.files,
+        }
+    }
 }
 
 /// Writes a part: series by series, in the order of [`super::compare_labels`].

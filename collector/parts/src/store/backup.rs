@@ -1,21 +1,19 @@
-//! A copy of a store that is in use, without copying its records: the files of parts never change, so a second name is
-//! enough.
+//! Backs up a store that is in use. Its files never change, so the copy consists of hard links.
 //!
-//! The copy holds what the manifest says at one moment: the parts, the tombstones and the sealed position. What is only in
-//! memory then is not in it.
+//! The copy holds what the manifest says at one moment: the parts, the side files and the sealed position. It does not hold
+//! the head.
 
-use super::{INDEX_KIND, PARTS_DIR, PartStore, RECORDS_KIND, TOMBSTONES_DIR, dir_name, hide, lock, reached};
-use crate::manifest::{Manifest, PartEntry};
-use crate::part::{INDEX_FILE, RECORDS_FILE};
-use crate::store::StoreError;
+use super::{PartFormat, PartKind, PartStats, Store, StoreDir, StoreError, reached};
+use crate::manifest::{Manifest, ManifestState, PartId};
 use basics::Disk;
+use std::collections::BTreeSet;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-/// What a copy holds.
+/// What a backup holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct StoreBackup {
-    /// Parts, those in quarantine included.
+    /// Parts, including those in quarantine.
     pub parts: u64,
     /// Records in them.
     pub records: u64,
@@ -23,79 +21,73 @@ pub struct StoreBackup {
     pub file_bytes: u64,
     /// Everything before this position of the write-ahead log is in its parts.
     pub sealed: u64,
-    /// See [`PartStore::reached`].
+    /// See [`Store::reached`].
     pub reached: u64,
 }
 
-impl PartStore {
-    /// Makes a copy in `dir`, which is new and on the same file system, and makes it durable, its own name aside. Whoever
-    /// calls removes what a failed copy has left. Seals, merges and queries go on meanwhile.
-    pub fn backup(&self, dir: &Path) -> Result<StoreBackup, StoreError> {
-        let Some(durable) = &self.durable else {
-            return Err(StoreError::disk("copy", dir)(io::ErrorKind::Unsupported.into()));
-        };
-        let (parts_dir, tombstones_dir) = (dir.join(PARTS_DIR), dir.join(TOMBSTONES_DIR));
-        // As long as a part is held its files stay, whatever becomes of it. A tombstone is not held by anybody, so its file
-        // gets its second name while none can go.
-        let (disk, own_parts_dir, state, held) = {
-            let durable = lock(durable);
-            for new_dir in [&parts_dir, &tombstones_dir] {
-                durable.disk.create_dir_all(new_dir).map_err(StoreError::disk("create", new_dir))?;
-            }
-            let state = durable.manifest.state().clone();
-            for tombstone in state.tombstones() {
-                let to = tombstones_dir.join(hide::file_name(tombstone.id));
-                link(&*durable.disk, &durable.tombstone_path(tombstone.id), &to)?;
-            }
-            let held: Vec<_> = self.view().parts.values().cloned().collect();
-            (durable.disk.clone(), durable.parts_dir.clone(), state, held)
-        };
-        for entry in state.parts() {
-            let is_quarantined = state.quarantine_of(entry.id).is_some();
-            link_part(&*disk, entry, &own_parts_dir, &parts_dir, is_quarantined)?;
-        }
-        drop(held);
-        for new_dir in [&parts_dir, &tombstones_dir] {
-            disk.sync_dir(new_dir).map_err(StoreError::disk("sync", new_dir))?;
-        }
-        Manifest::write_copy(&*disk, dir, &state)?;
-        disk.sync_dir(dir).map_err(StoreError::disk("sync", dir))?;
-        Ok(StoreBackup {
-            parts: state.parts().len() as u64,
-            records: state.records(),
-            file_bytes: state.parts().map(|entry| entry.file_bytes()).sum(),
-            sealed: state.sealed(),
-            reached: reached(&state),
-        })
+impl<K: PartKind> Store<K> {
+    /// Writes a durable copy into `path`, a new directory on the same file system. The caller syncs the parent directory, and
+    /// deletes what a failed backup leaves. Seals, merges and queries continue meanwhile.
+    pub fn backup(&self, path: &Path) -> Result<StoreBackup, StoreError> {
+        let unsupported = || StoreError::disk("copy", path)(io::ErrorKind::Unsupported.into());
+        let durable = self.durable().ok_or_else(unsupported)?;
+        let (from, state) = (durable.dir.clone(), durable.manifest.state().clone());
+        let to = StoreDir { disk: from.disk.clone(), path: path.to_path_buf() };
+        // Only the lock keeps side files from being deleted. A part's files stay while the part is held.
+        let side_dirs = link_side_files(&from, &to, &K::side_files(&state))?;
+        let _held: Vec<_> = self.view().parts.values().cloned().collect();
+        drop(durable);
+        side_dirs.iter().try_for_each(|dir| to.sync(dir))?;
+        link_parts_and_commit(&from, &to, &state, K::FORMAT)
     }
+}
+
+/// Returns the directories that got new entries.
+fn link_side_files(from: &StoreDir, to: &StoreDir, files: &[PathBuf]) -> Result<BTreeSet<PathBuf>, StoreError> {
+    let dirs: BTreeSet<PathBuf> = files.iter().filter_map(|file| Some(to.path.join(file).parent()?.into())).collect();
+    dirs.iter().try_for_each(|dir| to.create(dir))?;
+    files.iter().try_for_each(|file| link(&*to.disk, &from.path.join(file), &to.path.join(file)))?;
+    Ok(dirs)
+}
+
+fn link_parts_and_commit(
+    from: &StoreDir,
+    to: &StoreDir,
+    state: &ManifestState,
+    format: PartFormat,
+) -> Result<StoreBackup, StoreError> {
+    to.create(&to.parts_dir())?;
+    for entry in state.parts() {
+        link_part(from, to, entry.id, state, format)?;
+    }
+    to.sync(&to.parts_dir())?;
+    Manifest::write_copy(&*to.disk, &to.path, state)?;
+    to.sync(&to.path)?;
+    let PartStats { parts, records, file_bytes, .. } = PartStats::of(state);
+    Ok(StoreBackup { parts, records, file_bytes, sealed: state.sealed(), reached: reached(state) })
 }
 
 fn link_part(
-    disk: &dyn Disk,
-    entry: &PartEntry,
-    from: &Path,
-    to: &Path,
-    is_quarantined: bool,
+    from: &StoreDir,
+    to: &StoreDir,
+    id: PartId,
+    state: &ManifestState,
+    format: PartFormat,
 ) -> Result<(), StoreError> {
-    let (from, to) = (from.join(dir_name(entry.id)), to.join(dir_name(entry.id)));
-    disk.create_dir_all(&to).map_err(StoreError::disk("create", &to))?;
-    for file in &entry.files {
-        let name = match file.kind {
-            RECORDS_KIND => RECORDS_FILE,
-            INDEX_KIND => INDEX_FILE,
-            _ => continue,
-        };
-        match link(disk, &from.join(name), &to.join(name)) {
-            // What is damaged may be that a file is missing; the copy is as damaged as the part.
-            Err(StoreError::Disk { source, .. }) if is_quarantined && source.kind() == io::ErrorKind::NotFound => {}
+    let dir = to.part_dir(id);
+    to.create(&dir)?;
+    for (_, name) in [format.data_file, format.index_file] {
+        match link(&*to.disk, &from.part_dir(id).join(name), &dir.join(name)) {
+            // The damage of a quarantined part may be a missing file. The copy then has the same damage.
+            Err(StoreError::Disk { source, .. }) if !state.is_live(id) && source.kind() == io::ErrorKind::NotFound => {}
             result => result?,
         }
     }
-    disk.sync_dir(&to).map_err(StoreError::disk("sync", &to))
+    to.sync(&dir)
 }
 
 fn link(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), StoreError> {
-    disk.hard_link(from, to).map_err(StoreError::disk("give a second name to", from))
+    disk.hard_link(from, to).map_err(StoreError::disk("create a hard link to", from))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! What can go wrong with a store of parts.
+//! Errors of a store.
 
 use crate::manifest::{ManifestError, PartId};
 use crate::part::PartError;
@@ -6,7 +6,7 @@ use basics::ErrorClass;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// A store that cannot be opened, or work on parts that could not be done.
+/// Why a store could not be opened, or an operation on it failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// A part could not be written or read.
@@ -20,10 +20,10 @@ pub enum StoreError {
     Unread {
         /// Which one.
         part: PartId,
-        /// The disk's own words.
+        /// The error of the disk.
         what: String,
     },
-    /// A merge made something else of parts than it should.
+    /// A merge wrote the wrong number of records.
     #[error("a merge of {inputs} parts with {expected} records wrote {found}; it is not used")]
     Miscounted {
         /// How many parts.
@@ -36,7 +36,7 @@ pub enum StoreError {
     /// A state file cannot be used.
     #[error(transparent)]
     State(basics::StateError),
-    /// The file of a tombstone is damaged. Without it nobody knows which records were deleted.
+    /// The file of a tombstone is damaged. Without it the deleted records are unknown.
     #[error(
         "tombstone {} cannot be used: {what}; it says which records were deleted, so without it they would be shown again: \
          keep a copy of the file, look at the disk, and restore the data directory from a backup",
@@ -48,12 +48,12 @@ pub enum StoreError {
         /// What is wrong with it.
         what: String,
     },
-    /// One delete is of too many records. Nothing was deleted.
+    /// One delete covers too many records. Nothing was deleted.
     #[error("{records} records are more than the {limit} that one delete takes; delete them in steps of shorter times")]
     TooManyDeleted {
         /// How many.
         records: usize,
-        /// How many there may be.
+        /// The limit.
         limit: usize,
     },
     /// Too many deleted records are not removed from their parts yet. Nothing was deleted.
@@ -64,17 +64,17 @@ pub enum StoreError {
     TooManyHidden {
         /// How many wait.
         hidden: u64,
-        /// How many may.
+        /// The limit.
         limit: usize,
     },
-    /// The disk refused.
+    /// The disk failed.
     #[error("cannot {action} {}", path.display())]
     Disk {
         /// What was attempted.
         action: &'static str,
         /// On which directory.
         path: PathBuf,
-        /// The disk's own words.
+        /// The error of the disk.
         source: io::Error,
     },
 }

@@ -1,146 +1,105 @@
 //! A part that is in use.
 
-use super::{INDEX_KIND, RECORDS_KIND};
+use super::{PartKind, StoreDir};
 use crate::hidden::HiddenSequences;
-use crate::layout::Layout;
 use crate::manifest::{PartEntry, PartId, TombstoneId};
-use crate::part::{FileFacts, Keeper, Part, PartError, PartFiles};
-use basics::{Disk, ErrorClass, carry_on, error_chain};
+use crate::part::{Part, PartError};
+use basics::{ErrorClass, error_chain};
 use model::TimeRange;
 use std::ops::Range;
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-/// A part that the manifest names, or named when a snapshot was taken. Its files go with the last holder of a part that
-/// was forgotten.
-#[derive(Debug)]
-pub struct LivePart {
+/// A part that the manifest names, or named when a snapshot was taken. Once the manifest has removed it, the last reference
+/// deletes its files.
+pub struct LivePart<P = Part> {
     entry: Arc<PartEntry>,
-    part: Part,
-    disk: NoDebug,
-    is_forgotten: AtomicBool,
-    /// It holds no record of this tombstone, nor of any before it.
+    part: P,
+    store_dir: StoreDir,
+    is_removed: AtomicBool,
+    /// It holds no record of this tombstone or an earlier one.
     free_of: AtomicU64,
     damage: OnceLock<String>,
-    /// What its index took in memory when it was read ahead; 0 before.
-    read_ahead_bytes: AtomicU64,
+    /// The memory that its index took when it was prefetched.
+    pub(super) prefetched_bytes: OnceLock<u64>,
 }
 
-/// A disk has nothing to show.
-struct NoDebug(Arc<dyn Disk>);
-
-impl std::fmt::Debug for NoDebug {
+impl<P> std::fmt::Debug for LivePart<P> {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        out.write_str("disk")
+        out.debug_struct("LivePart").field("entry", &self.entry).field("damage", &self.damage).finish_non_exhaustive()
     }
 }
 
-impl LivePart {
-    pub(crate) fn new(
-        disk: Arc<dyn Disk>,
-        dir: PathBuf,
-        layout: Arc<Layout>,
-        entry: Arc<PartEntry>,
-        keeper: Arc<Keeper>,
-    ) -> LivePart {
-        let facts = |kind| {
-            let file = entry.files.iter().find(|file| file.kind == kind);
-            file.map(|file| FileFacts { bytes: file.bytes, tail_crc32c: file.crc }).unwrap_or_default()
-        };
-        let files = PartFiles { records: facts(RECORDS_KIND), index: facts(INDEX_KIND) };
-        let part = Part::open(disk.clone(), dir, layout, files, keeper);
+impl<P> LivePart<P> {
+    pub(super) fn open<K: PartKind<Part = P>>(kind: &K, store_dir: &StoreDir, entry: Arc<PartEntry>) -> LivePart<P> {
         LivePart {
+            part: kind.open_part(&store_dir.disk, store_dir.part_dir(entry.id), K::FORMAT.files_of(&entry)),
             entry,
-            part,
-            disk: NoDebug(disk),
-            is_forgotten: AtomicBool::new(false),
+            store_dir: store_dir.clone(),
+            is_removed: AtomicBool::new(false),
             free_of: AtomicU64::new(0),
             damage: OnceLock::new(),
-            read_ahead_bytes: AtomicU64::new(0),
+            prefetched_bytes: OnceLock::new(),
         }
     }
 
-    /// Its number.
+    /// Its id.
     pub fn id(&self) -> PartId {
         self.entry.id
     }
 
-    /// What the manifest knows of it.
+    /// Its entry in the manifest.
     pub fn entry(&self) -> &PartEntry {
         &self.entry
     }
 
-    /// The times it holds.
+    /// The times it covers.
     pub fn time_range(&self) -> TimeRange {
         self.entry.time_range()
     }
 
-    /// The lowest sequence, and the first one behind the highest.
+    /// The sequences it covers.
     pub fn sequence_range(&self) -> Range<u64> {
         self.entry.sequence_range()
     }
 
-    /// The part itself.
-    pub fn part(&self) -> &Part {
+    /// The reader of its files.
+    pub fn part(&self) -> &P {
         &self.part
     }
 
-    /// Reads its index for those who ask next, once, and says how many bytes it took in memory.
-    pub(crate) fn read_ahead(&self) -> u64 {
-        let known = self.read_ahead_bytes.load(Ordering::Acquire);
-        if known > 0 {
-            return known;
-        }
-        let read = self.part.read_ahead();
-        if let Err(error) = &read {
-            self.report_damage(error);
-        }
-        // What cannot be read is not tried again.
-        let bytes = read.unwrap_or_default().max(1);
-        self.read_ahead_bytes.store(bytes, Ordering::Release);
-        bytes
-    }
-
-    /// Notes that a reader found the part damaged. It is put into quarantine by whoever works on parts next.
+    /// Notes that a reader found the part damaged, for [`super::Store::quarantine_damaged`].
     pub fn report_damage(&self, error: &PartError) {
-        // The disk may be the one that is ill: then another try may succeed, and nothing is said about the part.
+        // Other errors say nothing about the part: the disk may work again on the next attempt.
         if error.class() == ErrorClass::Corrupt {
             self.damage.get_or_init(|| error_chain(error));
         }
     }
 
-    /// What a reader found wrong with the part.
+    /// The first damage that a reader reported.
     pub fn damage(&self) -> Option<&str> {
         self.damage.get().map(String::as_str)
     }
 
-    /// Notes that it holds none of these records.
-    pub(crate) fn note_free_of(&self, hidden: &HiddenSequences) {
+    /// Notes that it holds none of these deleted records.
+    pub(super) fn note_free_of(&self, hidden: &HiddenSequences) {
         self.free_of.fetch_max(hidden.newest(), Ordering::AcqRel);
     }
 
-    /// True when it is known to hold none of these records.
-    pub(crate) fn is_free_of(&self, hidden: &HiddenSequences) -> bool {
-        self.is_free_of_tombstone(TombstoneId(hidden.newest()))
+    /// True when it is known to hold no record of this tombstone or an earlier one.
+    pub(super) fn is_free_of(&self, tombstone: TombstoneId) -> bool {
+        self.free_of.load(Ordering::Acquire) >= tombstone.0
     }
 
-    /// True when it is known to hold no record of a tombstone.
-    pub(crate) fn is_free_of_tombstone(&self, id: TombstoneId) -> bool {
-        self.free_of.load(Ordering::Acquire) >= id.0
-    }
-
-    /// Has the files removed as soon as nobody holds the part.
-    pub(crate) fn forget(&self) {
-        self.is_forgotten.store(true, Ordering::Release);
+    pub(super) fn delete_on_drop(&self) {
+        self.is_removed.store(true, Ordering::Release);
     }
 }
 
-impl Drop for LivePart {
+impl<P> Drop for LivePart<P> {
     fn drop(&mut self) {
-        if *self.is_forgotten.get_mut() {
-            let removed = self.disk.0.remove_dir_all(self.part.dir());
-            carry_on(removed, "the next start removes what no manifest names");
+        if *self.is_removed.get_mut() {
+            self.store_dir.remove_part(self.entry.id);
         }
     }
 }

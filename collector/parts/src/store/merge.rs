@@ -1,208 +1,225 @@
-//! Parts that are many become few, and deleted records leave them.
+//! Merges several parts into one: picks the inputs, lets the kind write the output, checks and commits it.
+//!
+//! A store runs one merge at a time. An input may be quarantined while the output is written; the output is then discarded.
 
-use super::removal::Removal;
-use super::{Durable, LivePart, PartStore, entry_of, lock};
+use super::work_memory::WorkMemory;
+use super::{Durable, LivePart, PartKind, Store, StoreDir, StoreError};
 use crate::hidden::HiddenSequences;
-use crate::manifest::{Edit, PartId};
-use crate::merge_plan::{Merge, MergeCandidate, MergeReason, MergeSettings, candidates, plan};
-use crate::part::{MergeFailure, Merged, PartSettings, merge_parts};
-use crate::store::StoreError;
+use crate::manifest::{Edit, PartEntry, PartId};
+use crate::merge_plan::{Merge, MergeCandidate, MergeReason, candidates, plan};
+use crate::part::{MergeFailure, WrittenPart};
 use basics::{Disk, ErrorClass, TenantId, Timestamp};
-use std::collections::BTreeSet;
-use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::cell::RefCell;
+use std::path::Path;
+use std::sync::Arc;
 
-/// How a call of [`PartStore::merge`] ended.
+/// How a call of [`Store::merge`] ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MergeOutcome {
     /// There is nothing to merge.
     Idle,
-    /// Parts became one. There may be more to merge.
+    /// Parts were merged. There may be more to merge.
     Merged(MergeReport),
-    /// A part was damaged. It is in quarantine, and the others are as before.
+    /// An input was damaged and is now in quarantine. The others are unchanged.
     Damaged {
-        /// Which one.
+        /// The input.
         part: PartId,
         /// What is wrong with it.
         reason: String,
     },
-    /// A part went or came into quarantine meanwhile. All else is as before.
+    /// An input was quarantined during the merge. Nothing else has changed.
     Overtaken,
-    /// The caller wished so. All is as before.
+    /// A merge is due but not urgent, and the memory budget has no room for it at the moment.
+    Postponed,
+    /// The caller asked to stop. Nothing has changed.
     Stopped,
 }
 
-/// What a merge did.
+/// What a merge did. In a store of series, records are samples.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MergeReport {
-    /// Whose records.
+    /// The tenant of the parts.
     pub tenant: TenantId,
-    /// Of which UTC day, counted from 1970-01-01.
+    /// Their UTC day, counted from 1970-01-01.
     pub day: i32,
-    /// How many parts became one.
+    /// The number of inputs.
     pub parts: u64,
-    /// The records that it has.
+    /// Records in the output.
     pub records: u64,
-    /// Records that were left out since they were deleted.
+    /// See [`MergedPart::left_out`].
     pub deleted: u64,
-    /// Bytes of files before.
+    /// Bytes of the inputs' files.
     pub bytes_before: u64,
-    /// Bytes of files after; none when all records were deleted.
+    /// Bytes of the output's files; 0 when all records were deleted.
     pub bytes_after: u64,
-    /// Why.
+    /// Why the parts were merged.
     pub reason: MergeReason,
 }
 
-/// A merge that has begun.
-struct Begun {
-    merge: Merge,
-    id: PartId,
-    inputs: Vec<Arc<LivePart>>,
-    hidden: Arc<HiddenSequences>,
-    disk: Arc<dyn Disk>,
-    dir: PathBuf,
+/// What [`PartKind::write_merged`] works on.
+pub struct MergeJob<'a, P> {
+    /// The disk to write to.
+    pub disk: &'a dyn Disk,
+    /// The new directory of the output.
+    pub dir: &'a Path,
+    /// The inputs, in the order of the merge policy.
+    pub inputs: &'a [Arc<LivePart<P>>],
+    /// The deleted records to leave out.
+    pub hidden: &'a HiddenSequences,
+    /// To be called often; the merge ends when it returns true.
+    pub is_stopped: &'a dyn Fn() -> bool,
 }
 
-impl PartStore {
-    /// Does the merge that is most pressing. Takes as long as its bytes take; seals and queries go on meanwhile, and
-    /// `is_stopped` is asked every now and then. After an error all is as before, and another try may succeed.
-    pub fn merge(
-        &self,
-        settings: MergeSettings,
-        now: Timestamp,
-        is_stopped: &dyn Fn() -> bool,
-    ) -> Result<MergeOutcome, StoreError> {
-        match self.next_removal(now, is_stopped)? {
-            Removal::Nothing => self.merge_picked(&|parts| plan(parts, settings, now).into_iter().next(), is_stopped),
-            Removal::Rewrite(merge) => {
-                let is_free = |parts: &[MergeCandidate]| parts.iter().any(|part| merge.parts.contains(&part.id));
-                self.merge_picked(&|parts| is_free(parts).then(|| merge.clone()), is_stopped)
-            }
-            Removal::Damaged(part, reason) => {
-                self.quarantine(part, &reason)?;
-                Ok(MergeOutcome::Damaged { part, reason })
-            }
-            Removal::Stopped => Ok(MergeOutcome::Stopped),
+/// The output of a merge, synced but not committed.
+#[derive(Debug)]
+pub struct MergedPart {
+    /// `None` when all records were left out.
+    pub written: Option<WrittenPart>,
+    /// Deleted records, or samples that a later one of the same series and time replaced.
+    pub left_out: u64,
+}
+
+/// A merge between its begin and its end.
+struct RunningMerge<P> {
+    merge: Merge,
+    output: PartId,
+    inputs: Vec<Arc<LivePart<P>>>,
+    hidden: Arc<HiddenSequences>,
+    dir: StoreDir,
+    memory: RefCell<WorkMemory>,
+}
+
+/// Chooses a merge among the candidates.
+type PickMerge<'a> = &'a dyn Fn(&[MergeCandidate]) -> Option<Merge>;
+
+impl<K: PartKind> Store<K> {
+    /// Runs the most urgent merge. Seals and queries continue meanwhile, and `is_stopped` is called often. An error changes
+    /// nothing, and a retry may succeed.
+    pub fn merge(&self, now: Timestamp, is_stopped: &dyn Fn() -> bool) -> Result<MergeOutcome, StoreError> {
+        match K::remove_deleted(self, now, is_stopped)? {
+            Some(outcome) => Ok(outcome),
+            None => self.merge_picked(&|parts| plan(parts, K::MERGE_POLICY, now).into_iter().next(), is_stopped),
         }
     }
 
     pub(super) fn merge_picked(
         &self,
-        pick: &dyn Fn(&[MergeCandidate]) -> Option<Merge>,
+        pick: PickMerge<'_>,
         is_stopped: &dyn Fn() -> bool,
     ) -> Result<MergeOutcome, StoreError> {
-        let Some(durable) = &self.durable else { return Ok(MergeOutcome::Idle) };
-        let Some(begun) = self.begin_merge(durable, pick) else { return Ok(MergeOutcome::Idle) };
-        self.learn_spellings();
-        let inputs: Vec<_> = begun.inputs.iter().map(|input| input.part()).collect();
-        let Begun { disk, dir, hidden, .. } = &begun;
-        let merged = merge_parts(&**disk, dir, &self.layout, &inputs, hidden, &self.merged_settings(), is_stopped);
-        self.end_merge(durable, &begun, merged)
+        let running = match self.begin_merge(pick) {
+            Ok(running) => running,
+            Err(outcome) => return Ok(outcome),
+        };
+        let RunningMerge { output, inputs, hidden, dir, memory, .. } = &running;
+        let is_stopped = &|| {
+            memory.borrow_mut().top_up();
+            is_stopped()
+        };
+        let job = MergeJob { disk: &*dir.disk, dir: &dir.part_dir(*output), inputs, hidden, is_stopped };
+        let outcome = self.end_merge(&running, K::write_merged(self, &job))?;
+        if let MergeOutcome::Damaged { part, reason } = &outcome {
+            self.quarantine(*part, reason)?;
+        }
+        Ok(outcome)
     }
 
-    /// As parts are merged; what tests make small stays small.
-    fn merged_settings(&self) -> PartSettings {
-        let PartSettings { group_records, group_text_bytes, kept_bytes, .. } = self.settings;
-        PartSettings { group_records, group_text_bytes, kept_bytes, ..PartSettings::MERGED }
-    }
-
-    fn begin_merge(
-        &self,
-        durable: &Mutex<Durable>,
-        pick: &dyn Fn(&[MergeCandidate]) -> Option<Merge>,
-    ) -> Option<Begun> {
-        let mut durable = lock(durable);
-        // A part whose index is damaged is answered from its records; a merge would put it into quarantine.
-        let damaged: BTreeSet<PartId> = self.damaged_indexes().into_iter().map(|(part, _)| part).collect();
-        let mut candidates = candidates(durable.manifest.state(), &durable.being_merged);
-        candidates.retain(|part| !damaged.contains(&part.id));
-        let merge = pick(&candidates)?;
+    /// The error says why no merge runs now.
+    fn begin_merge(&self, pick: PickMerge<'_>) -> Result<RunningMerge<K::Part>, MergeOutcome> {
+        let mut durable = self.durable().filter(|durable| durable.being_merged.is_empty()).ok_or(MergeOutcome::Idle)?;
+        // Queries can do without a damaged index, but a merge would quarantine its part.
+        let damaged = self.damaged_indexes();
+        let mut candidates = candidates(durable.manifest.state());
+        candidates.retain(|part| !damaged.iter().any(|(id, _)| *id == part.id));
+        let mut merge = pick(&candidates).ok_or(MergeOutcome::Idle)?;
         let (parts, hidden) = {
             let view = self.view();
-            let parts = view.parts.get(&merge.tenant).cloned().unwrap_or_default();
-            (parts, view.hidden.get(&merge.tenant).cloned().unwrap_or_default())
+            (view.parts_of(merge.tenant), view.hidden_of(merge.tenant))
         };
         let inputs = merge.parts.iter().map(|id| parts.iter().find(|part| part.id() == *id).cloned());
-        let inputs = inputs.collect::<Option<Vec<_>>>()?;
+        let mut inputs: Vec<_> = inputs.collect::<Option<_>>().ok_or(MergeOutcome::Idle)?;
+        let memory = self.reserve_for(&mut inputs);
+        merge.parts.truncate(inputs.len());
+        // The other reasons cannot wait: senders may keep the budget full for ever.
+        if merge.reason == MergeReason::Alike && !memory.is_complete() {
+            return Err(MergeOutcome::Postponed);
+        }
         durable.being_merged.extend(&merge.parts);
-        let id = durable.new_part_id();
-        Some(Begun { merge, id, inputs, hidden, disk: durable.disk.clone(), dir: durable.dir_of(id) })
+        let (output, dir) = (durable.new_part_id(), durable.dir.clone());
+        Ok(RunningMerge { merge, output, inputs, hidden, dir, memory: RefCell::new(memory) })
+    }
+
+    /// Reserves the memory for a merge. Drops inputs from the end, down to two, while it would need more than its share of the
+    /// budget. The rest are still neighbours in the order of the policy.
+    fn reserve_for(&self, inputs: &mut Vec<Arc<LivePart<K::Part>>>) -> WorkMemory {
+        loop {
+            let entries: Vec<&PartEntry> = inputs.iter().map(|input| input.entry()).collect();
+            let bytes = self.kind.merge_memory_bytes(&entries);
+            if inputs.len() <= 2 || bytes <= WorkMemory::bytes_max(self.budget.as_ref()) {
+                return WorkMemory::reserve(self.budget.as_ref(), bytes);
+            }
+            inputs.pop();
+        }
     }
 
     fn end_merge(
         &self,
-        durable: &Mutex<Durable>,
-        begun: &Begun,
-        merged: Result<Merged, MergeFailure>,
+        running: &RunningMerge<K::Part>,
+        merged: Result<MergedPart, MergeFailure>,
     ) -> Result<MergeOutcome, StoreError> {
-        let mut durable = lock(durable);
-        for part in &begun.merge.parts {
-            durable.being_merged.remove(part);
-        }
-        let committed = match merged {
-            Ok(merged) => self.commit_merge(&mut durable, begun, &merged),
+        let mut durable = self.durable().expect("only a store with a disk begins a merge");
+        durable.being_merged.clear();
+        let outcome = match merged {
+            Ok(merged) => self.commit_merge(&mut durable, running, &merged),
             Err(MergeFailure::Stopped) => Ok(MergeOutcome::Stopped),
             Err(MergeFailure::Output(error)) => Err(error.into()),
             Err(MergeFailure::Input { number, class, what }) => {
-                let part = begun.inputs[number].id();
+                let part = running.inputs[number].id();
                 match class {
                     ErrorClass::Corrupt => Ok(MergeOutcome::Damaged { part, reason: what }),
                     _ => Err(StoreError::Unread { part, what }),
                 }
             }
         };
-        // In doubt, the new part may be named after a restart: it stays, and the next start knows what it is.
-        let is_merged = matches!(committed, Ok(MergeOutcome::Merged(_)));
-        if !is_merged && !durable.manifest.is_in_doubt() {
-            durable.remove(begun.id);
+        if !matches!(outcome, Ok(MergeOutcome::Merged(_))) {
+            durable.discard(running.output);
         }
-        drop(durable);
-        match &committed {
-            Ok(MergeOutcome::Damaged { part, reason }) => self.quarantine(*part, reason)?,
-            // The files go when nobody holds them: this merge, or a snapshot that is older.
-            Ok(MergeOutcome::Merged(_)) => begun.inputs.iter().for_each(|input| input.forget()),
-            Ok(MergeOutcome::Idle | MergeOutcome::Overtaken | MergeOutcome::Stopped) | Err(_) => {}
-        }
-        committed
+        outcome
     }
 
-    fn commit_merge(&self, durable: &mut Durable, begun: &Begun, merged: &Merged) -> Result<MergeOutcome, StoreError> {
-        let state = durable.manifest.state();
-        let is_there = |id: &PartId| state.part(*id).is_some() && state.quarantine_of(*id).is_none();
-        if !begun.merge.parts.iter().all(is_there) {
+    fn commit_merge(
+        &self,
+        durable: &mut Durable,
+        running: &RunningMerge<K::Part>,
+        merged: &MergedPart,
+    ) -> Result<MergeOutcome, StoreError> {
+        let Merge { tenant, day, ref parts, reason, .. } = running.merge;
+        if !parts.iter().all(|id| durable.manifest.state().is_live(*id)) {
             return Ok(MergeOutcome::Overtaken);
         }
-        let entries = || begun.inputs.iter().map(|input| input.entry());
+        let inputs = || running.inputs.iter().map(|input| input.entry());
         let found = merged.written.as_ref().map_or(0, |written| written.records);
-        let expected = entries().map(|entry| entry.records).sum::<u64>().saturating_sub(merged.left_out);
+        let expected = inputs().map(|entry| entry.records).sum::<u64>().saturating_sub(merged.left_out);
         if found != expected {
-            return Err(StoreError::Miscounted { inputs: begun.inputs.len(), expected, found });
+            return Err(StoreError::Miscounted { inputs: parts.len(), expected, found });
         }
-        let entry_of = |written| entry_of(begun.id, begun.merge.tenant, begun.merge.day, written);
-        let entry = merged.written.as_ref().map(|written| Arc::new(entry_of(written)));
-        let mut edits: Vec<Edit> = begun.merge.parts.iter().map(|id| Edit::RemovePart(*id)).collect();
-        edits.extend(entry.iter().map(|entry| Edit::AddPart((**entry).clone())));
-        let parts_dir = &durable.parts_dir;
-        durable.disk.sync_dir(parts_dir).map_err(StoreError::disk("sync", parts_dir))?;
-        durable.manifest.commit(&edits)?;
+        let entry = merged.written.as_ref().map(|written| K::FORMAT.entry_of(running.output, tenant, day, written));
         let report = MergeReport {
-            tenant: begun.merge.tenant,
-            day: begun.merge.day,
-            parts: begun.inputs.len() as u64,
+            tenant,
+            day,
+            parts: parts.len() as u64,
             records: found,
             deleted: merged.left_out,
-            bytes_before: entries().map(|entry| entry.file_bytes()).sum(),
-            bytes_after: entry.as_ref().map_or(0, |entry| entry.file_bytes()),
-            reason: begun.merge.reason,
+            bytes_before: inputs().map(PartEntry::file_bytes).sum(),
+            bytes_after: entry.as_ref().map_or(0, PartEntry::file_bytes),
+            reason,
         };
-        let ids: BTreeSet<PartId> = begun.merge.parts.iter().copied().collect();
-        let part = entry.map(|entry| durable.live(entry, &self.layout));
-        part.iter().for_each(|part| part.note_free_of(&begun.hidden));
-        let mut view = self.view_mut();
-        view.state = durable.manifest.state().clone();
-        part.into_iter().for_each(|part| view.add(part));
-        // Whoever called holds them still, so no file goes under a lock.
-        drop(view.take(&ids));
+        let edits: Vec<Edit> = parts.iter().copied().map(Edit::RemovePart).chain(entry.map(Edit::AddPart)).collect();
+        // `running` still holds the inputs, so their files are not deleted under the lock.
+        self.commit(durable, &edits, &|view| {
+            let output = view.all_parts().filter(|part| part.id() == running.output);
+            output.for_each(|part| part.note_free_of(&running.hidden));
+        })?;
         Ok(MergeOutcome::Merged(report))
     }
 }

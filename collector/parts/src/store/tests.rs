@@ -1,9 +1,13 @@
+use super::records::{NANOS_PER_DAY, day_of};
 use super::*;
+use crate::batch::Batch;
 use crate::merge_plan::{Merge, MergeCandidate, MergeReason};
+use crate::part::{PART_READER_VERSION, PartSettings};
 use crate::tests::{Sample, attribute, batch, new_layout, read, sample, stream, text};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+use testkit::store_faults::{StoreWorkload, check_every_fault};
 
 pub(super) const DIR: &str = "/data/logs";
 pub(super) const TENANTS: [TenantId; 2] = [TenantId(0), TenantId(17)];
@@ -198,7 +202,7 @@ fn a_part_that_needs_a_later_program_is_named_and_not_read() {
     store.seal().unwrap();
     let known = store.snapshot(TENANTS[0]).parts()[0].entry().clone();
     let later = PartEntry { id: PartId(77), min_reader: PART_READER_VERSION + 1, ..known };
-    lock(store.durable.as_ref().unwrap()).manifest.commit(&[Edit::AddPart(later)]).unwrap();
+    store.durable().unwrap().manifest.commit(&[Edit::AddPart(later)]).unwrap();
     drop(store);
     let message = open(&disk).unwrap_err().to_string();
     assert!(message.contains("000000000000004d has format version 3"), "{message}");
@@ -210,50 +214,41 @@ pub(super) const FAULTS: [Fault; 6] =
 
 #[test]
 fn no_fault_at_any_call_loses_or_doubles_a_record() {
-    check_every_fault(&workload(), 0);
+    check_every_fault(&Workload(workload()), 0);
 }
 
 #[test]
 fn no_fault_at_any_call_of_a_merge_loses_or_doubles_a_record() {
-    check_every_fault(&merging_workload(), 4);
+    let before_merge = FaultyDisk::new(1);
+    Workload(merging_workload()[..4].to_vec()).run(&before_merge);
+    check_every_fault(&Workload(merging_workload()), before_merge.call_count());
 }
 
-/// At every call behind the first steps.
-fn check_every_fault(workload: &[Step], first_steps: usize) {
-    let (first, calls) = {
-        let disk = Arc::new(FaultyDisk::new(1));
-        let store = open(&disk).unwrap();
-        let mut requests = Vec::new();
-        workload[..first_steps].iter().for_each(|step| perform(&store, step, &mut requests));
-        let first = if first_steps == 0 { 0 } else { disk.call_count() };
-        workload[first_steps..].iter().for_each(|step| perform(&store, step, &mut requests));
-        (first, disk.calls())
-    };
-    for (call, kind) in calls.into_iter().enumerate().skip(first) {
-        for fault in FAULTS.into_iter().filter(|fault| fault.befalls(kind)) {
-            for unsynced in [Unsynced::Lost, Unsynced::ByLot] {
-                let disk = Arc::new(FaultyDisk::new(u64::try_from(call).unwrap()));
-                disk.fail_at(call, fault);
-                let mut requests = Vec::new();
-                // A start that fails is one that the operator hears of; nothing was taken yet.
-                if let Ok(store) = open(&disk) {
-                    workload.iter().for_each(|step| perform(&store, step, &mut requests));
-                    disk.fail_no_more();
-                    if !disk.is_stopped() {
-                        assert_eq!(all_sequences(&store), expected(&requests), "{fault:?} at {call}, while it runs");
-                    }
-                }
-                disk.fail_no_more();
-                disk.cut_power(unsynced);
-                disk.start_again();
-                let store = open(&disk).unwrap_or_else(|error| panic!("{fault:?} at {call}, {unsynced:?}: {error}"));
-                replay(&store, &requests);
-                assert_eq!(all_sequences(&store), expected(&requests), "{fault:?} at {call}, {unsynced:?}");
-                let bases: u64 = store.ledger_bases().iter().map(|(_, stored)| stored).sum();
-                assert_eq!(bases, store.part_stats().records, "{fault:?} at {call}, {unsynced:?}");
-                assert_eq!(part_dirs(&disk), store.part_stats().parts, "nothing is left over");
-            }
+struct Workload(Vec<Step>);
+
+impl StoreWorkload for Workload {
+    type Store = PartStore;
+    type Written = Vec<Request>;
+
+    fn run(&self, disk: &FaultyDisk) -> (Option<PartStore>, Vec<Request>) {
+        let (store, mut requests) = (open(&Arc::new(disk.clone())).ok(), Vec::new());
+        if let Some(store) = &store {
+            self.0.iter().for_each(|step| perform(store, step, &mut requests));
         }
+        (store, requests)
+    }
+
+    fn check_running(&self, store: &PartStore, requests: &Vec<Request>) {
+        assert_eq!(all_sequences(store), expected(requests));
+    }
+
+    fn check_restart(&self, disk: &FaultyDisk, requests: &Vec<Request>) {
+        let store = open(&Arc::new(disk.clone())).unwrap();
+        replay(&store, requests);
+        self.check_running(&store, requests);
+        let bases: u64 = store.ledger_bases().iter().map(|(_, stored)| stored).sum();
+        assert_eq!(bases, store.part_stats().records);
+        assert_eq!(part_dirs(disk), store.part_stats().parts, "nothing is left over");
     }
 }
 

@@ -9,7 +9,6 @@ use crate::{Cell, PipelineRequest, PipelineRows, SearchRequest, pipeline, search
 use basics::{Disk, TenantId, Timestamp};
 use model::{Record, RecordPosition, Severity, SpanId, Stream, TimeRange, TraceId, Value};
 use parts::MergeOutcome;
-use parts::merge_plan::MergeSettings;
 use signals::{NewRecords, PartSettings, RecordStore, Snapshot};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -138,7 +137,7 @@ fn make() -> FaultyDisk {
         store.seal().unwrap();
         if position == 9 {
             let now = NOW.saturating_add(DAY);
-            let merged = store.parts().merge(MergeSettings::default(), now, &|| false).unwrap();
+            let merged = store.parts().merge(now, &|| false).unwrap();
             assert!(matches!(merged, MergeOutcome::Merged(report) if report.parts == 8), "{merged:?}");
         }
     }

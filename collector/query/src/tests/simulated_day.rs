@@ -15,7 +15,7 @@ use evaluate::limits::OPEN_GROUPS_MAX;
 use tenants::Tenant;
 
 use basics::{Disk, Timestamp};
-use parts::merge_plan::{CLOSED_DAY_PARTS_MAX, MergeSettings, OPEN_DAY_PARTS_MAX, is_closed};
+use parts::merge_plan::{MergePolicy, is_closed};
 use parts::retention::RetentionSettings;
 use parts::{MergeOutcome, PartStats};
 use signals::{PartSettings, RecordStore};
@@ -123,7 +123,7 @@ impl Day {
                 asked.set(asked.get() + 1);
                 false
             };
-            match self.store.parts().merge(MergeSettings::default(), now, &while_it_merges).unwrap() {
+            match self.store.parts().merge(now, &while_it_merges).unwrap() {
                 MergeOutcome::Idle => return,
                 MergeOutcome::Merged(report) => {
                     self.most.merges += 1;
@@ -151,10 +151,13 @@ impl Day {
             snapshot.parts().iter().for_each(|part| *days.entry(part.entry().day).or_default() += 1);
             for (day, parts) in days {
                 if is_closed(day, now) {
-                    assert!(parts <= CLOSED_DAY_PARTS_MAX, "{parts} parts an hour after the day's end");
+                    assert!(
+                        parts <= MergePolicy::RECORDS.closed_day_parts_max,
+                        "{parts} parts an hour after the day's end"
+                    );
                     self.most.closed_day_parts = self.most.closed_day_parts.max(parts);
                 } else {
-                    assert!(parts <= OPEN_DAY_PARTS_MAX, "{parts} parts in an open day");
+                    assert!(parts <= MergePolicy::RECORDS.open_day_parts_max, "{parts} parts in an open day");
                     self.most.open_day_parts = self.most.open_day_parts.max(parts);
                 }
             }
@@ -176,7 +179,7 @@ impl Day {
         self.look_at_files();
         self.merge(now);
         let retention = RetentionSettings { keep: KEEP, bytes_max: None };
-        self.most.forgotten += self.store.parts().forget(retention, now).unwrap().aged;
+        self.most.forgotten += self.store.parts().expire(retention, now).unwrap().aged;
         held.into_iter().for_each(|(number, held)| held.check(&self.tenants[number].borrow()));
         self.look_at_days(now);
         self.ask(3, now);
@@ -214,7 +217,8 @@ fn a_day_of_20_tenants_answers_as_the_reference_does_and_stays_in_few_files() {
     println!("{records} records, {} answers, {most:?}", day.answers.get());
     assert!(records > 20_000 && day.answers.get() > 5_000 && most.merges > 150, "{records}, {most:?}");
     assert!(most.closed_day_parts > 1 && most.forgotten > 0, "{most:?}");
-    let parts_max = u64::from(TENANTS) * (OPEN_DAY_PARTS_MAX + CLOSED_DAY_PARTS_MAX) as u64;
+    let parts_max = u64::from(TENANTS)
+        * (MergePolicy::RECORDS.open_day_parts_max + MergePolicy::RECORDS.closed_day_parts_max) as u64;
     assert!(most.parts <= parts_max, "{most:?}");
     // Inputs of a merge stay until the snapshots that hold them are gone.
     assert!(most.files as u64 <= 2 * 2 * parts_max + 2, "{most:?}");

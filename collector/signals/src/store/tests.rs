@@ -1,3 +1,5 @@
+mod memory;
+
 use super::*;
 use basics::{MemoryBudget, Timestamp};
 use model::{DecodedRecords, Record, Severity, Stream, Value};

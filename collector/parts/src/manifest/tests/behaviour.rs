@@ -190,6 +190,32 @@ fn a_manifest_of_a_newer_program_is_refused_with_one_line() {
 }
 
 #[test]
+fn a_manifest_of_an_earlier_build_is_not_called_damaged() {
+    let mut earlier = b"ORMANIFS\x02\x00\x01\x00".to_vec();
+    earlier.resize(60, 0);
+    earlier.extend(crc32c::crc32c(&earlier).to_le_bytes());
+    earlier.resize(16_384, 0);
+    let (disk, path) = (FaultyDisk::new(0), Path::new(DIR).join("manifest"));
+    disk.put(&path, &earlier);
+    let opened = Manifest::open(Arc::new(disk.clone()), Path::new(DIR)).err();
+    for error in [opened.unwrap(), Manifest::read(&disk, Path::new(DIR)).unwrap_err()] {
+        assert!(error.to_string().starts_with("data/logs was written by an earlier build"), "{error}");
+        assert_eq!(error.class(), ErrorClass::Unavailable);
+    }
+    assert_eq!(disk.bytes_of(&path), earlier);
+}
+
+#[test]
+fn a_damaged_copy_is_reported_once_and_repaired() {
+    let disk = FaultyDisk::new(0);
+    assert_eq!(open(&disk).repair(), None);
+    disk.flip(&Path::new(DIR).join("manifest"), 33, 1);
+    let repair = open(&disk).repair().map(str::to_owned).unwrap();
+    assert!(repair.starts_with("data/logs/manifest is damaged: at byte 0, the checksum is"), "{repair}");
+    assert_eq!(open(&disk).repair(), None);
+}
+
+#[test]
 fn a_state_that_a_reader_holds_does_not_change() {
     let mut manifest = open(&FaultyDisk::new(0));
     manifest.commit(&[add(1)]).unwrap();

@@ -1,12 +1,14 @@
 //! Days of 20 tenants, seals every 10 minutes and by size, 5 % of the records late.
 
-use super::super::{CLOSED_DAY_PARTS_MAX, MergeCandidate, MergeSettings, OPEN_DAY_PARTS_MAX, is_closed, plan};
+use super::super::{MergeCandidate, MergePolicy, is_closed, plan};
 use super::{DAY, NANOS_PER_HOUR};
 use crate::manifest::PartId;
 use basics::{MIB, TenantId, Timestamp};
 use std::collections::BTreeMap;
 use testkit::faulty_disk::Chance;
 
+const CLOSED_DAY_PARTS_MAX: usize = MergePolicy::RECORDS.closed_day_parts_max;
+const OPEN_DAY_PARTS_MAX: usize = MergePolicy::RECORDS.open_day_parts_max;
 const TENANTS: u32 = 20;
 const HEAD_BYTES: u64 = 128 * MIB;
 const RECORD_BYTES: u64 = 390;
@@ -53,7 +55,14 @@ impl World {
     fn add(&mut self, tenant: TenantId, day: i32, bytes: u64, now: Timestamp) {
         let records = (bytes / RECORD_BYTES).max(1);
         let raw_bytes = records * RECORD_BYTES;
-        let candidate = MergeCandidate { id: PartId(self.next_id), tenant, day, time_min: now, raw_bytes };
+        let candidate = MergeCandidate {
+            id: PartId(self.next_id),
+            tenant,
+            day,
+            time_min: now,
+            sequence_min: self.next_id,
+            raw_bytes,
+        };
         self.next_id += 1;
         self.parts.push(Part { candidate, records, rewrites: 0, rewrites_max: 0 });
         self.outcome.raw_bytes += raw_bytes;
@@ -77,7 +86,7 @@ impl World {
     /// The merge that is most pressing; `false` when there is none.
     fn merge(&mut self, now: Timestamp) -> bool {
         let candidates: Vec<MergeCandidate> = self.parts.iter().map(|part| part.candidate).collect();
-        let Some(merge) = plan(&candidates, MergeSettings::default(), now).into_iter().next() else { return false };
+        let Some(merge) = plan(&candidates, MergePolicy::RECORDS, now).into_iter().next() else { return false };
         let is_merged = |part: &Part| merge.parts.contains(&part.candidate.id);
         let (lot, rest): (Vec<Part>, Vec<Part>) = std::mem::take(&mut self.parts).into_iter().partition(is_merged);
         self.parts = rest;

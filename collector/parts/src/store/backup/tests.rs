@@ -1,10 +1,9 @@
 use super::*;
 use crate::manifest::PartId;
-use crate::merge_plan::MergeSettings;
 use crate::store::DeletedRecords;
 use crate::store::tests::{DAY, DIR, Request, Step, TENANTS, all_sequences, expected, merge_all, open, perform};
 use crate::tests::new_layout;
-use crate::{PartSettings, StoreCheck};
+use crate::{PartSettings, PartStore, StoreCheck};
 use basics::{TenantId, Timestamp};
 use std::sync::Arc;
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
@@ -47,7 +46,7 @@ fn a_copy_holds_all_parts_and_outlives_what_becomes_of_the_store() {
     // The store goes on: parts are merged, deleted records removed, everything forgotten in the end.
     merge_all(&store).unwrap();
     let later = Timestamp(900 * DAY);
-    while store.merge(MergeSettings::default(), later, &|| false).unwrap() != crate::MergeOutcome::Idle {}
+    while store.merge(later, &|| false).unwrap() != crate::MergeOutcome::Idle {}
     drop(store);
     disk.remove_dir_all(Path::new(DIR)).unwrap();
     let copy = open_copy(&disk);

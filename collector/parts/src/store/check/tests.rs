@@ -1,5 +1,6 @@
 use super::*;
 use crate::store::tests::{DIR, Request, Step, TENANTS, open, perform};
+use crate::store::{PARTS_DIR, dir_name};
 use crate::tests::new_layout;
 use basics::OpenMode;
 use testkit::faulty_disk::{Fault, FaultyDisk};

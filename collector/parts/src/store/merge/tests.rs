@@ -1,4 +1,5 @@
 use super::*;
+use crate::store::PartStore;
 use crate::store::tests::{
     DAY, Request, Step, TENANTS, all_sequences, append, expected, first_several, merge_all, open, part_dirs, perform,
     sequences,
@@ -43,9 +44,9 @@ fn a_merge_is_made_when_the_plan_says_so() {
     let disk = Arc::new(FaultyDisk::new(1));
     let (store, requests) = store_of_parts(&disk, 13);
     let now = Timestamp(3 * DAY);
-    let outcome = store.merge(MergeSettings::default(), now, &|| false).unwrap();
+    let outcome = store.merge(now, &|| false).unwrap();
     assert!(matches!(outcome, MergeOutcome::Merged(_)), "{outcome:?}");
-    while store.merge(MergeSettings::default(), now, &|| false).unwrap() != MergeOutcome::Idle {}
+    while store.merge(now, &|| false).unwrap() != MergeOutcome::Idle {}
     assert!(store.part_stats().parts <= 12);
     assert_eq!(all_sequences(&store), expected(&requests));
 }
@@ -142,6 +143,18 @@ fn a_part_that_comes_into_quarantine_while_it_is_merged_is_not_merged() {
     assert_eq!(outcome.unwrap(), MergeOutcome::Overtaken);
     assert_eq!((store.part_stats().parts, store.part_stats().quarantined, part_dirs(&disk)), (2, 1, 2));
     assert_eq!(sequences(&store, TENANTS[0]), [3, 4, 5]);
+}
+
+#[test]
+fn no_second_merge_begins_while_one_runs() {
+    let disk = Arc::new(FaultyDisk::new(1));
+    let (store, requests) = store_of_parts(&disk, 2);
+    let outcome = store.merge_picked(&first_several, &|| {
+        assert_eq!(store.merge_picked(&first_several, &|| false).unwrap(), MergeOutcome::Idle);
+        false
+    });
+    assert!(matches!(outcome, Ok(MergeOutcome::Merged(_))), "{outcome:?}");
+    assert_eq!(all_sequences(&store), expected(&requests));
 }
 
 #[test]

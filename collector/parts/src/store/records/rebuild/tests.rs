@@ -6,6 +6,7 @@ use crate::store::tests::{
     DIR, FAULTS, Request, Step, TENANTS, all_sequences, expected, merge_all, open, part_dirs, perform,
 };
 use crate::tests::new_layout;
+use basics::carry_on;
 use std::path::PathBuf;
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 

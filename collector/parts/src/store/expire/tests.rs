@@ -1,9 +1,8 @@
-use crate::merge_plan::MergeSettings;
 use crate::retention::RetentionSettings;
 use crate::store::tests::{
     DAY, FAULTS, Request, Step, TENANTS, first_several, merge_all, open, part_dirs, perform, sequences,
 };
-use crate::store::{ForgetReport, MergeOutcome, PartStore, StoreError};
+use crate::store::{ExpiryReport, MergeOutcome, PartStore, StoreError};
 use basics::{TenantId, Timestamp};
 use std::cell::Cell;
 use std::sync::Arc;
@@ -30,12 +29,12 @@ fn parts_that_are_too_old_go_with_their_files() {
     let disk = Arc::new(FaultyDisk::new(1));
     let store = store_of_days(&disk, 4);
     let before = store.part_stats().file_bytes;
-    let report = store.forget(ONE_DAY, Timestamp(3 * DAY + 1)).unwrap();
+    let report = store.expire(ONE_DAY, Timestamp(3 * DAY + 1)).unwrap();
     let freed = before - store.part_stats().file_bytes;
-    assert_eq!(report, ForgetReport { aged: 2, records: 2, file_bytes: freed, ..ForgetReport::default() });
+    assert_eq!(report, ExpiryReport { aged: 2, records: 2, file_bytes: freed, ..ExpiryReport::default() });
     assert_eq!((sequences(&store, TENANT), part_dirs(&disk)), (vec![2, 3], 2));
     assert_eq!(store.ledger_bases(), [(TENANT, 4)], "what was stored was stored");
-    assert_eq!(store.forget(ONE_DAY, Timestamp(3 * DAY + 1)).unwrap(), ForgetReport::default());
+    assert_eq!(store.expire(ONE_DAY, Timestamp(3 * DAY + 1)).unwrap(), ExpiryReport::default());
     drop(store);
     assert_eq!(sequences(&open(&disk).unwrap(), TENANT), [2, 3]);
 }
@@ -46,7 +45,7 @@ fn with_too_many_bytes_the_oldest_parts_go() {
     let store = store_of_days(&disk, 4);
     let two = store.part_stats().file_bytes / 2 + 10;
     let settings = RetentionSettings { keep: Duration::from_secs(86_400 * 365), bytes_max: Some(two) };
-    assert_eq!(store.forget(settings, Timestamp(4 * DAY)).unwrap().surplus, 2);
+    assert_eq!(store.expire(settings, Timestamp(4 * DAY)).unwrap().surplus, 2);
     assert_eq!(sequences(&store, TENANT), [2, 3]);
 }
 
@@ -55,7 +54,7 @@ fn a_snapshot_reads_on_and_its_files_go_with_it() {
     let disk = Arc::new(FaultyDisk::new(1));
     let store = store_of_days(&disk, 3);
     let (first, second) = (store.snapshot(TENANT), store.snapshot(TENANT));
-    store.forget(ONE_DAY, Timestamp(9 * DAY)).unwrap();
+    store.expire(ONE_DAY, Timestamp(9 * DAY)).unwrap();
     assert_eq!((store.snapshot(TENANT).parts().len(), part_dirs(&disk)), (0, 3));
     for snapshot in [first, second] {
         assert_eq!(snapshot.parts().len(), 3);
@@ -73,9 +72,9 @@ fn a_part_in_quarantine_stays_and_its_bytes_count() {
     store.quarantine(id, "for this test").unwrap();
     let two = store.part_stats().file_bytes / 2 + 10;
     let settings = RetentionSettings { keep: Duration::from_secs(86_400 * 365), bytes_max: Some(two) };
-    assert_eq!(store.forget(settings, Timestamp(4 * DAY)).unwrap().surplus, 2);
+    assert_eq!(store.expire(settings, Timestamp(4 * DAY)).unwrap().surplus, 2);
     assert_eq!(sequences(&store, TENANT), [3]);
-    store.forget(ONE_DAY, Timestamp(99 * DAY)).unwrap();
+    store.expire(ONE_DAY, Timestamp(99 * DAY)).unwrap();
     assert_eq!((store.part_stats().parts, store.part_stats().quarantined, part_dirs(&disk)), (1, 1, 1));
 }
 
@@ -90,28 +89,28 @@ fn a_part_that_is_being_merged_goes_afterwards_and_does_not_come_back() {
     }
     let report = Cell::new(None);
     let merged = store.merge_picked(&first_several, &|| {
-        report.set(Some(store.forget(ONE_DAY, Timestamp(3 * DAY)).unwrap()));
+        report.set(Some(store.expire(ONE_DAY, Timestamp(3 * DAY)).unwrap()));
         false
     });
     assert!(matches!(merged, Ok(MergeOutcome::Merged(_))), "{merged:?}");
-    assert_eq!(report.get(), Some(ForgetReport { waiting: 2, ..ForgetReport::default() }));
+    assert_eq!(report.get(), Some(ExpiryReport { waiting: 2, ..ExpiryReport::default() }));
     assert_eq!(sequences(&store, TENANT), [0, 1, 2]);
-    assert_eq!(store.forget(ONE_DAY, Timestamp(3 * DAY)).unwrap().aged, 1);
+    assert_eq!(store.expire(ONE_DAY, Timestamp(3 * DAY)).unwrap().aged, 1);
     assert_eq!((sequences(&store, TENANT), part_dirs(&disk)), (vec![2], 1));
 }
 
 #[test]
 fn a_store_in_memory_forgets_nothing() {
     let store = PartStore::in_memory(crate::tests::new_layout());
-    assert_eq!(store.forget(ONE_DAY, Timestamp(9 * DAY)).unwrap(), ForgetReport::default());
-    let merged = store.merge(MergeSettings::default(), Timestamp(9 * DAY), &|| false);
+    assert_eq!(store.expire(ONE_DAY, Timestamp(9 * DAY)).unwrap(), ExpiryReport::default());
+    let merged = store.merge(Timestamp(9 * DAY), &|| false);
     assert_eq!(merged.unwrap(), MergeOutcome::Idle);
 }
 
 /// Two parts of a day are merged, then an older day goes.
 fn work(store: &PartStore) -> Result<(), StoreError> {
     merge_all(store)?;
-    store.forget(ONE_DAY, Timestamp(4 * DAY)).map(drop)
+    store.expire(ONE_DAY, Timestamp(4 * DAY)).map(drop)
 }
 
 /// Three parts: one of an old day, two of another one.

@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::manifest::ManifestError;
-use crate::merge_plan::MergeSettings;
 use crate::store::MergeOutcome;
 use crate::store::tests::{
     DAY, DIR, FAULTS, Request, TENANTS, append, first_several, open, part_dirs, replay, sequences,
@@ -95,14 +94,8 @@ fn twice(work: impl Fn() -> Result<(), StoreError>) {
 
 fn remove_all(store: &PartStore) -> Result<(), StoreError> {
     // The plan would merge, too; here only what was deleted is looked for.
-    loop {
-        match store.next_removal(LATER, &|| false)? {
-            crate::store::removal::Removal::Rewrite(merge) => {
-                store.merge_picked(&|_| Some(merge.clone()), &|| false)?;
-            }
-            _ => return Ok(()),
-        }
-    }
+    while let Some(MergeOutcome::Merged(_)) = store.remove_deleted(LATER, &|| false)? {}
+    Ok(())
 }
 
 fn delete(store: &PartStore, tenant: TenantId, sequences: Vec<u64>) -> Result<u64, StoreError> {
@@ -219,7 +212,7 @@ fn a_merge_that_began_before_a_delete_does_not_bring_its_records_back() {
     let merged = store.merge_picked(&first_several, &|| {
         if !is_done.replace(true) {
             delete(&store, TENANTS[0], vec![1]).unwrap();
-            assert!(matches!(store.next_removal(LATER, &|| true), Ok(crate::store::removal::Removal::Stopped)));
+            assert_eq!(store.remove_deleted(LATER, &|| true).unwrap(), Some(MergeOutcome::Stopped));
         }
         false
     });
@@ -237,7 +230,7 @@ fn a_removal_waits_a_minute_and_takes_what_was_deleted_meanwhile_with_it() {
     deeds.push(Deed::Seal);
     perform_all(&store, &mut Model::default(), &deeds);
     delete(&store, TENANTS[0], vec![0]).unwrap();
-    let merge = |seconds| store.merge(MergeSettings::default(), Timestamp::from_seconds(seconds), &|| false).unwrap();
+    let merge = |seconds| store.merge(Timestamp::from_seconds(seconds), &|| false).unwrap();
     assert_eq!(merge(59), MergeOutcome::Idle);
     delete(&store, TENANTS[0], vec![1]).unwrap();
     let MergeOutcome::Merged(report) = merge(61) else { panic!("it is due") };
@@ -275,7 +268,7 @@ fn a_part_in_quarantine_keeps_the_tombstone_that_hides_its_records() {
     delete(&store, TENANTS[0], vec![1]).unwrap();
     let part = store.snapshot(TENANTS[0]).parts()[0].clone();
     disk.flip(&part.part().dir().join("records.parquet"), 40, 3);
-    let outcome = store.merge(MergeSettings::default(), LATER, &|| false).unwrap();
+    let outcome = store.merge(LATER, &|| false).unwrap();
     assert!(matches!(outcome, MergeOutcome::Damaged { .. }), "{outcome:?}");
     assert_eq!(store.part_stats().quarantined, 1);
     remove_all(&store).unwrap();
@@ -316,7 +309,7 @@ fn a_damaged_tombstone_stops_the_start_and_is_named() {
     assert!(error.to_string().contains("tombstones/0000000000000001"), "{error}");
     let shared: Arc<dyn Disk> = disk.clone();
     let check = || crate::StoreCheck::run(&shared, Path::new(DIR), crate::tests::new_layout()).unwrap().unwrap();
-    assert!(!check().is_sound() && check().damaged_tombstones.len() == 1, "{:?}", check());
+    assert!(!check().is_sound() && check().damaged_side_files.len() == 1, "{:?}", check());
     disk.put(&path, &whole);
     assert!(check().is_sound());
     open(&disk).unwrap();

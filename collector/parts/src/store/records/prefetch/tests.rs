@@ -45,12 +45,12 @@ fn what_was_read_ahead_is_not_read_again() {
     drop(three_parts(&disk));
     let store = open(&disk).unwrap();
     assert!(read_for_a_word(&parts(&store)[0]) > 0, "a start reads no more than it needs");
-    store.read_ahead(&|| true);
+    store.prefetch(&|| true);
     assert!(read_for_a_word(&parts(&store)[1]) > 0, "it was stopped");
-    store.read_ahead(&|| false);
+    store.prefetch(&|| false);
     assert_eq!(parts(&store).iter().map(|part| read_for_a_word(part)).sum::<u64>(), 0);
     let before = BytesRead::of_this_thread();
-    store.read_ahead(&|| false);
+    store.prefetch(&|| false);
     assert_eq!(BytesRead::of_this_thread().since(before), BytesRead::default(), "once is enough");
 }
 
@@ -58,11 +58,11 @@ fn what_was_read_ahead_is_not_read_again() {
 fn the_newest_are_read_ahead_where_not_all_have_room() {
     let disk = Arc::new(FaultyDisk::new(1));
     drop(three_parts(&disk));
-    let taken: Vec<u64> = parts(&open(&disk).unwrap()).iter().map(|part| part.read_ahead()).collect();
+    let taken: Vec<u64> = parts(&open(&disk).unwrap()).iter().map(|part| part.prefetch()).collect();
     // Room for the newest two, and not for the index of the third.
     let settings = PartSettings { kept_bytes: (taken[1] + taken[2]) * 8 / 7 + 16, ..PartSettings::SEALED };
     let store = PartStore::open(disk, Path::new(DIR), new_layout(), settings).unwrap();
-    store.read_ahead(&|| false);
+    store.prefetch(&|| false);
     // The newest first: what is read of the third takes the room of others.
     let read: Vec<bool> = parts(&store).iter().rev().map(|part| read_for_a_word(part) == 0).collect();
     assert_eq!(read, [true, true, false]);
@@ -76,7 +76,7 @@ fn a_part_whose_footer_is_damaged_is_reported() {
     let path = parts(&store)[2].part().dir().join("records.parquet");
     let end = disk.bytes_of(&path).len() - 12;
     disk.flip(&path, u64::try_from(end).unwrap(), 1);
-    store.read_ahead(&|| false);
+    store.prefetch(&|| false);
     let damaged: Vec<bool> = parts(&store).iter().map(|part| part.damage().is_some()).collect();
     assert_eq!(damaged, [false, false, true]);
 }

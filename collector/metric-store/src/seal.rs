@@ -1,0 +1,177 @@
+//! Writes a frozen head as parts: one for each tenant and day, with the series sorted by their labels.
+
+use crate::head::Slot;
+use basics::{Disk, TenantId};
+use model::{LabelSet, Samples};
+use parts::series::{LabelTexts, SeriesSettings, SeriesWriter, WrittenSeries, compare_labels};
+use parts::{PartError, SealWriter, StoreError};
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, HashMap};
+use std::hash::{BuildHasherDefault, Hasher};
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+
+const MILLIS_PER_DAY: i64 = 86_400_000;
+
+/// A series of the head: its slot, and its birth, which tells whether the slot was reused.
+pub(crate) struct Ordered {
+    place: u32,
+    birth: u32,
+}
+
+/// Writes the samples of all slots, which came from `positions` of the write-ahead log. Updates `order`, the sorted series of the
+/// previous seal.
+pub(crate) fn write_slots(
+    slots: &[Slot],
+    order: &mut Vec<Ordered>,
+    positions: &Range<u64>,
+    settings: SeriesSettings,
+    out: &mut SealWriter<'_>,
+) -> Result<(), StoreError> {
+    *order = in_order(slots, std::mem::take(order));
+    let mut tenants: BTreeMap<TenantId, Vec<&Slot>> = BTreeMap::new();
+    for slot in order.iter().map(|ordered| &slots[ordered.place as usize]).filter(|slot| slot.open.is_some()) {
+        tenants.entry(slot.tenant).or_default().push(slot);
+    }
+    for (tenant, series) in tenants {
+        for day in days(&series) {
+            out.write_part(tenant, day, &mut |disk, dir| {
+                let written = write_day(disk, dir, &series, day, settings)?;
+                Ok(written.map(|written| written.into_part(positions.clone())))
+            })?;
+        }
+    }
+    Ok(())
+}
+
+fn write_day(
+    disk: &dyn Disk,
+    dir: &Path,
+    series: &[&Slot],
+    day: i32,
+    settings: SeriesSettings,
+) -> Result<Option<WrittenSeries>, PartError> {
+    let mut writer = SeriesWriter::create(disk, dir, settings)?;
+    let (mut texts, mut labels, mut samples) = (TextNumbers::default(), Vec::new(), Samples::default());
+    let start = i64::from(day) * MILLIS_PER_DAY;
+    for slot in series {
+        let Some(open) = &slot.open else { continue };
+        if open.most_ms < start || open.least_ms >= start + MILLIS_PER_DAY {
+            continue;
+        }
+        samples.clear();
+        open.unpack(&mut samples.times_ms, &mut samples.values);
+        let from = samples.times_ms.partition_point(|time_ms| *time_ms < start);
+        let to = samples.times_ms.partition_point(|time_ms| *time_ms < start + MILLIS_PER_DAY);
+        if from < to {
+            labels.clear();
+            texts.number(writer.texts(), &slot.labels, &mut labels);
+            writer.push(&labels, &samples.times_ms[from..to], &samples.values[from..to])?;
+        }
+    }
+    writer.finish(disk)
+}
+
+/// Sorts the series as a part stores them. Only new series are sorted into `order`, the result of the previous seal: comparing all
+/// labels again would cost as much as packing the samples.
+fn in_order(slots: &[Slot], order: Vec<Ordered>) -> Vec<Ordered> {
+    let mut is_known = vec![false; slots.len()];
+    let mut known = order;
+    known.retain(|ordered| {
+        let is_same =
+            slots.get(ordered.place as usize).is_some_and(|slot| slot.birth == ordered.birth && !slot.is_free);
+        if is_same {
+            is_known[ordered.place as usize] = true;
+        }
+        is_same
+    });
+    let new = (0u32..).zip(slots).zip(&is_known).filter(|((_, slot), is_known)| !**is_known && slot.open.is_some());
+    let mut new: Vec<Ordered> = new.map(|((place, slot), _)| Ordered { place, birth: slot.birth }).collect();
+    let compare = |one: &Ordered, other: &Ordered| {
+        let (one, other) = (&slots[one.place as usize], &slots[other.place as usize]);
+        one.tenant.cmp(&other.tenant).then_with(|| compare_labels(&one.labels, &other.labels))
+    };
+    if new.is_empty() {
+        return known;
+    }
+    new.sort_unstable_by(compare);
+    let mut all = Vec::with_capacity(known.len() + new.len());
+    let mut known = known.into_iter().peekable();
+    for new in new {
+        while let Some(earlier) = known.next_if(|known| compare(known, &new) == Ordering::Less) {
+            all.push(earlier);
+        }
+        all.push(new);
+    }
+    all.extend(known);
+    all
+}
+
+/// The days that the series have samples of.
+fn days(series: &[&Slot]) -> Vec<i32> {
+    let mut days: Vec<i32> = Vec::new();
+    let mut times: Vec<i64> = Vec::new();
+    for open in series.iter().filter_map(|slot| slot.open.as_deref()) {
+        let (first, last) = (day_of(open.least_ms), day_of(open.most_ms));
+        match last - first {
+            0 => add(&mut days, first),
+            1 => {
+                add(&mut days, first);
+                add(&mut days, last);
+            }
+            // The days between two distant samples may have none.
+            _ => {
+                times.clear();
+                open.unpack(&mut times, &mut Vec::new());
+                times.iter().for_each(|time_ms| add(&mut days, day_of(*time_ms)));
+            }
+        }
+    }
+    days.sort_unstable();
+    days
+}
+
+fn add(days: &mut Vec<i32>, day: i32) {
+    if !days.contains(&day) {
+        days.push(day);
+    }
+}
+
+fn day_of(time_ms: i64) -> i32 {
+    let day = time_ms.div_euclid(MILLIS_PER_DAY);
+    i32::try_from(day).unwrap_or(if day < 0 { i32::MIN } else { i32::MAX })
+}
+
+/// The numbers of label texts, by address. The head interns them, so equal texts have one address.
+#[derive(Default)]
+struct TextNumbers(HashMap<usize, u32, BuildHasherDefault<AddressHasher>>);
+
+impl TextNumbers {
+    fn number(&mut self, texts: &mut LabelTexts, labels: &LabelSet, numbers: &mut Vec<(u32, u32)>) {
+        let mut number = |text: &Arc<str>| *self.0.entry(text.as_ptr().addr()).or_insert_with(|| texts.number(text));
+        numbers.extend(labels.iter().map(|(name, value)| (number(name), number(value))));
+    }
+}
+
+/// One multiplication spreads addresses well.
+#[derive(Default)]
+struct AddressHasher(u64);
+
+impl Hasher for AddressHasher {
+    fn write(&mut self, bytes: &[u8]) {
+        bytes.iter().for_each(|byte| self.write_u64(u64::from(*byte)));
+    }
+
+    fn write_usize(&mut self, address: usize) {
+        self.write_u64(address as u64);
+    }
+
+    fn write_u64(&mut self, number: u64) {
+        self.0 = (self.0 ^ number).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    }
+
+    fn finish(&self) -> u64 {
+        self.0 ^ self.0 >> 32
+    }
+}

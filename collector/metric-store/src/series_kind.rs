@@ -1,0 +1,125 @@
+//! Series as a kind of part: connects the head and the series format to the life cycle in `parts`.
+//!
+//! The sequences of a part are the positions of the write-ahead log that its samples came from. They order the parts by arrival.
+
+use crate::head::Head;
+use crate::limits::{WRITE_BYTES_PER_SAMPLE, WRITE_BYTES_PER_SERIES};
+use crate::newest_file;
+use crate::seal::{Ordered, write_slots};
+use crate::store::MetricStoreSettings;
+use basics::{Disk, error_chain};
+use parts::manifest::{ManifestState, PartEntry};
+use parts::merge_plan::MergePolicy;
+use parts::series::{LabelHash, SERIES_FORMAT, SeriesPart, SeriesSettings, SeriesShelf, merge_series};
+use parts::{
+    FrozenHead, MergeFailure, MergeJob, MergedPart, PartError, PartFiles, PartFormat, PartKind, SealWriter, Store,
+    StoreCheck, StoreError,
+};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The memory for sorting one series of a head and numbering the texts of its labels.
+const SORT_BYTES_PER_SERIES: u64 = 64;
+/// A stored index takes this many times its size once it is decoded.
+const INDEX_EXPANSION: u64 = 24;
+
+/// A part with series that is in use.
+pub(crate) type LiveSeriesPart = parts::LivePart<SeriesPart>;
+
+/// The [`PartKind`] of metrics.
+pub(crate) struct SeriesKind {
+    settings: SeriesSettings,
+    shelf: Arc<SeriesShelf>,
+    /// The sorted series of the previous seal.
+    order: Mutex<Vec<Ordered>>,
+}
+
+impl SeriesKind {
+    pub(crate) fn new(disk: Arc<dyn Disk>, settings: MetricStoreSettings, hash: LabelHash) -> SeriesKind {
+        let shelf = Arc::new(SeriesShelf::new(disk, settings.kept_bytes, hash));
+        SeriesKind { settings: settings.parts, shelf, order: Mutex::default() }
+    }
+
+    /// The memory for writing one row group of a part with this many samples and series.
+    fn group_bytes(&self, samples: u64, series: u64) -> u64 {
+        let group_samples = samples.min(self.settings.group_samples as u64);
+        group_samples * WRITE_BYTES_PER_SAMPLE + series * group_samples / samples.max(1) * WRITE_BYTES_PER_SERIES
+    }
+}
+
+impl PartKind for SeriesKind {
+    type Head = Head;
+    /// The content of the file of newest values.
+    type Checkpoint = Vec<u8>;
+    type Part = SeriesPart;
+
+    const FORMAT: PartFormat = SERIES_FORMAT;
+    const MERGE_POLICY: MergePolicy = MergePolicy::SERIES;
+
+    fn open_part(&self, _disk: &Arc<dyn Disk>, dir: PathBuf, files: PartFiles) -> SeriesPart {
+        self.shelf.part(dir, files)
+    }
+
+    fn verify(part: &LiveSeriesPart) -> Result<Option<String>, PartError> {
+        let (samples, expected) = (part.part().verify()?, part.entry().records);
+        Ok((samples != expected).then(|| format!("it holds {samples} samples where the manifest says {expected}")))
+    }
+
+    fn seal_memory_bytes(&self, head: &Head) -> u64 {
+        let head = head.stats();
+        self.group_bytes(head.samples, head.series) + head.series * SORT_BYTES_PER_SERIES
+    }
+
+    fn write_head(store: &Store<Self>, frozen: &FrozenHead<Self>, out: &mut SealWriter<'_>) -> Result<(), StoreError> {
+        let (kind, positions) = (store.kind(), store.sealed()..frozen.next);
+        let mut order = kind.order.lock().unwrap_or_else(PoisonError::into_inner);
+        frozen.head.with_slots(|slots| write_slots(slots, &mut order, &positions, kind.settings, out))?;
+        let (disk, dir) = out.store_dir();
+        newest_file::write(disk, dir, frozen.next, &frozen.checkpoint)
+    }
+
+    fn merge_memory_bytes(&self, inputs: &[&PartEntry]) -> u64 {
+        // Each input holds one page and the index of one row group. The manifest does not count series, but that index grows with them.
+        let index_bytes = |part: &&PartEntry| {
+            let index = part.files.iter().find(|file| file.kind == SERIES_FORMAT.index_file.0);
+            index.map_or(0, |file| file.bytes) / u64::from(part.row_groups.max(1))
+        };
+        let page_bytes =
+            |part: &&PartEntry| part.records.min(self.settings.page_samples as u64) * WRITE_BYTES_PER_SAMPLE;
+        let input_bytes: u64 = inputs.iter().map(|part| index_bytes(part) * INDEX_EXPANSION + page_bytes(part)).sum();
+        input_bytes + self.group_bytes(inputs.iter().map(|part| part.records).sum(), 0)
+    }
+
+    fn write_merged(store: &Store<Self>, job: &MergeJob<'_, SeriesPart>) -> Result<MergedPart, MergeFailure> {
+        let inputs: Vec<&SeriesPart> = job.inputs.iter().map(|input| input.part()).collect();
+        let merged = merge_series(job.disk, job.dir, &inputs, store.kind().settings, job.is_stopped)?;
+        let positions = job.inputs.iter().map(|input| input.sequence_range());
+        let positions = positions.reduce(|all, next| all.start.min(next.start)..all.end.max(next.end));
+        let written = merged.written.into_part(positions.expect("a merge has inputs"));
+        Ok(MergedPart { written: Some(written), left_out: merged.doubled })
+    }
+
+    fn side_files(state: &ManifestState) -> Vec<PathBuf> {
+        (state.sealed() > 0).then(|| newest_file::path_of(Path::new(""), state.sealed())).into_iter().collect()
+    }
+
+    fn prepare_side_files(disk: &dyn Disk, dir: &Path, state: &ManifestState) -> Result<(), StoreError> {
+        newest_file::remove_others(disk, dir, state.sealed());
+        Ok(())
+    }
+
+    fn check_side_files(
+        disk: &dyn Disk,
+        dir: &Path,
+        state: &ManifestState,
+        check: &mut StoreCheck,
+    ) -> Result<(), StoreError> {
+        let error = newest_file::read(disk, dir, state.sealed()).err();
+        check.damaged_side_files.extend(error.map(|error| error_chain(&error)));
+        Ok(())
+    }
+
+    fn after_seal(disk: &dyn Disk, dir: &Path, state: &ManifestState) {
+        newest_file::remove_others(disk, dir, state.sealed());
+    }
+}

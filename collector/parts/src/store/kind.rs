@@ -1,0 +1,124 @@
+//! What differs between stores: how their heads and parts are written, merged and opened.
+
+use super::{FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, SealWriter, Store, StoreCheck, StoreError};
+use crate::manifest::{ManifestState, PartEntry, PartFile, PartId};
+use crate::merge_plan::MergePolicy;
+use crate::part::{FileFacts, MergeFailure, PartError, PartFiles, WrittenPart};
+use basics::{Disk, TenantId, Timestamp};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The files and versions of one kind of part.
+#[derive(Debug, Clone, Copy)]
+pub struct PartFormat {
+    /// The version that this program writes.
+    pub version: u32,
+    /// The oldest reader that understands it, which is also this program's version as a reader.
+    pub reader_version: u32,
+    /// The Parquet file: its kind in the manifest, and its name.
+    pub data_file: (u8, &'static str),
+    /// The index file, likewise.
+    pub index_file: (u8, &'static str),
+}
+
+/// One kind of data that a [`Store`] holds. The value carries what its parts share, such as settings and caches.
+///
+/// A kind writes and reads files; it never commits, deletes or orders parts. *Side files* are its files in the store's
+/// directory that belong to no part, such as tombstones. They never change once written.
+pub trait PartKind: Sized + Send + Sync {
+    /// Recent data in memory.
+    type Head: Send + Sync;
+    /// State of the caller that is captured at a freeze and stored with the seal.
+    type Checkpoint: Send + Sync;
+    /// A part that is open for reading.
+    type Part: Send + Sync;
+
+    /// The files and versions of its parts.
+    const FORMAT: PartFormat;
+    /// Which of its parts are merged.
+    const MERGE_POLICY: MergePolicy;
+
+    /// Opens a part without reading from the disk.
+    fn open_part(&self, disk: &Arc<dyn Disk>, dir: PathBuf, files: PartFiles) -> Self::Part;
+
+    /// Reads every byte of a part. Returns how the part differs from its manifest entry, if it does.
+    fn verify(part: &LivePart<Self::Part>) -> Result<Option<String>, PartError>;
+
+    /// Estimates the memory that [`PartKind::write_head`] needs besides the head.
+    fn seal_memory_bytes(&self, head: &Self::Head) -> u64;
+
+    /// Writes a frozen head as one part for each tenant and day, and the side files of its checkpoint.
+    fn write_head(store: &Store<Self>, frozen: &FrozenHead<Self>, out: &mut SealWriter<'_>) -> Result<(), StoreError>;
+
+    /// Estimates the memory that [`PartKind::write_merged`] needs for these inputs.
+    fn merge_memory_bytes(&self, inputs: &[&PartEntry]) -> u64;
+
+    /// Writes the inputs of a merge as one part.
+    fn write_merged(store: &Store<Self>, job: &MergeJob<'_, Self::Part>) -> Result<MergedPart, MergeFailure>;
+
+    /// The side files that `state` needs, relative to the store's directory.
+    fn side_files(state: &ManifestState) -> Vec<PathBuf>;
+
+    /// Deletes the side files that `state` does not need, when the store is opened.
+    fn prepare_side_files(disk: &dyn Disk, dir: &Path, state: &ManifestState) -> Result<(), StoreError>;
+
+    /// Reads the side files and adds what is wrong with them to `check`.
+    fn check_side_files(
+        disk: &dyn Disk,
+        dir: &Path,
+        state: &ManifestState,
+        check: &mut StoreCheck,
+    ) -> Result<(), StoreError>;
+
+    /// Deletes the side files that a committed seal has made obsolete.
+    fn after_seal(_disk: &dyn Disk, _dir: &Path, _state: &ManifestState) {}
+
+    /// Damage to a part's index that queries can work around.
+    fn index_damage(_part: &Self::Part) -> Option<&str> {
+        None
+    }
+
+    /// Rewrites one part without its deleted records. `None` when no part needs that.
+    fn remove_deleted(
+        _store: &Store<Self>,
+        _now: Timestamp,
+        _is_stopped: &dyn Fn() -> bool,
+    ) -> Result<Option<MergeOutcome>, StoreError> {
+        Ok(None)
+    }
+
+    /// Loads the indexes that the next queries are likely to need.
+    fn prefetch(_store: &Store<Self>, _is_stopped: &dyn Fn() -> bool) {}
+}
+
+impl PartFormat {
+    /// The manifest entry of a written part.
+    pub(super) fn entry_of(self, id: PartId, tenant: TenantId, day: i32, written: &WrittenPart) -> PartEntry {
+        let WrittenPart { records, text_bytes, times, sequences, groups, files } = written;
+        let file = |(kind, _), facts: FileFacts| PartFile { kind, bytes: facts.bytes, crc: facts.tail_crc32c };
+        PartEntry {
+            id,
+            tenant,
+            day,
+            time_min: times.start,
+            time_max: Timestamp(times.end.0 - 1),
+            sequence_min: sequences.start,
+            sequence_max: sequences.end - 1,
+            records: *records,
+            raw_bytes: *text_bytes,
+            row_groups: *groups,
+            format_version: self.version,
+            min_reader: self.reader_version,
+            files: vec![file(self.data_file, files.records), file(self.index_file, files.index)],
+        }
+    }
+
+    /// The sizes and checksums that a manifest entry records for its files.
+    pub(super) fn files_of(self, entry: &PartEntry) -> PartFiles {
+        let facts = |(kind, _)| {
+            let file = entry.files.iter().find(|file| file.kind == kind);
+            file.map(|file| FileFacts { bytes: file.bytes, tail_crc32c: file.crc }).unwrap_or_default()
+        };
+        PartFiles { records: facts(self.data_file), index: facts(self.index_file) }
+    }
+}

@@ -1,0 +1,78 @@
+//! A store of any kind, as the threads that maintain it see it.
+
+use super::{ExpiryReport, MergeOutcome, PartKind, PartStats, SealReport, Store, StoreError};
+use crate::manifest::PartId;
+use crate::retention::RetentionSettings;
+use basics::Timestamp;
+
+/// The methods of [`Store`] that do not depend on its kind, as a trait object.
+pub trait Lifecycle: Sync {
+    /// See [`Store::sealed`].
+    fn sealed(&self) -> u64;
+    /// See [`Store::is_frozen`].
+    fn is_frozen(&self) -> bool;
+    /// See [`Store::seal`].
+    fn seal(&self) -> Result<Option<SealReport>, StoreError>;
+    /// See [`Store::merge`].
+    fn merge(&self, now: Timestamp, is_stopped: &dyn Fn() -> bool) -> Result<MergeOutcome, StoreError>;
+    /// See [`Store::expire`].
+    fn expire(&self, settings: RetentionSettings, now: Timestamp) -> Result<ExpiryReport, StoreError>;
+    /// See [`Store::quarantine_damaged`].
+    fn quarantine_damaged(&self) -> Vec<Result<(PartId, String), StoreError>>;
+    /// See [`Store::damaged_indexes`].
+    fn damaged_indexes(&self) -> Vec<(PartId, String)>;
+    /// See [`Store::newest_part`].
+    fn newest_part(&self) -> Option<PartId>;
+    /// See [`Store::part_stats`].
+    fn part_stats(&self) -> PartStats;
+    /// See [`PartKind::prefetch`].
+    fn prefetch(&self, is_stopped: &dyn Fn() -> bool);
+    /// What was wrong with one of the manifest's two copies when the store was opened. Opening has repaired it.
+    fn manifest_repair(&self) -> Option<&str>;
+}
+
+impl<K: PartKind> Lifecycle for Store<K> {
+    fn sealed(&self) -> u64 {
+        Store::sealed(self)
+    }
+
+    fn is_frozen(&self) -> bool {
+        Store::is_frozen(self)
+    }
+
+    fn seal(&self) -> Result<Option<SealReport>, StoreError> {
+        Store::seal(self)
+    }
+
+    fn merge(&self, now: Timestamp, is_stopped: &dyn Fn() -> bool) -> Result<MergeOutcome, StoreError> {
+        Store::merge(self, now, is_stopped)
+    }
+
+    fn expire(&self, settings: RetentionSettings, now: Timestamp) -> Result<ExpiryReport, StoreError> {
+        Store::expire(self, settings, now)
+    }
+
+    fn quarantine_damaged(&self) -> Vec<Result<(PartId, String), StoreError>> {
+        Store::quarantine_damaged(self)
+    }
+
+    fn damaged_indexes(&self) -> Vec<(PartId, String)> {
+        Store::damaged_indexes(self)
+    }
+
+    fn newest_part(&self) -> Option<PartId> {
+        Store::newest_part(self)
+    }
+
+    fn part_stats(&self) -> PartStats {
+        Store::part_stats(self)
+    }
+
+    fn prefetch(&self, is_stopped: &dyn Fn() -> bool) {
+        K::prefetch(self, is_stopped);
+    }
+
+    fn manifest_repair(&self) -> Option<&str> {
+        self.manifest_repair.as_deref()
+    }
+}

@@ -1,0 +1,139 @@
+//! Removes deleted records from parts, then drops their tombstones.
+//!
+//! A part with deleted records is rewritten without them, or removed if it has no others. The rewrite is delayed so that
+//! consecutive deletes share it. A tombstone is dropped when all earlier records are sealed and no part holds one of its own.
+//!
+//! A part in quarantine keeps its records, so the tombstones that may cover them stay too.
+
+use super::Records;
+use super::hide::{path_of, read_hidden_of};
+use crate::hidden::HiddenSequences;
+use crate::limits::HIDDEN_RECORDS_MAX;
+use crate::manifest::{Edit, PartId, Tombstone, TombstoneId};
+use crate::merge_plan::{Merge, MergeCandidate, MergeReason};
+use crate::part::PartError;
+use crate::store::{LivePart, MergeOutcome, PartStore, StoreError, View};
+use basics::{ErrorClass, TenantId, Timestamp, carry_on, error_chain};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A removal waits this long after the delete, unless many records are hidden.
+pub(crate) const REMOVE_AFTER: Duration = Duration::from_secs(60);
+
+impl PartStore {
+    /// Rewrites one part that holds deleted records. If there is none, drops the obsolete tombstones and returns `None`.
+    pub(super) fn remove_deleted(
+        &self,
+        now: Timestamp,
+        is_stopped: &dyn Fn() -> bool,
+    ) -> Result<Option<MergeOutcome>, StoreError> {
+        for (tenant, hidden) in self.due(now) {
+            let parts = self.view().parts_of(tenant);
+            let newest = TombstoneId(hidden.newest());
+            // A part with a damaged index waits for a rebuild; its deleted records stay hidden.
+            for part in parts.iter().filter(|part| !part.is_free_of(newest) && part.part().index_damage().is_none()) {
+                if is_stopped() {
+                    return Ok(Some(MergeOutcome::Stopped));
+                }
+                match holds(part, &hidden) {
+                    Ok(false) => part.note_free_of(&hidden),
+                    Ok(true) => return self.merge_picked(&|parts| rewrite_of(part.id(), parts), is_stopped).map(Some),
+                    Err((ErrorClass::Corrupt, reason)) => {
+                        self.quarantine(part.id(), &reason)?;
+                        return Ok(Some(MergeOutcome::Damaged { part: part.id(), reason }));
+                    }
+                    Err((_, what)) => return Err(StoreError::Unread { part: part.id(), what }),
+                }
+            }
+        }
+        self.drop_tombstones().map(|()| None)
+    }
+
+    /// The tenants whose deletes are old enough.
+    fn due(&self, now: Timestamp) -> Vec<(TenantId, Arc<HiddenSequences>)> {
+        let view = self.view();
+        let are_many = view.state.hidden_records() > HIDDEN_RECORDS_MAX as u64 / 2;
+        let is_due = |tombstone: &Tombstone| are_many || tombstone.created_at.saturating_add(REMOVE_AFTER) <= now;
+        let tenants: BTreeSet<TenantId> =
+            view.state.tombstones().filter(|tombstone| is_due(tombstone)).map(|tombstone| tombstone.tenant).collect();
+        tenants.into_iter().filter_map(|tenant| Some((tenant, view.hidden.get(&tenant)?.clone()))).collect()
+    }
+
+    fn drop_tombstones(&self) -> Result<(), StoreError> {
+        // Usually there are none; then there is no need to wait for a seal.
+        if self.state().tombstones().len() == 0 {
+            return Ok(());
+        }
+        let Some(mut durable) = self.durable() else { return Ok(()) };
+        let obsolete: Vec<(TombstoneId, TenantId)> = {
+            let view = self.view();
+            let obsolete = view.state.tombstones().filter(|tombstone| view.is_obsolete(tombstone));
+            obsolete.map(|tombstone| (tombstone.id, tombstone.tenant)).collect()
+        };
+        if obsolete.is_empty() {
+            return Ok(());
+        }
+        let edits: Vec<Edit> = obsolete.iter().map(|(id, _)| Edit::DropTombstone(*id)).collect();
+        self.commit(&mut durable, &edits, &|_| {})?;
+        let (disk, dir) = (&*durable.dir.disk, &durable.dir.path);
+        for tenant in obsolete.iter().map(|(_, tenant)| *tenant).collect::<BTreeSet<_>>() {
+            let left = read_hidden_of(disk, dir, durable.manifest.state(), tenant);
+            match carry_on(
+                left,
+                "the old set also hides sequences that no record has, until the next tombstone is dropped",
+            ) {
+                Some(hidden) if hidden.is_empty() => drop(self.view_mut().hidden.remove(&tenant)),
+                Some(hidden) => drop(self.view_mut().hidden.insert(tenant, Arc::new(hidden))),
+                None => {}
+            }
+        }
+        for (id, _) in obsolete {
+            carry_on(disk.remove_file(&path_of(dir, id)), "the next start deletes what the manifest does not name");
+        }
+        Ok(())
+    }
+}
+
+impl View<Records> {
+    /// True when no record of the tombstone is stored or can be replayed. The caller holds the writers' lock.
+    fn is_obsolete(&self, tombstone: &Tombstone) -> bool {
+        let parts = self.parts_of(tombstone.tenant);
+        let is_free = |id: PartId| parts.iter().any(|part| part.id() == id && part.is_free_of(tombstone.id));
+        // The manifest lists the parts in quarantine; the view does not.
+        let mut overlapping = self.state.parts().filter(|part| {
+            part.tenant == tombstone.tenant
+                && part.sequence_min <= tombstone.sequence_max
+                && tombstone.sequence_min <= part.sequence_max
+        });
+        self.state.sealed() >= tombstone.settled_at && overlapping.all(|part| is_free(part.id))
+    }
+}
+
+/// True when a part holds a deleted record.
+fn holds(part: &LivePart, hidden: &HiddenSequences) -> Result<bool, (ErrorClass, String)> {
+    let describe = |error: &PartError| (error.class(), error_chain(error));
+    if !hidden.meets(part.sequence_range()) {
+        return Ok(false);
+    }
+    for group in part.part().groups().map_err(|error| describe(&error))? {
+        if !hidden.meets(group.sequence_range()) {
+            continue;
+        }
+        let batch = group.open();
+        let count = hidden.count_among(batch.sequences());
+        if let Some(damage) = batch.damage() {
+            return Err(describe(damage));
+        }
+        if count > 0 {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// The merge of one part with no other, if it is still a candidate.
+fn rewrite_of(id: PartId, candidates: &[MergeCandidate]) -> Option<Merge> {
+    let MergeCandidate { tenant, day, raw_bytes, .. } = *candidates.iter().find(|part| part.id == id)?;
+    Some(Merge { tenant, day, parts: vec![id], raw_bytes, reason: MergeReason::Deleted })
+}

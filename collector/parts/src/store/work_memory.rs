@@ -1,0 +1,47 @@
+//! Charges the buffers of a seal or merge to the memory budget.
+//!
+//! The reservation is an estimate, taken before the work starts and held until it ends. It reduces what requests can reserve,
+//! so senders are held back while the process does not grow. Taking it never blocks: the memory that is missing may belong to
+//! the very head that is being sealed.
+
+use crate::limits::WORK_SHARE_OF_BUDGET;
+use basics::{MemoryBudget, Reservation};
+
+/// The memory reserved for one seal or merge.
+pub(super) struct WorkMemory {
+    /// `None` for a store without a budget.
+    held: Option<(MemoryBudget, Reservation)>,
+    wanted_bytes: u64,
+}
+
+impl WorkMemory {
+    /// The most that one seal or merge may reserve.
+    pub(super) fn bytes_max(budget: Option<&MemoryBudget>) -> u64 {
+        budget.map_or(u64::MAX, |budget| budget.limit_bytes() / WORK_SHARE_OF_BUDGET)
+    }
+
+    /// Reserves as much of `estimate_bytes` as is free. Leaves the last part of the budget to small requests.
+    pub(super) fn reserve(budget: Option<&MemoryBudget>, estimate_bytes: u64) -> WorkMemory {
+        let share = budget.map(MemoryBudget::fair_share);
+        let held = share.and_then(|share| Some((share.clone(), share.try_reserve(0)?)));
+        let wanted_bytes = estimate_bytes.min(WorkMemory::bytes_max(budget));
+        let mut memory = WorkMemory { held, wanted_bytes };
+        memory.top_up();
+        memory
+    }
+
+    /// Reserves what has become free since, up to the estimate.
+    pub(super) fn top_up(&mut self) {
+        if let Some((share, reservation)) = &mut self.held {
+            reservation.grow_if_free_to(self.wanted_bytes.min(reservation.bytes() + share.free_bytes()));
+        }
+    }
+
+    /// True when the budget had room for all that was asked of it.
+    pub(super) fn is_complete(&self) -> bool {
+        self.held.as_ref().is_none_or(|(_, reservation)| reservation.bytes() >= self.wanted_bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,81 @@
+//! Decides when a head is sealed.
+
+use basics::MIB;
+use std::time::Duration;
+
+/// A head of records is sealed at this fraction of the memory budget. There are two such stores, and each has a second head while
+/// it seals.
+const RECORDS_SHARE_OF_BUDGET: u64 = 8;
+/// A head of metrics is sealed when its samples take this fraction of the memory budget.
+const SAMPLES_SHARE_OF_BUDGET: u64 = 16;
+/// A head of at least this fraction of its limit is sealed after [`REST`]: searches scan every record in memory, and a start
+/// replays each (docs/decisions/0007).
+const REST_SHARE_OF_HEAD: u64 = 8;
+pub(super) const REST: Duration = Duration::from_secs(30);
+/// A head is at rest while it grows by less than this fraction of its limit. The process's own log lines do not count as load.
+const GROWTH_SHARE_OF_HEAD: u64 = 64;
+
+/// When a head is sealed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Sealing {
+    /// False: never.
+    pub(crate) is_on: bool,
+    /// The limit for its memory.
+    pub(crate) head_bytes: u64,
+    /// The limit for the time since its first record arrived.
+    pub(crate) head_age: Duration,
+    /// Whether it is sealed early when it has stopped growing.
+    pub(crate) seals_at_rest: bool,
+}
+
+/// The state of a head that is not empty.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct HeadFigures {
+    pub(super) memory_bytes: u64,
+    pub(super) age: Duration,
+    /// The time since it last grew noticeably.
+    pub(super) at_rest: Duration,
+}
+
+/// What earlier rounds saw of the active head.
+#[derive(Debug, Default)]
+pub(super) struct HeadHistory {
+    first_seen: Option<Duration>,
+    /// Its size when it last grew noticeably, and that time.
+    grown: Option<(u64, Duration)>,
+}
+
+impl Default for Sealing {
+    fn default() -> Self {
+        Sealing { is_on: true, head_bytes: 128 * MIB, head_age: Duration::from_secs(600), seals_at_rest: true }
+    }
+}
+
+impl Sealing {
+    /// The rule for metrics. Scrapes make their head grow slowly and steadily, which must not count as rest.
+    pub(crate) fn of_metrics(memory_limit_bytes: u64) -> Sealing {
+        Sealing { head_bytes: memory_limit_bytes / SAMPLES_SHARE_OF_BUDGET, seals_at_rest: false, ..Sealing::default() }
+    }
+
+    /// Lowers the limit of a head of records to what the memory budget allows.
+    pub(crate) fn fit_into(self, memory_limit_bytes: u64) -> Sealing {
+        Sealing { head_bytes: self.head_bytes.min(memory_limit_bytes / RECORDS_SHARE_OF_BUDGET), ..self }
+    }
+
+    /// True when the head should be sealed now.
+    pub(super) fn is_due(&self, head: &HeadFigures, is_holding_back_log: bool) -> bool {
+        let is_at_limit = head.memory_bytes >= self.head_bytes || head.age >= self.head_age;
+        let is_at_rest = head.memory_bytes >= self.head_bytes / REST_SHARE_OF_HEAD && head.at_rest >= REST;
+        self.is_on && (is_at_limit || is_holding_back_log || (self.seals_at_rest && is_at_rest))
+    }
+}
+
+impl HeadHistory {
+    /// Notes the present size of the head.
+    pub(super) fn observe(&mut self, memory_bytes: u64, now: Duration, sealing: &Sealing) -> HeadFigures {
+        let first_seen = *self.first_seen.get_or_insert(now);
+        self.grown.take_if(|(bytes, _)| memory_bytes.abs_diff(*bytes) >= sealing.head_bytes / GROWTH_SHARE_OF_HEAD);
+        let (_, grown_at) = *self.grown.get_or_insert((memory_bytes, now));
+        HeadFigures { memory_bytes, age: now.saturating_sub(first_seen), at_rest: now.saturating_sub(grown_at) }
+    }
+}

@@ -1,0 +1,154 @@
+//! What maintenance needs to know about a store besides the life cycle of its parts, for records and for metrics.
+
+use basics::Clock;
+use fleet_metrics::{FleetMetrics, LimitReached};
+use ingest::{LogConsumer, Telemetry};
+use metric_store::MetricStore;
+use parts::Lifecycle;
+use signals::RecordStore;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+/// The memory of a packed sample.
+const SAMPLE_BYTES: u64 = 4;
+/// How often derived series are written: the counts from spans, and the state of sources.
+const DERIVE_INTERVAL: Duration = Duration::from_secs(15);
+/// How often stale series leave the table of newest values.
+const EVICT_INTERVAL: Duration = Duration::from_secs(20);
+
+/// A store that is sealed, merged and expired in the background.
+pub(crate) trait MaintainedStore: Send + Sync {
+    /// The name of its signal, for logs.
+    fn name(&self) -> &'static str;
+
+    /// Its parts.
+    fn lifecycle(&self) -> &dyn Lifecycle;
+
+    /// True until the entries of the previous run are stored again.
+    fn is_replaying(&self) -> bool;
+
+    /// The memory that a seal of the active head would free; `None` when there is nothing to seal.
+    fn unsealed_bytes(&self) -> Option<u64>;
+
+    /// Ends the active head so that it can be sealed. False when there is nothing to seal, or a frozen head is waiting.
+    fn freeze(&self) -> bool;
+
+    /// True when its head holds data that is not in the write-ahead log. It is then sealed at a stop.
+    fn has_unlogged_data(&self) -> bool {
+        false
+    }
+
+    /// Runs the short periodic tasks of this store that are due.
+    fn run_own_tasks(&self) {}
+}
+
+impl MaintainedStore for RecordStore {
+    fn name(&self) -> &'static str {
+        self.signal().name()
+    }
+
+    fn lifecycle(&self) -> &dyn Lifecycle {
+        self.parts().lifecycle()
+    }
+
+    fn is_replaying(&self) -> bool {
+        RecordStore::is_replaying(self)
+    }
+
+    fn unsealed_bytes(&self) -> Option<u64> {
+        let head = self.parts().active_stats();
+        (head.records > 0).then_some(head.memory_bytes)
+    }
+
+    fn freeze(&self) -> bool {
+        RecordStore::freeze(self)
+    }
+}
+
+/// The history of metrics and their newest values, which are sealed together.
+pub(crate) struct MaintainedMetrics {
+    fleet: Arc<FleetMetrics>,
+    history: Arc<MetricStore>,
+    log: LogConsumer,
+    clock: Arc<dyn Clock>,
+    tasks: Mutex<MetricTasks>,
+}
+
+struct MetricTasks {
+    derive_at: Duration,
+    evict_at: Duration,
+    /// The count of refused series that was last logged.
+    refused_series: u64,
+}
+
+impl MaintainedMetrics {
+    pub(crate) fn new(
+        fleet: Arc<FleetMetrics>,
+        history: Arc<MetricStore>,
+        log: LogConsumer,
+        clock: Arc<dyn Clock>,
+    ) -> MaintainedMetrics {
+        let tasks = MetricTasks { derive_at: DERIVE_INTERVAL, evict_at: Duration::ZERO, refused_series: 0 };
+        MaintainedMetrics { fleet, history, log, clock, tasks: Mutex::new(tasks) }
+    }
+}
+
+impl MaintainedStore for MaintainedMetrics {
+    fn name(&self) -> &'static str {
+        Telemetry::Metrics.name()
+    }
+
+    fn lifecycle(&self) -> &dyn Lifecycle {
+        self.history.lifecycle()
+    }
+
+    fn is_replaying(&self) -> bool {
+        self.log.is_replaying()
+    }
+
+    fn unsealed_bytes(&self) -> Option<u64> {
+        let has_unsealed = !self.is_replaying() && self.fleet.next() > self.history.sealed();
+        has_unsealed.then(|| self.history.active_stats().samples * SAMPLE_BYTES)
+    }
+
+    fn freeze(&self) -> bool {
+        self.fleet.freeze(|next, newest| self.history.freeze(next, newest))
+    }
+
+    /// Rules and the process itself write samples directly.
+    fn has_unlogged_data(&self) -> bool {
+        true
+    }
+
+    fn run_own_tasks(&self) {
+        let (mut tasks, now) = (self.tasks.lock().unwrap_or_else(PoisonError::into_inner), self.clock.monotonic());
+        if now >= tasks.evict_at {
+            tasks.evict_at = now + EVICT_INTERVAL;
+            self.fleet.tend(self.clock.now()).iter().for_each(log_limit);
+            let refused = self.history.refused_series();
+            if refused > std::mem::replace(&mut tasks.refused_series, refused) {
+                tracing::warn!(
+                    signal = self.name(),
+                    refused,
+                    "new series find no room in memory, and their samples are not kept; raise memory.budget, or send fewer series"
+                );
+            }
+        }
+        if now >= tasks.derive_at && !self.is_replaying() {
+            tasks.derive_at = now + DERIVE_INTERVAL;
+            self.fleet.record_own(self.clock.now(), |tenant, work| self.history.write(tenant, |sink| work(sink)));
+        }
+    }
+}
+
+fn log_limit(reached: &LimitReached) {
+    let LimitReached { tenant, metric, label, values } = reached;
+    tracing::warn!(
+        %tenant,
+        metric = &**metric,
+        label = &**label,
+        values,
+        "the limit of series is reached, new ones are left out; this metric has most series, and this label most values: \
+         drop the label at its sender, or raise collector.metrics.series"
+    );
+}
