@@ -1,13 +1,14 @@
 //! Draws conclusions from records: how services are doing and which calls which, what went wrong and where, which way a
-//! request took, and why a search found nothing.
+//! request took, why a search found nothing, and which names there are.
 //!
 //! All reading goes through the scan of `query`, so its rules on deadlines, memory and damage hold here too.
 //!
-//! Start at [`services`], [`findings`], [`journey`] and [`nothing`].
+//! Start at [`services`], [`findings`], [`journey`], [`nothing`] and [`TenantNames`].
 
 mod findings;
 mod journey;
 mod limits;
+mod names;
 mod nothing;
 mod services;
 
@@ -16,6 +17,10 @@ pub use findings::{
     findings,
 };
 pub use journey::{Step, StepKind, journey};
+pub use limits::NAME_BYTES_MAX;
+pub use names::{
+    FoundName, MetricSources, Name, NameKind, NameSources, NamesAnswer, NamesError, NamesRequest, TenantNames,
+};
 pub use nothing::{Counted, Near, NothingAnswer, NothingRequest, nothing};
 pub use services::{
     Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ServicesAnswer, ServicesRequest, operations,

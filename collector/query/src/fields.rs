@@ -91,8 +91,8 @@ fn own_fields(signal: Signal) -> &'static [Field] {
 pub fn fields(snapshot: &Snapshot, request: &FieldsRequest, guard: &QueryGuard) -> Result<FieldsAnswer, QueryError> {
     let scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
     let mut answer = FieldsAnswer::default();
-    let mut table = Table::new()?;
-    let stop = count(&scan, request.records_max, &mut table, &mut answer, guard).err();
+    let (fields, mut table) = (RecordFields::new()?, Table::default());
+    let stop = count(&scan, request.records_max, &fields, &mut table, &mut answer, guard).err();
     answer.is_sample |= stop.is_some();
     answer.cut_short = scan.cut_short(stop)?;
     answer.work = scan.sources.work();
@@ -103,6 +103,7 @@ pub fn fields(snapshot: &Snapshot, request: &FieldsRequest, guard: &QueryGuard) 
 fn count(
     scan: &Scan,
     records_max: usize,
+    fields: &RecordFields,
     table: &mut Table,
     answer: &mut FieldsAnswer,
     guard: &QueryGuard,
@@ -122,7 +123,7 @@ fn count(
         let length = rest.partition_point(|found| found.source == first.source);
         let (of_source, behind) = rest.split_at(length);
         rest = behind;
-        let counted = table.count_source(sources, of_source, &mut held, guard);
+        let counted = table.count_source(fields, sources, of_source, &mut held, guard);
         // What was counted of a source that is damaged is made of blanks.
         let batch = sources.batch(first.source, guard)?;
         if sources.is_damaged(first.source, &batch) {
@@ -135,78 +136,47 @@ fn count(
     Ok(())
 }
 
-/// Fields and how often they were seen.
-struct Table {
-    places: HashMap<Field, usize>,
-    found: Vec<Entry>,
-    /// Records of the source that is being read.
-    pending_records: u64,
-    /// Number of the record that is being looked at; no two have one.
-    record: u64,
+/// Lists the fields of records.
+pub struct RecordFields {
     json: Parse,
     logfmt: Parse,
 }
 
-struct Entry {
-    field: Field,
-    kinds: [u64; KINDS],
-    /// Those of the source that is being read.
-    pending: [u64; KINDS],
-    /// The last record that had it: a name that comes twice counts once.
-    record: u64,
-}
+/// Takes a field and its value.
+type EachField<'e> = &'e mut dyn FnMut(Field, &Value) -> Result<(), Stop>;
 
-impl Table {
-    fn new() -> Result<Table, QueryError> {
-        Ok(Table {
-            places: HashMap::new(),
-            found: Vec::new(),
-            pending_records: 0,
-            record: 0,
+impl RecordFields {
+    /// Prepares the parsers for bodies.
+    pub fn new() -> Result<RecordFields, QueryError> {
+        Ok(RecordFields {
             json: Parse::new(&ParseSyntax::Json, None)?,
             logfmt: Parse::new(&ParseSyntax::Logfmt, None)?,
         })
     }
 
-    fn count_source(
-        &mut self,
-        sources: &Sources,
-        found: &[Found],
-        held: &mut Held<'_>,
-        guard: &QueryGuard,
-    ) -> Result<(), Stop> {
-        for found in found {
-            let batch = sources.batch(found.source, guard)?;
-            held.read_from(found.source);
-            let record = RecordColumns::of(&batch).record(found.row);
-            self.count_record(&record, held, guard)?;
-            self.pending_records += 1;
-        }
-        Ok(())
-    }
-
-    fn count_record(&mut self, record: &Record, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        self.record += 1;
+    /// Calls `each` for the record's own fields, its attributes, and the paths into these and into its body. A field may
+    /// come twice; conditions find the first value.
+    pub fn for_each(&self, record: &Record, guard: &QueryGuard, each: EachField<'_>) -> Result<(), Stop> {
         let view = view_of(record);
         let signal = if record.span.is_some() { Signal::Spans } else { Signal::Logs };
         for field in own_fields(signal) {
             let value = view.values(field, guard)?.into_iter().next();
             guard.spend(1)?;
             if let Some(value) = value {
-                self.note(field.clone(), &value, held)?;
+                each(field.clone(), &value)?;
             }
         }
         let stream = &record.stream;
         let mut paths = Vec::new();
         for (key, value) in record.attributes.iter().chain(&stream.scope).chain(&stream.resource) {
             guard.spend(key.len())?;
-            self.note(Field::Attribute(key.clone()), value, held)?;
+            each(Field::Attribute(key.clone()), value)?;
             paths_into(value, key, &mut paths);
         }
         for path in paths {
             let field = Field::Attribute(path.into());
             if let Some(value) = first_value(record, &field, guard)? {
-                self.note(field, &value, held)?;
+                each(field, &value)?;
             }
         }
         // The name of a span is no text to be taken apart.
@@ -215,7 +185,7 @@ impl Table {
             // Of two that have one name, it is the one that a condition finds.
             let field = Field::BodyPath(path);
             if let Some(value) = first_value(record, &field, guard)? {
-                self.note(field, &value, held)?;
+                each(field, &value)?;
             }
         }
         Ok(())
@@ -236,6 +206,47 @@ impl Table {
             }
         }
         Ok(paths.into_iter().filter_map(BodyPath::new).collect())
+    }
+}
+
+/// Fields and how often they were seen.
+#[derive(Default)]
+struct Table {
+    places: HashMap<Field, usize>,
+    found: Vec<Entry>,
+    /// Records of the source that is being read.
+    pending_records: u64,
+    /// Number of the record that is being looked at; no two have one.
+    record: u64,
+}
+
+struct Entry {
+    field: Field,
+    kinds: [u64; KINDS],
+    /// Those of the source that is being read.
+    pending: [u64; KINDS],
+    /// The last record that had it: a name that comes twice counts once.
+    record: u64,
+}
+
+impl Table {
+    fn count_source(
+        &mut self,
+        fields: &RecordFields,
+        sources: &Sources,
+        found: &[Found],
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
+        for found in found {
+            let batch = sources.batch(found.source, guard)?;
+            held.read_from(found.source);
+            let record = RecordColumns::of(&batch).record(found.row);
+            self.record += 1;
+            fields.for_each(&record, guard, &mut |field, value| self.note(field, value, held))?;
+            self.pending_records += 1;
+        }
+        Ok(())
     }
 
     fn note(&mut self, field: Field, value: &Value, held: &mut Held<'_>) -> Result<(), Stop> {

@@ -51,7 +51,7 @@ pub use work::Work;
 /// What another crate needs to write a question of its own.
 pub mod engine {
     pub use crate::context::times_of;
-    pub use crate::fields::first_value;
+    pub use crate::fields::{RecordFields, first_value};
     pub use crate::limits::ENTRY_BYTES;
     pub use crate::matching::matches_of;
     pub use crate::newest::Newest;

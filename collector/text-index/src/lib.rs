@@ -18,6 +18,9 @@
 //! ([`WordSet`]), their letters in a small bitmap ([`LetterTrigrams`]), and for each shape of a part what its variables have
 //! in common ([`ShapeForms`]). [`ShapeMatcher`] is the rule that brings all of it together.
 //!
+//! [`NameIndex`] stands apart: it finds the names of services, metrics and the like in spite of typing errors, and has
+//! its own rules for words.
+//!
 //! No record, field or query syntax is known here, and any text and any needle are valid. Stored forms are read from
 //! bytes that the caller holds, and are laid out in docs/formats/shape-index.md.
 //!
@@ -33,6 +36,8 @@ pub mod fuzz;
 mod letter_trigrams;
 pub mod limits;
 mod matcher;
+mod name_index;
+mod name_key;
 mod readings;
 mod shape_forms;
 mod shape_index;
@@ -52,6 +57,7 @@ pub use error::StoredError;
 pub use fold::fold;
 pub use letter_trigrams::{LetterTrigrams, required_trigrams};
 pub use matcher::{Matcher, Needle};
+pub use name_index::{NameIndex, NameIndexBuilder, NameIndexError, NameMatch};
 pub use readings::{any_reading, has_escapes};
 pub use shape_forms::ShapeForms;
 pub use shape_index::{ShapeAnswer, ShapeIndex, ShapeList};

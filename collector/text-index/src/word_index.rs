@@ -21,7 +21,7 @@ use std::sync::Arc;
 use tantivy::directory::{Directory, RamDirectory};
 use tantivy::schema::{Field, IndexRecordOption, Schema, TextFieldIndexing, TextOptions};
 use tantivy::tokenizer::{Token, TokenStream, Tokenizer, TokenizerManager};
-use tantivy::{DocSet, Index, InvertedIndexReader, SegmentReader, TERMINATED, TantivyDocument, Term};
+use tantivy::{DocSet, Index, IndexSettings, InvertedIndexReader, SegmentReader, TERMINATED, TantivyDocument, Term};
 
 const WHAT: &str = "index of words";
 const FIELD: &str = "words";
@@ -155,6 +155,7 @@ fn build(texts: &[&str]) -> tantivy::Result<Vec<u8>> {
     let directory = RamDirectory::create();
     let mut writer = Index::builder()
         .schema(schema.build())
+        .settings(IndexSettings { docstore_compress_dedicated_thread: false, ..IndexSettings::default() })
         .tokenizers(tokenizers)
         .single_segment_index_writer::<TantivyDocument>(directory.clone(), BUILD_MEMORY_BYTES)?;
     for text in texts {
