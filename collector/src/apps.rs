@@ -78,7 +78,12 @@ impl WebApp {
                 self.forward.answer(&Request::from_parts(parts, body))
             }
             None if Bridges::are_meant(parts.uri.path()) => self.bridges.answer(Request::from_parts(parts, body)).await,
-            None => self.api.answer(Request::from_parts(parts, body)).await,
+            None => {
+                // The search for names asks the bridges too.
+                let mut request = Request::from_parts(parts, body);
+                request.extensions_mut().insert(self.bridges);
+                self.api.answer(request).await
+            }
         }
     }
 }

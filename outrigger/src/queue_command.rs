@@ -4,7 +4,7 @@
 //! or printed as JSON.
 
 mod client;
-mod view;
+pub(crate) mod view;
 
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;

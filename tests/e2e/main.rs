@@ -20,6 +20,7 @@ mod log_face;
 mod logs_command;
 mod looking_after_data;
 mod metrics;
+mod names;
 mod neighbours;
 mod outside_readers;
 mod overload;

@@ -1,0 +1,163 @@
+//! Asks bridges for one tenant's topics and cache namespaces, in the background.
+//!
+//! A search starts a request when the last one is old. It waits a moment for the answer only if the bridge answered in
+//! that time before; a late answer serves the next search. The request carries the credential of the search that started
+//! it, which has the bridge's scope.
+
+use crate::bridges::Bridges;
+use axum::http::{Extensions, Request};
+use bytes::Bytes;
+use http_body_util::BodyExt;
+use insights::{NameKind, TenantNames};
+use serde::Deserialize;
+use service::{Body, Caller, ShownCredential, Shutdown, Tasks};
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+/// A bridge is asked again this long after its last answer.
+const FRESH_FOR: Duration = Duration::from_secs(1);
+/// Longest wait of a search for all bridges.
+const WAIT_MAX: Duration = Duration::from_millis(150);
+
+/// Runs the requests. Each ends with the deadline of bridges, or at the stop.
+pub(super) struct Background {
+    pub(super) tasks: Tasks,
+    pub(super) stop: Shutdown,
+}
+
+/// By kind and the name of the bridge.
+type Listings = HashMap<(NameKind, String), Listing>;
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct BridgeListings(Arc<Mutex<Listings>>);
+
+#[derive(Default)]
+struct Listing {
+    is_in_flight: bool,
+    answered: Option<Instant>,
+    was_slow: bool,
+    /// The last request succeeded.
+    is_known: bool,
+    /// An answer that the index has not seen; empty after a failure.
+    unapplied: Option<Bytes>,
+}
+
+/// The part of a bridge's answer that is used.
+#[derive(Default, Deserialize)]
+struct Listed {
+    #[serde(default, alias = "namespaces")]
+    topics: Vec<Named>,
+}
+
+/// A topic, or a namespace with its counts.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Named {
+    name: String,
+    bytes: u64,
+    hits: u64,
+    misses: u64,
+}
+
+impl BridgeListings {
+    /// Asks the bridges of these kinds where needed, and returns those whose names are missing.
+    pub(super) async fn refresh(
+        &self,
+        bridges: &Bridges,
+        kinds: &[NameKind],
+        extensions: &Extensions,
+        background: &Background,
+    ) -> Vec<String> {
+        let caches = bridges.cache_names().map(|name| (NameKind::Namespace, name.to_owned()));
+        let queues = bridges.queue_names().map(|name| (NameKind::Topic, name.to_owned()));
+        let wanted: Vec<_> = caches.chain(queues).filter(|(kind, _)| kinds.contains(kind)).collect();
+        let until = Instant::now() + WAIT_MAX;
+        let started: Vec<_> =
+            wanted.iter().filter_map(|key| self.start(key, bridges, extensions, background)).collect();
+        for done in started {
+            basics::carry_on(tokio::time::timeout_at(until, done).await, "a late answer serves the next search");
+        }
+        let listings = lock(&self.0);
+        let missing = wanted.iter().filter(|key| !listings.get(key).is_some_and(|listing| listing.is_known));
+        let service = |kind: NameKind| if kind == NameKind::Topic { "queue-bridge" } else { "cache-proxy" };
+        missing.map(|(kind, name)| format!("{} {name}", service(*kind))).collect()
+    }
+
+    /// Starts a request if one is due. Returns its end if that is worth waiting for.
+    fn start(
+        &self,
+        key: &(NameKind, String),
+        bridges: &Bridges,
+        extensions: &Extensions,
+        background: &Background,
+    ) -> Option<oneshot::Receiver<()>> {
+        let mut listings = lock(&self.0);
+        let listing = listings.entry(key.clone()).or_default();
+        if listing.is_in_flight || listing.answered.is_some_and(|answered| answered.elapsed() < FRESH_FOR) {
+            return None;
+        }
+        listing.is_in_flight = true;
+        let was_slow = listing.was_slow;
+        drop(listings);
+        let (done, is_done) = oneshot::channel();
+        let (listings, key, stop) = (self.0.clone(), key.clone(), background.stop.clone());
+        let (bridges, extensions, started) = (bridges.clone(), extensions.clone(), Instant::now());
+        background.tasks.spawn("names of a bridge", async move {
+            let answer = tokio::select! {
+                answer = ask(&bridges, &key, &extensions) => answer,
+                () = stop.requested() => None,
+            };
+            let listing = Listing {
+                is_in_flight: false,
+                answered: Some(Instant::now()),
+                was_slow: started.elapsed() > WAIT_MAX,
+                is_known: answer.is_some(),
+                unapplied: Some(answer.unwrap_or_default()),
+            };
+            lock(&listings).insert(key, listing);
+            drop(done);
+        });
+        (!was_slow).then_some(is_done)
+    }
+
+    /// Parses the new answers and puts their names into the index. For a query thread.
+    pub(super) fn apply_to(&self, index: &mut TenantNames) {
+        let take = |(key, listing): (&(NameKind, String), &mut Listing)| Some((key.clone(), listing.unapplied.take()?));
+        let answers: Vec<_> = lock(&self.0).iter_mut().filter_map(take).collect();
+        for (key, answer) in answers {
+            let listed = serde_json::from_slice::<Listed>(&answer);
+            if listed.is_err() {
+                lock(&self.0).entry(key.clone()).or_default().is_known = false;
+            }
+            // Namespaces are configured for all tenants together. One that this tenant does not use is another's.
+            let is_own =
+                |named: &Named| key.0 == NameKind::Topic || (named.bytes, named.hits, named.misses) != (0, 0, 0);
+            let own = listed.unwrap_or_default().topics.into_iter().filter(is_own);
+            let names: Vec<String> = own.map(|named| named.name).collect();
+            index.set_bridge_names(key.0, &key.1, &names);
+        }
+    }
+}
+
+/// Sends the request that the pages Queues and Caches send.
+async fn ask(bridges: &Bridges, (kind, bridge): &(NameKind, String), extensions: &Extensions) -> Option<Bytes> {
+    let path = match *kind == NameKind::Topic {
+        true => format!("/api/v1/queues/{bridge}/topics"),
+        false => format!("/api/v1/caches/{bridge}/overview"),
+    };
+    let mut request = Request::get(path).body(Body::full(Bytes::new())).ok()?;
+    request.extensions_mut().insert(extensions.get::<Caller>()?.clone());
+    if let Some(credential) = extensions.get::<ShownCredential>() {
+        request.extensions_mut().insert(credential.clone());
+    }
+    let response = Some(bridges.answer(request).await).filter(|response| response.status().is_success())?;
+    Some(response.into_body().collect().await.ok()?.to_bytes())
+}
+
+fn lock(listings: &Mutex<Listings>) -> MutexGuard<'_, Listings> {
+    listings.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,64 @@
+//! The index of names of each tenant that has asked for one.
+
+use super::bridge_listings::{Background, BridgeListings};
+use crate::shares::Shares;
+use basics::{MemoryBudget, TenantName};
+use insights::TenantNames;
+use service::{Shutdown, Tasks};
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+/// All indexes together may take one part in this many of the memory budget.
+const BUDGET_SHARE: u64 = 16;
+/// Beyond this many indexes the least recently used one is dropped.
+const INDEXES_MAX: usize = 256;
+/// When half of their memory is in use, indexes that were not searched for this long are dropped.
+const IDLE_MAX: Duration = Duration::from_secs(300);
+
+/// See the module.
+pub(crate) struct NameIndexes {
+    /// Each with the time of its last search.
+    tenants: Mutex<HashMap<TenantName, (Arc<TenantEntry>, Duration)>>,
+    memory: Shares,
+    pub(super) background: Background,
+}
+
+#[derive(Default)]
+pub(super) struct TenantEntry {
+    /// `None` before the first search.
+    pub(super) index: Arc<tokio::sync::Mutex<Option<TenantNames>>>,
+    pub(super) listings: BridgeListings,
+}
+
+impl NameIndexes {
+    /// Requests to bridges end when `stop` is requested.
+    pub(crate) fn new(budget: &MemoryBudget, stop: Shutdown) -> NameIndexes {
+        NameIndexes {
+            tenants: Mutex::default(),
+            memory: Shares::new(budget.share(budget.limit_bytes() / BUDGET_SHARE)),
+            background: Background { tasks: Tasks::new(), stop },
+        }
+    }
+
+    pub(super) fn memory_of(&self, tenant: &TenantName) -> MemoryBudget {
+        self.memory.of(tenant)
+    }
+
+    /// Returns a tenant's entry, and evicts those of others as needed.
+    pub(super) fn of(&self, tenant: &TenantName, now: Duration) -> Arc<TenantEntry> {
+        let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);
+        let (entry, used) = tenants.entry(tenant.clone()).or_default();
+        *used = now;
+        let entry = entry.clone();
+        let is_memory_short = self.memory.whole.used_bytes() > self.memory.whole.limit_bytes() / 2;
+        let oldest = tenants.iter().min_by_key(|(_, (_, used))| *used);
+        let is_evicted = |used: Duration| tenants.len() > INDEXES_MAX || (is_memory_short && now > used + IDLE_MAX);
+        let evicted = oldest.filter(|(_, (_, used))| is_evicted(*used)).map(|(tenant, _)| tenant.clone());
+        if let Some(evicted) = evicted.and_then(|tenant| tenants.remove(&tenant)) {
+            // Freeing a large index takes milliseconds, which the event loop does not have.
+            drop(tokio::task::spawn_blocking(move || drop(evicted)));
+        }
+        entry
+    }
+}

@@ -1,0 +1,55 @@
+//! The query that shows the data of a name.
+
+use insights::{Name, NameKind};
+use model::{Field, Filter, RecordField, Signal, Telemetry};
+use query::engine::UNNAMED_SERVICE;
+
+/// Returns `None` where the signal cannot have such a name.
+pub(super) fn query_for(name: &Name, signal: Telemetry) -> Option<String> {
+    match signal {
+        Telemetry::Logs => search_for(name, Signal::Logs),
+        Telemetry::Spans => search_for(name, Signal::Spans),
+        Telemetry::Metrics => promql_for(name),
+    }
+}
+
+fn search_for(name: &Name, signal: Signal) -> Option<String> {
+    let equals = |field: Field| Filter::Equals { field, value: name.text.clone() };
+    let of_service = |service: &str| match service {
+        UNNAMED_SERVICE => Filter::Not(Box::new(Filter::Exists(Field::Service))),
+        _ => Filter::Equals { field: Field::Service, value: service.into() },
+    };
+    let filter = match name.kind {
+        NameKind::Service => of_service(&name.text),
+        NameKind::Operation => Filter::And(vec![of_service(&name.parent), equals(Field::Record(RecordField::Name))]),
+        NameKind::Field => return Some(format!("{}:*", name.text)),
+        NameKind::Value => equals(search_lang::parse_field(&name.parent, signal).ok()?),
+        NameKind::Metric | NameKind::Topic | NameKind::Namespace => return None,
+    };
+    search_lang::render(&filter, signal)
+}
+
+fn promql_for(name: &Name) -> Option<String> {
+    let text = &*name.text;
+    // A string of JSON is also one of PromQL.
+    let quoted = |text: &str| serde_json::Value::from(text).to_string();
+    let is_plain = !text.starts_with(|first: char| first.is_ascii_digit())
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b':'));
+    let series = |suffix: &str| match is_plain {
+        true => format!("{text}{suffix}"),
+        false => format!("{{{}}}", quoted(&format!("{text}{suffix}"))),
+    };
+    Some(match (name.kind, name.metric_type) {
+        (NameKind::Metric, "counter") => format!("sum by (job) (rate({}[5m]))", series("")),
+        (NameKind::Metric, "histogram") => {
+            format!("histogram_quantile(0.95, sum by (job, le) (rate({}[5m])))", series("_bucket"))
+        }
+        (NameKind::Metric, _) => series(""),
+        (NameKind::Service, _) => format!("count by (__name__) ({{job={}}})", quoted(text)),
+        (NameKind::Field, _) => {
+            let label = if is_plain { text.to_owned() } else { quoted(text) };
+            format!("count by ({label}) ({{{label}!=\"\"}})")
+        }
+        (NameKind::Operation | NameKind::Value | NameKind::Topic | NameKind::Namespace, _) => return None,
+    })
+}
