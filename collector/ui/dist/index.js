@@ -1,1 +1,1 @@
-import{Bt as e,Pt as t,Tt as n,Ut as r,ct as i,in as a}from"./shared.js";n(),t(),r(),a(e(i,{}),document.body);
+import{$ as e,Ht as t,ht as n,pt as r,sn as i,wt as a}from"./shared.js";r(),a(),n(),i(t(e,{}),document.body);

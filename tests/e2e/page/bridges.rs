@@ -17,10 +17,14 @@ struct Whole {
 }
 
 fn whole(dir: &Path, more_yaml: &str) -> Whole {
+    whole_with_namespaces(dir, "", more_yaml)
+}
+
+fn whole_with_namespaces(dir: &Path, namespaces: &str, more_yaml: &str) -> Whole {
     let [cache, queue] = [free_address().unwrap(), free_address().unwrap()];
     let mut plan = ProcessPlan::in_dir(dir);
     plan.more_yaml = format!(
-        "cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"{cache}\" }} }}\n\
+        "cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"{cache}\" }}, namespaces: [{namespaces}] }}\n\
          queue: {{ http: {{ listen: \"{queue}\" }} }}\n{more_yaml}"
     );
     let process = started(&plan);
@@ -53,6 +57,15 @@ fn operators_see_the_cache_and_the_queue_of_their_process_and_mend_dead_letters(
     let Whole { process, cache, queue } = whole(dir.path(), "");
     let [cache, queue] = [cache, queue].map(|address| format!("http://{address}"));
     look(&process, "bridges", &[("OUTRIGGER_CACHE", &cache), ("OUTRIGGER_QUEUE", &queue)]);
+    stopped_cleanly(process);
+}
+
+#[test]
+fn one_field_finds_anything_with_a_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let Whole { process, cache, queue } = whole_with_namespaces(dir.path(), "{ name: wishlist }", "");
+    let [cache, queue] = [cache, queue].map(|address| format!("http://{address}"));
+    look(&process, "finder", &[("OUTRIGGER_CACHE", &cache), ("OUTRIGGER_QUEUE", &queue)]);
     stopped_cleanly(process);
 }
 

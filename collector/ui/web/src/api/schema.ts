@@ -4,39 +4,21 @@
  */
 
 export interface paths {
-    "/api/v1/logs/search": {
+    "/api/dependencies": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** Records, newest first by (time, sequence) */
+        /** Jaeger: calls between services */
         get: {
             parameters: {
                 query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Most records in the answer. */
-                    limit?: number;
-                    /** @description `next` of the previous answer: goes on where that one ended. */
-                    cursor?: string;
-                    /** @description Only records with a higher sequence: those that arrived later, whatever their time. */
-                    after?: string;
-                    /** @description Else the Accept header says. */
-                    format?: "json" | "ndjson";
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
-                    /** @description When nothing was found, or nothing stands in a column of what pipes made: adds `nothing`, which tells why. It takes some seconds at most. */
-                    why?: components["parameters"]["why"];
+                    /** @description Milliseconds since 1970. */
+                    endTs?: string;
+                    /** @description Milliseconds before that. */
+                    lookback?: string;
                 };
                 header?: never;
                 path?: never;
@@ -44,44 +26,383 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                200: components["responses"]["Search"];
+                /** @description Pairs of services. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["JaegerDependency"][];
+                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                            errors: components["schemas"]["JaegerError"][] | null;
+                            /** Format: uint32 */
+                            limit: number;
+                            /** Format: uint32 */
+                            offset: number;
+                            /** Format: uint */
+                            total: number;
+                        };
+                    };
+                };
                 400: components["responses"]["Error"];
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
                 503: components["responses"]["Error"];
             };
         };
         put?: never;
-        /** The same with the parameters as a JSON object */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": components["schemas"]["SearchRequest"];
-                };
-            };
-            responses: {
-                200: components["responses"]["Search"];
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/api/v1/logs/query": {
+    "/api/operations": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Jaeger: the operations of a service, with their span kinds */
+        get: {
+            parameters: {
+                query: {
+                    service: string;
+                    spanKind?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The operations. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["JaegerOperation"][];
+                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                            errors: components["schemas"]["JaegerError"][] | null;
+                            /** Format: uint32 */
+                            limit: number;
+                            /** Format: uint32 */
+                            offset: number;
+                            /** Format: uint */
+                            total: number;
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/services": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Jaeger: the services of the last 24 hours */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Their names. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                            errors: components["schemas"]["JaegerError"][] | null;
+                            /** Format: uint32 */
+                            limit: number;
+                            /** Format: uint32 */
+                            offset: number;
+                            /** Format: uint */
+                            total: number;
+                        };
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/services/{service}/operations": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Jaeger: the operations of a service */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    service: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Their names. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                            errors: components["schemas"]["JaegerError"][] | null;
+                            /** Format: uint32 */
+                            limit: number;
+                            /** Format: uint32 */
+                            offset: number;
+                            /** Format: uint */
+                            total: number;
+                        };
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/traces": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Jaeger: searches traces */
+        get: {
+            parameters: {
+                query?: {
+                    end?: string;
+                    limit?: string;
+                    maxDuration?: string;
+                    minDuration?: string;
+                    operation?: string;
+                    service?: string;
+                    /** @description In microseconds since 1970. */
+                    start?: string;
+                    /** @description `name:value`. */
+                    tag?: string;
+                    /** @description A JSON object of names and values. */
+                    tags?: string;
+                    /** @description Returns this one trace instead of searching. */
+                    traceID?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The traces. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["JaegerTrace"][];
+                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                            errors: components["schemas"]["JaegerError"][] | null;
+                            /** Format: uint32 */
+                            limit: number;
+                            /** Format: uint32 */
+                            offset: number;
+                            /** Format: uint */
+                            total: number;
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/traces/{trace_id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Jaeger: one trace */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    trace_id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The trace. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["JaegerTrace"][];
+                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                            errors: components["schemas"]["JaegerError"][] | null;
+                            /** Format: uint32 */
+                            limit: number;
+                            /** Format: uint32 */
+                            offset: number;
+                            /** Format: uint */
+                            total: number;
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/alerts": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: active alerts */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["ActiveAlerts"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/alerts/receivers": {
         parameters: {
             query?: never;
             header?: never;
@@ -89,51 +410,52 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Records, and what pipes make of them
-         * @description `q` may have pipes: `level>=warn | stats count() by service`. Without pipes the answer is that of a search, and `cursor` and `after` are taken.
+         * Alertmanagers and webhooks, and the alerts they refused
+         * @description Refused alerts are kept in memory for 30 days, up to 1 MiB per receiver.
          */
         get: {
             parameters: {
-                query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Most rows in the answer: with pipes up to 10000, and 1000 when absent; without pipes as for a search. */
-                    limit?: number;
-                    /** @description Without pipes only: `next` of the previous answer. */
-                    cursor?: string;
-                    /** @description Without pipes only: only records with a higher sequence. */
-                    after?: string;
-                    /** @description Else the Accept header says. */
-                    format?: "json" | "ndjson";
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
-                    /** @description When nothing was found, or nothing stands in a column of what pipes made: adds `nothing`, which tells why. It takes some seconds at most. */
-                    why?: components["parameters"]["why"];
-                };
+                query?: never;
                 header?: never;
                 path?: never;
                 cookie?: never;
             };
             requestBody?: never;
             responses: {
-                200: components["responses"]["Query"];
-                400: components["responses"]["Error"];
+                /** @description All receivers. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["AlertReceiverList"];
+                    };
+                };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
             };
         };
         put?: never;
-        /** The same with the parameters as a JSON object */
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/alerts/retry": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Sends refused alerts again
+         * @description Each goes to the receiver that refused it. An alert that is refused again is kept, with the new reason.
+         */
         post: {
             parameters: {
                 query?: never;
@@ -141,17 +463,61 @@ export interface paths {
                 path?: never;
                 cookie?: never;
             };
-            requestBody: {
-                content: {
-                    "application/json": components["schemas"]["SearchRequest"];
-                };
-            };
+            requestBody?: never;
             responses: {
-                200: components["responses"]["Query"];
-                400: components["responses"]["Error"];
+                /** @description They are queued. */
+                202: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["RetriedAlerts"];
+                    };
+                };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/backup": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Backs up all data on the collector's own disk
+         * @description The backup holds everything acknowledged before the request, for all tenants. It is made of hard links in `backups` in the data directory, so it takes almost no time or space. `outrigger data backup DIR` calls this and moves the result.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The backup is complete and durable. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Backup"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
                 503: components["responses"]["Error"];
             };
         };
@@ -161,31 +527,220 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/logs/histogram": {
+    "/api/v1/caches": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** How many records match, by time and level */
+        /** The cache-proxies that this collector can reach */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Those of `collector.bridges.caches`, or else the one in this process. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["BridgeList"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/caches/{bridge}/hot": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The most used keys of a cache
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
         get: {
             parameters: {
                 query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Width of a bucket, such as `30s`; buckets start at multiples of it since 1970. Without it the range is cut into about 60 buckets of a round width. */
-                    interval?: string;
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
+                    /** @description Most keys: up to 100, and 10 when absent. */
+                    limit?: string;
+                };
+                header?: never;
+                path: {
+                    bridge: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer of the bridge. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            [key: string]: unknown;
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/caches/{bridge}/key": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The type, remaining time and value of a key
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The whole key, such as `user:7`. */
+                    key?: string;
+                };
+                header?: never;
+                path: {
+                    bridge: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer of the bridge. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            [key: string]: unknown;
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/caches/{bridge}/overview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Counts, memory, namespaces and times of a cache since its start
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    bridge: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer of the bridge. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            [key: string]: unknown;
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/findings": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * What is wrong, where, and since when
+         * @description The range is compared with an equally long period before it, of at least an hour. Findings are counted facts, each with the query `q` for its records; what was there all along is not reported. `faults` come from spans, `patterns` from log records, `releases` from both.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description Most findings of each kind; the clearest are kept. */
+                    limit?: number;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
                 };
                 header?: never;
                 path?: never;
@@ -193,18 +748,469 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Buckets in order of time; empty ones included. Without an end the range ends now. */
+                /** @description The findings, earliest first. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/json": components["schemas"]["Histogram"];
+                        "application/json": components["schemas"]["Findings"];
                     };
                 };
                 400: components["responses"]["Error"];
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/forward": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Where telemetry is forwarded, and what was refused there
+         * @description Refused requests are kept in the data directory for 30 days, up to 256 MiB per route.
+         */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description All routes. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ForwardStatus"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/forward/retry": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Sends the refused requests of a destination again
+         * @description They follow the requests in flight. A request that is refused again is kept, with the new reason.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description Required: a name from `collector.forward`. */
+                    destination?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description They are queued. */
+                202: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["RetriedRequests"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/ingest": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The loss ledger: received = stored + rejected + dropped + in_flight */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The caller's tenant, or all tenants with scope admin. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Ingest"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/ingest/refused": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The newest refused requests, and how to fix each
+         * @description At most 50 entries per tenant, kept in memory. A request that is refused before its tenant is known, for example for a missing token, is listed under the tenant `default`.
+         */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Newest first: those of the caller's tenant, or of all tenants with scope admin. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["RefusedRequests"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/label/{name}/values": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: the values of a label */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/labels": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: label names */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Prometheus: label names
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/logs/context": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The records around one record */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Most records after it. */
+                    after?: number;
+                    /** @description Most records before it. */
+                    before?: number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description `stream`: only records with the same resource and scope. */
+                    of?: "stream" | "all";
+                    /** @description `<time_unix_nano>_<sequence>` of the record. */
+                    position?: string;
+                    sequence?: string;
+                    /** @description With `sequence`, instead of `position`. */
+                    time_unix_nano?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The record and its neighbours, regardless of the range of any search. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Context"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
                 413: components["responses"]["Error"];
                 503: components["responses"]["Error"];
             };
@@ -217,7 +1223,118 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/logs/fields": {
+    "/api/v1/logs/delete": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Deletes the matching records
+         * @description Once the answer is sent, the records appear in no result, even after a crash. They leave the disk within minutes. Either all stored matches are deleted or none is, unless `partial` is set.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /**
+                         * @description Only counts the matches.
+                         * @default false
+                         */
+                        dry_run?: boolean;
+                        /**
+                         * @description The end of the range, exclusive.
+                         * @default null
+                         */
+                        end?: (string | number) | null;
+                        /**
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, or the search was cut short.
+                         *     Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @default false
+                         */
+                        partial?: boolean;
+                        /**
+                         * @description Which records; `*` for all. Pipes are not allowed.
+                         * @default
+                         */
+                        q: string;
+                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        since?: string | null;
+                        /**
+                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                         * @default null
+                         */
+                        start?: (string | number) | null;
+                        /** @description The time zone of days and times that name none. */
+                        tz?: string | null;
+                    };
+                    "application/x-www-form-urlencoded": {
+                        /**
+                         * @description Only counts the matches.
+                         * @default false
+                         */
+                        dry_run?: boolean;
+                        /**
+                         * @description The end of the range, exclusive.
+                         * @default null
+                         */
+                        end?: (string | number) | null;
+                        /**
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, or the search was cut short.
+                         *     Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @default false
+                         */
+                        partial?: boolean;
+                        /**
+                         * @description Which records; `*` for all. Pipes are not allowed.
+                         * @default
+                         */
+                        q: string;
+                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        since?: string | null;
+                        /**
+                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                         * @default null
+                         */
+                        start?: (string | number) | null;
+                        /** @description The time zone of days and times that name none. */
+                        tz?: string | null;
+                    };
+                };
+            };
+            responses: {
+                /** @description What was deleted, or would be. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["DeleteAnswer"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/logs/export": {
         parameters: {
             query?: never;
             header?: never;
@@ -225,28 +1342,37 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The fields of the records that match: names, types, and how many records have them
-         * @description The newest `sample` records that match are looked at. `is_sample` is true when older ones may match as well; the figures are exact for those that were looked at. Attributes are listed by the key under which a condition finds them, parts of structured bodies as `body.name`.
+         * All matching records, newest first, as NDJSON or CSV
+         * @description The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, for `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export that breaks off without saying so has failed. At most 64 run at once, 16 per tenant.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Most fields in the answer, those that most records have first. */
+                    /**
+                     * @description For CSV: comma-separated fields, as the pipe `fields` takes them. The default for logs is time, sequence, level,
+                     *     service, body, trace_id, span_id, attributes and resource.
+                     */
+                    columns?: string;
+                    /** @description `next` of an export or a search, to continue after it. */
+                    cursor?: string;
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string;
+                    format?: "ndjson" | "csv";
+                    /** @description Most records; all when absent. */
                     limit?: number;
-                    /** @description Most records that are looked at. */
-                    sample?: number;
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
+                    /** @description The query, in the search language. Empty matches every record. */
+                    q?: string;
+                    /**
+                     * @description For CSV: does not put `'` before texts that a spreadsheet would run as formulas. These start with a tab or a line
+                     *     break, or start with `=`, `+`, `-` or `@` and are not numbers.
+                     */
+                    raw?: boolean;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
                 };
                 header?: never;
                 path?: never;
@@ -254,13 +1380,14 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The fields. */
+                /** @description NDJSON has one record per line, as in a search, then a line with the key `summary`. CSV follows RFC 4180, with a header. If it is incomplete, its last line starts with `# cut short`. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/json": components["schemas"]["Fields"];
+                        "application/x-ndjson": string;
+                        "text/csv": string;
                     };
                 };
                 400: components["responses"]["Error"];
@@ -287,27 +1414,27 @@ export interface paths {
         };
         /**
          * The most frequent values of a field
-         * @description Exact, as the pipe `top` counts them: of values that are equally frequent the one that comes first in the order of values is first. Records without the field are not counted.
+         * @description Counts are exact, like those of the pipe `top`. Records without the field are not counted.
          */
         get: {
             parameters: {
                 query: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
                     /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
                     field: string;
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
                     /** @description Most values in the answer. */
                     limit?: number;
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
                 };
                 header?: never;
                 path?: never;
@@ -315,13 +1442,130 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The values, the most frequent ones first. */
+                /** @description The values, most frequent first; ties are ordered by value. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
                         "application/json": components["schemas"]["FieldValues"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/logs/fields": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Fields of the matching records: names, types, counts */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description Most fields in the answer. */
+                    limit?: number;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How many of the newest matching records are sampled. */
+                    sample?: number;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The fields, most common first. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Fields"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/logs/histogram": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Counts of matching records, by time and level */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /**
+                     * @description The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. When absent, the range is divided
+                     *     into about 60 buckets of a round width.
+                     */
+                    interval?: string;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Buckets in time order, empty ones included. Without `end` the range ends now. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Histogram"];
                     };
                 };
                 400: components["responses"]["Error"];
@@ -347,28 +1591,31 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The patterns of the bodies that match, with counts, newest records and trends
-         * @description A pattern is a shape: a body in which `<_>` stands for words with digits and for UUIDs. Without an end the range ends now.
+         * Patterns of the matching bodies, with trends
+         * @description A pattern is a body in which `<_>` replaces UUIDs and words with digits.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /**
+                     * @description The width of a trend's buckets, such as `5m`; at most 500 fit in the range. When absent, the range is divided into
+                     *     about 30 buckets of a round width.
+                     */
+                    interval?: string;
                     /** @description Most patterns in the answer. */
                     limit?: number;
-                    /** @description Width of a bucket of the trends, such as `5m`, at most 500 in the range. Without it the range is cut into about 30 buckets of a round width. */
-                    interval?: string;
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
                 };
                 header?: never;
                 path?: never;
@@ -376,7 +1623,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The patterns, the most frequent ones first. */
+                /** @description The patterns, most frequent first. Without `end` the range ends now. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -400,7 +1647,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/logs/context": {
+    "/api/v1/logs/query": {
         parameters: {
             query?: never;
             header?: never;
@@ -408,24 +1655,34 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The records around one
-         * @description The record is named by `position`, or by `time_unix_nano` and `sequence`. The range of a search does not bound its surroundings.
+         * Records, processed by pipes
+         * @description `q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description `<time_unix_nano>_<sequence>` of the record. */
-                    position?: string;
-                    time_unix_nano?: string;
-                    sequence?: string;
-                    /** @description Most records before it. */
-                    before?: number;
-                    /** @description Most records after it. */
-                    after?: number;
-                    /** @description `stream`: of the record's own stream (resource and scope). `all`: of all. */
-                    of?: "stream" | "all";
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
+                    /** @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes. */
+                    after?: string | number;
+                    /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                    cursor?: string;
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description When absent, the Accept header decides; the default is `json`. */
+                    format?: "json" | "ndjson";
+                    /** @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent. */
+                    limit?: number;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                    /** @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most. */
+                    why?: boolean;
                 };
                 header?: never;
                 path?: never;
@@ -433,25 +1690,249 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description What stands around the record, in the order of answers. */
+                /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/json": components["schemas"]["Context"];
+                        "application/json": components["schemas"]["QueryAnswer"];
+                        "application/x-ndjson": string;
                     };
                 };
                 400: components["responses"]["Error"];
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
                 413: components["responses"]["Error"];
                 503: components["responses"]["Error"];
             };
         };
         put?: never;
-        post?: never;
+        /**
+         * A query, with the parameters as a JSON object
+         * @description `q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /**
+                         * @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes.
+                         * @default null
+                         */
+                        after?: (string | number) | null;
+                        /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                        cursor?: string | null;
+                        /**
+                         * @description The end of the range, exclusive; open when absent.
+                         * @default null
+                         */
+                        end?: (string | number) | null;
+                        /**
+                         * @description Adds `explain` to the answer: what was skipped and why, and what was read.
+                         * @default null
+                         */
+                        explain?: boolean | null;
+                        /**
+                         * @description When absent, the Accept header decides; the default is `json`.
+                         * @enum {string|null}
+                         */
+                        format?: "json" | "ndjson" | null;
+                        /**
+                         * Format: uint
+                         * @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent.
+                         * @default null
+                         */
+                        limit?: number | null;
+                        /**
+                         * @description The query, in the search language, up to 16 KiB. Empty matches every record.
+                         * @default
+                         */
+                        q?: string;
+                        /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                        since?: string | null;
+                        /**
+                         * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
+                         * @default null
+                         */
+                        start?: (string | number) | null;
+                        /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                        tz?: string | null;
+                        /**
+                         * @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
+                         * @default null
+                         */
+                        why?: boolean | null;
+                    };
+                };
+            };
+            responses: {
+                /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["QueryAnswer"];
+                        "application/x-ndjson": string;
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/logs/search": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Records, newest first by (time, sequence) */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes. */
+                    after?: string | number;
+                    /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                    cursor?: string;
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description When absent, the Accept header decides; the default is `json`. */
+                    format?: "json" | "ndjson";
+                    /** @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent. */
+                    limit?: number;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                    /** @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most. */
+                    why?: boolean;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The records, and what it took to find them. As NDJSON: one record per line, then a line with the key `summary`. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["SearchAnswer"];
+                        "application/x-ndjson": string;
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        /** Records, with the parameters as a JSON object */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /**
+                         * @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes.
+                         * @default null
+                         */
+                        after?: (string | number) | null;
+                        /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                        cursor?: string | null;
+                        /**
+                         * @description The end of the range, exclusive; open when absent.
+                         * @default null
+                         */
+                        end?: (string | number) | null;
+                        /**
+                         * @description Adds `explain` to the answer: what was skipped and why, and what was read.
+                         * @default null
+                         */
+                        explain?: boolean | null;
+                        /**
+                         * @description When absent, the Accept header decides; the default is `json`.
+                         * @enum {string|null}
+                         */
+                        format?: "json" | "ndjson" | null;
+                        /**
+                         * Format: uint
+                         * @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent.
+                         * @default null
+                         */
+                        limit?: number | null;
+                        /**
+                         * @description The query, in the search language, up to 16 KiB. Empty matches every record.
+                         * @default
+                         */
+                        q?: string;
+                        /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                        since?: string | null;
+                        /**
+                         * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
+                         * @default null
+                         */
+                        start?: (string | number) | null;
+                        /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                        tz?: string | null;
+                        /**
+                         * @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
+                         * @default null
+                         */
+                        why?: boolean | null;
+                    };
+                };
+            };
+            responses: {
+                /** @description The records, and what it took to find them. As NDJSON: one record per line, then a line with the key `summary`. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["SearchAnswer"];
+                        "application/x-ndjson": string;
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
         delete?: never;
         options?: never;
         head?: never;
@@ -467,18 +1948,24 @@ export interface paths {
         };
         /**
          * Records as they arrive, as server-sent events
-         * @description Each record is a `message` event whose `data` is the record and whose `id` is its sequence. Other events: `begin` (`after`: where the stream begins), `missed` (`records`: how many that match were left out, since the reader was too slow or the memory of searches was in use; null when they were too many to be looked through in time), and `end` (`reason`: `stopping` when the collector stops, `revoked` when the token no longer permits it). At least every ten seconds there is a comment. A reader that was cut off goes on with the `Last-Event-ID` header, as browsers do by themselves, and is given each record once. At most 64 clients follow at once, 32 of one tenant.
+         * @description Each record is a `message` event with the record as `data` and its sequence as `id`. The other events are:
+         *
+         *     - `begin`, with `after`: where the stream starts.
+         *     - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query memory was short; null if they could not be counted.
+         *     - `end`, with `reason`: `stopping` when the collector stops, `revoked` when the token no longer permits it.
+         *
+         *     A comment is sent at least every 10 seconds. A reader that reconnects with `Last-Event-ID`, as browsers do, gets each record once. At most 64 clients follow at once, 32 per tenant.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description Begins behind this sequence, or with `start` at the first record that is stored, instead of now. */
+                    /** @description Starts after this sequence instead of now; `start` starts at the first stored record. */
                     after?: string;
+                    /** @description The query, in the search language. Empty matches every record. */
+                    q?: string;
                 };
                 header?: {
-                    /** @description The `id` of the last event that was received; it wins over `after`. */
+                    /** @description The `id` of the last event received; overrides `after`. */
                     "Last-Event-ID"?: string;
                 };
                 path?: never;
@@ -510,39 +1997,21 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/logs/export": {
+    "/api/v1/metadata": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /**
-         * Everything that matches, newest first, as NDJSON or CSV
-         * @description Streamed, without a limit but `limit`. NDJSON has one record a line, as the search gives it, and last a line with the key `summary`. CSV follows RFC 4180 with a header line; when it is cut short, and only then, its last line begins with `# cut short`. The reasons are those of a search, `stopping` when the collector stops, and `revoked` when the token no longer permits it. An export that breaks off without that has failed. At most 64 run at once, 16 of one tenant.
-         */
+        /** Prometheus: type, help and unit of metrics */
         get: {
             parameters: {
                 query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    format?: "ndjson" | "csv";
-                    /** @description For CSV: texts that a spreadsheet would take for formulas (those that begin with `=`, `+`, `-` or `@` and are no numbers, or with a tab or a line's end) stand as they are, without a `'` before them. */
-                    raw?: boolean;
-                    /** @description For CSV: fields with commas between them, as the pipe `fields` takes them. Without it: time, sequence, level, service, body, trace_id, span_id, attributes and resource. */
-                    columns?: string;
-                    /** @description Most records. */
-                    limit?: number;
-                    /** @description `next` of an export or search: goes on where that one ended. */
-                    cursor?: string;
+                    /** @description Only this metric. */
+                    metric?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
                 };
                 header?: never;
                 path?: never;
@@ -550,14 +2019,1107 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The records. */
+                /** @description The answer, as Prometheus gives it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/x-ndjson": string;
-                        "text/csv": string;
+                        "application/json": {
+                            data: {
+                                [key: string]: components["schemas"]["MetricMetadata"][];
+                            };
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/names": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Finds names by their beginning, in spite of typing errors
+         * @description Topics need the scope `queue` as well, and cache namespaces the scope `cache`.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Only these kinds, separated by commas: `service`, `operation`, `metric`, `topic`, `namespace`, `field`, `value`. */
+                    kind?: string;
+                    /** @description Most names, from 1 to 500; 20 by default. */
+                    limit?: string;
+                    /** @description Only the values of this field, the operations of this service, or the names of this bridge. */
+                    parent?: string;
+                    /** @description What was typed, up to 256 bytes. Without it the most frequent names are listed. */
+                    q?: string;
+                    /** @description Only names that occur in this signal: `logs`, `spans` or `metrics`. */
+                    signal?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The names that match, best first. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Names"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/openapi.json": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** This document */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description OpenAPI 3.1. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": unknown;
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/query": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: an instant query */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339; now when absent. */
+                    time?: string;
+                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    lookback_delta?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["QueryResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Prometheus: an instant query
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339; now when absent. */
+                    time?: string;
+                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    lookback_delta?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["QueryResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/query_exemplars": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: the exemplars of a query's series */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["SeriesExemplars"][];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Prometheus: the exemplars of a query's series
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["SeriesExemplars"][];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/query_range": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: a range query */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Seconds, or a duration such as `5m`; about 240 steps when absent. */
+                    step?: string;
+                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    lookback_delta?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["QueryResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Prometheus: a range query
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Seconds, or a duration such as `5m`; about 240 steps when absent. */
+                    step?: string;
+                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    lookback_delta?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["QueryResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/queues": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The queue-bridges that this collector can reach */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Those of `collector.bridges.queues`, or else the one in this process. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["BridgeList"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/queues/{bridge}/topics": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The topics of a queue, with their subscriptions
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    bridge: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer of the bridge. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            [key: string]: unknown;
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/queues/{bridge}/topics/{topic}/subscriptions/{subscription}/dead-letters": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * A page of the dead letters of a subscription
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The first sequence. */
+                    from?: string;
+                    /** @description Most dead letters: up to 1,000, and 100 when absent. */
+                    limit?: string;
+                };
+                header?: never;
+                path: {
+                    bridge: string;
+                    topic: string;
+                    subscription: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer of the bridge. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            [key: string]: unknown;
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/queues/{bridge}/topics/{topic}/subscriptions/{subscription}/dead-letters/delete": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Deletes dead letters, selected by `all`, `sequences` or `reason`
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    bridge: string;
+                    topic: string;
+                    subscription: string;
+                };
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            responses: {
+                /** @description The answer of the bridge. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            [key: string]: unknown;
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/queues/{bridge}/topics/{topic}/subscriptions/{subscription}/dead-letters/redrive": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Delivers dead letters again, selected by `all`, `sequences` or `reason`
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    bridge: string;
+                    topic: string;
+                    subscription: string;
+                };
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            responses: {
+                /** @description The answer of the bridge. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            [key: string]: unknown;
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/rules": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: rules and their state */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description `alert` or `record`. */
+                    type?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["RuleGroups"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/series": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: the labels of the matching series */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: {
+                                [key: string]: string;
+                            }[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Prometheus: the labels of the matching series
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: {
+                                [key: string]: string;
+                            }[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/services": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Requests, errors and durations of each service
+         * @description A request is a span of kind server or consumer, or a span without a parent. `q` selects spans.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The services. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Services"];
                     };
                 };
                 400: components["responses"]["Error"];
@@ -575,7 +3137,173 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/logs/delete": {
+    "/api/v1/services/graph": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Which service calls which */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Services, with the databases, caches, queues and servers that they call. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ServiceGraph"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/services/{service}/operations": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The figures of each operation of a service */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                };
+                header?: never;
+                path: {
+                    service: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The operations; each of their spans counts as a request. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operations"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/spans/context": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The records around one record */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Most records after it. */
+                    after?: number;
+                    /** @description Most records before it. */
+                    before?: number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description `stream`: only records with the same resource and scope. */
+                    of?: "stream" | "all";
+                    /** @description `<time_unix_nano>_<sequence>` of the record. */
+                    position?: string;
+                    sequence?: string;
+                    /** @description With `sequence`, instead of `position`. */
+                    time_unix_nano?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The record and its neighbours, regardless of the range of any search. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Context"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/spans/delete": {
         parameters: {
             query?: never;
             header?: never;
@@ -585,8 +3313,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Deletes the records that match
-         * @description Needs scope admin. They are in no answer any more from the moment of the answer on, whatever happens to the process, and leave the disk within minutes. All records that match and are stored when the call comes are deleted, or none; only `partial` allows less.
+         * Deletes the matching records
+         * @description Once the answer is sent, the records appear in no result, even after a crash. They leave the disk within minutes. Either all stored matches are deleted or none is, unless `partial` is set.
          */
         post: {
             parameters: {
@@ -597,8 +3325,70 @@ export interface paths {
             };
             requestBody: {
                 content: {
-                    "application/json": components["schemas"]["DeleteRequest"];
-                    "application/x-www-form-urlencoded": components["schemas"]["DeleteRequest"];
+                    "application/json": {
+                        /**
+                         * @description Only counts the matches.
+                         * @default false
+                         */
+                        dry_run?: boolean;
+                        /**
+                         * @description The end of the range, exclusive.
+                         * @default null
+                         */
+                        end?: (string | number) | null;
+                        /**
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, or the search was cut short.
+                         *     Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @default false
+                         */
+                        partial?: boolean;
+                        /**
+                         * @description Which records; `*` for all. Pipes are not allowed.
+                         * @default
+                         */
+                        q: string;
+                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        since?: string | null;
+                        /**
+                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                         * @default null
+                         */
+                        start?: (string | number) | null;
+                        /** @description The time zone of days and times that name none. */
+                        tz?: string | null;
+                    };
+                    "application/x-www-form-urlencoded": {
+                        /**
+                         * @description Only counts the matches.
+                         * @default false
+                         */
+                        dry_run?: boolean;
+                        /**
+                         * @description The end of the range, exclusive.
+                         * @default null
+                         */
+                        end?: (string | number) | null;
+                        /**
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, or the search was cut short.
+                         *     Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @default false
+                         */
+                        partial?: boolean;
+                        /**
+                         * @description Which records; `*` for all. Pipes are not allowed.
+                         * @default
+                         */
+                        q: string;
+                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        since?: string | null;
+                        /**
+                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                         * @default null
+                         */
+                        start?: (string | number) | null;
+                        /** @description The time zone of days and times that name none. */
+                        tz?: string | null;
+                    };
                 };
             };
             responses: {
@@ -624,7 +3414,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/spans/search": {
+    "/api/v1/spans/export": {
         parameters: {
             query?: never;
             header?: never;
@@ -632,135 +3422,37 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Records, newest first by (time, sequence) (spans)
-         * @description As /api/v1/logs/search, over spans.
+         * All matching records, newest first, as NDJSON or CSV
+         * @description The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, for `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export that breaks off without saying so has failed. At most 64 run at once, 16 per tenant.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Most records in the answer. */
-                    limit?: number;
-                    /** @description `next` of the previous answer: goes on where that one ended. */
+                    /**
+                     * @description For CSV: comma-separated fields, as the pipe `fields` takes them. The default for logs is time, sequence, level,
+                     *     service, body, trace_id, span_id, attributes and resource.
+                     */
+                    columns?: string;
+                    /** @description `next` of an export or a search, to continue after it. */
                     cursor?: string;
-                    /** @description Only records with a higher sequence: those that arrived later, whatever their time. */
-                    after?: string;
-                    /** @description Else the Accept header says. */
-                    format?: "json" | "ndjson";
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
-                    /** @description When nothing was found, or nothing stands in a column of what pipes made: adds `nothing`, which tells why. It takes some seconds at most. */
-                    why?: components["parameters"]["why"];
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The records and what it took to find them. As NDJSON: one record a line, last a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SearchAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        /**
-         * The same with the parameters as a JSON object (spans)
-         * @description As /api/v1/logs/search, over spans.
-         */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": components["schemas"]["SearchRequest"];
-                };
-            };
-            responses: {
-                /** @description The records and what it took to find them. As NDJSON: one record a line, last a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SearchAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/spans/query": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Records, and what pipes make of them (spans)
-         * @description As /api/v1/logs/query, over spans.
-         */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Most rows in the answer: with pipes up to 10000, and 1000 when absent; without pipes as for a search. */
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string;
+                    format?: "ndjson" | "csv";
+                    /** @description Most records; all when absent. */
                     limit?: number;
-                    /** @description Without pipes only: `next` of the previous answer. */
-                    cursor?: string;
-                    /** @description Without pipes only: only records with a higher sequence. */
-                    after?: string;
-                    /** @description Else the Accept header says. */
-                    format?: "json" | "ndjson";
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
-                    /** @description When nothing was found, or nothing stands in a column of what pipes made: adds `nothing`, which tells why. It takes some seconds at most. */
-                    why?: components["parameters"]["why"];
+                    /** @description The query, in the search language. Empty matches every record. */
+                    q?: string;
+                    /**
+                     * @description For CSV: does not put `'` before texts that a spreadsheet would run as formulas. These start with a tab or a line
+                     *     break, or start with `=`, `+`, `-` or `@` and are not numbers.
+                     */
+                    raw?: boolean;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
                 };
                 header?: never;
                 path?: never;
@@ -768,167 +3460,14 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description A table (`columns` and `rows`), or records. As NDJSON: for a table first a line with the key `columns`, then one row (a list) or record a line, last a line with the key `summary`. */
+                /** @description NDJSON has one record per line, as in a search, then a line with the key `summary`. CSV follows RFC 4180, with a header. If it is incomplete, its last line starts with `# cut short`. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/json": components["schemas"]["QueryTable"] | components["schemas"]["QueryRecords"] | components["schemas"]["SearchAnswer"];
                         "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        /**
-         * The same with the parameters as a JSON object (spans)
-         * @description As /api/v1/logs/query, over spans.
-         */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": components["schemas"]["SearchRequest"];
-                };
-            };
-            responses: {
-                /** @description A table (`columns` and `rows`), or records. As NDJSON: for a table first a line with the key `columns`, then one row (a list) or record a line, last a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["QueryTable"] | components["schemas"]["QueryRecords"] | components["schemas"]["SearchAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/spans/histogram": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * How many records match, by time and level (spans)
-         * @description As /api/v1/logs/histogram, over spans.
-         */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Width of a bucket, such as `30s`; buckets start at multiples of it since 1970. Without it the range is cut into about 60 buckets of a round width. */
-                    interval?: string;
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Buckets in order of time; empty ones included. Without an end the range ends now. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Histogram"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/spans/fields": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * The fields of the records that match: names, types, and how many records have them (spans)
-         * @description As /api/v1/logs/fields, over spans.
-         */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Most fields in the answer, those that most records have first. */
-                    limit?: number;
-                    /** @description Most records that are looked at. */
-                    sample?: number;
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The fields. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Fields"];
+                        "text/csv": string;
                     };
                 };
                 400: components["responses"]["Error"];
@@ -954,28 +3493,28 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The most frequent values of a field (spans)
-         * @description As /api/v1/logs/field-values, over spans.
+         * The most frequent values of a field
+         * @description Counts are exact, like those of the pipe `top`. Records without the field are not counted.
          */
         get: {
             parameters: {
                 query: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
                     /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
                     field: string;
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
                     /** @description Most values in the answer. */
                     limit?: number;
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
                 };
                 header?: never;
                 path?: never;
@@ -983,13 +3522,130 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The values, the most frequent ones first. */
+                /** @description The values, most frequent first; ties are ordered by value. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
                         "application/json": components["schemas"]["FieldValues"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/spans/fields": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Fields of the matching records: names, types, counts */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description Most fields in the answer. */
+                    limit?: number;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How many of the newest matching records are sampled. */
+                    sample?: number;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The fields, most common first. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Fields"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/spans/histogram": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Counts of matching records, by time and level */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /**
+                     * @description The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. When absent, the range is divided
+                     *     into about 60 buckets of a round width.
+                     */
+                    interval?: string;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Buckets in time order, empty ones included. Without `end` the range ends now. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Histogram"];
                     };
                 };
                 400: components["responses"]["Error"];
@@ -1015,28 +3671,31 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The patterns of the bodies that match, with counts, newest records and trends (spans)
-         * @description As /api/v1/logs/patterns, over spans.
+         * Patterns of the matching bodies, with trends
+         * @description A pattern is a body in which `<_>` replaces UUIDs and words with digits.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /**
+                     * @description The width of a trend's buckets, such as `5m`; at most 500 fit in the range. When absent, the range is divided into
+                     *     about 30 buckets of a round width.
+                     */
+                    interval?: string;
                     /** @description Most patterns in the answer. */
                     limit?: number;
-                    /** @description Width of a bucket of the trends, such as `5m`, at most 500 in the range. Without it the range is cut into about 30 buckets of a round width. */
-                    interval?: string;
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
                 };
                 header?: never;
                 path?: never;
@@ -1044,7 +3703,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The patterns, the most frequent ones first. */
+                /** @description The patterns, most frequent first. Without `end` the range ends now. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -1068,7 +3727,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/spans/context": {
+    "/api/v1/spans/query": {
         parameters: {
             query?: never;
             header?: never;
@@ -1076,24 +3735,34 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The records around one (spans)
-         * @description As /api/v1/logs/context, over spans.
+         * Records, processed by pipes
+         * @description `q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description `<time_unix_nano>_<sequence>` of the record. */
-                    position?: string;
-                    time_unix_nano?: string;
-                    sequence?: string;
-                    /** @description Most records before it. */
-                    before?: number;
-                    /** @description Most records after it. */
-                    after?: number;
-                    /** @description `stream`: of the record's own stream (resource and scope). `all`: of all. */
-                    of?: "stream" | "all";
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
+                    /** @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes. */
+                    after?: string | number;
+                    /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                    cursor?: string;
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description When absent, the Accept header decides; the default is `json`. */
+                    format?: "json" | "ndjson";
+                    /** @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent. */
+                    limit?: number;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                    /** @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most. */
+                    why?: boolean;
                 };
                 header?: never;
                 path?: never;
@@ -1101,25 +3770,249 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description What stands around the record, in the order of answers. */
+                /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/json": components["schemas"]["Context"];
+                        "application/json": components["schemas"]["QueryAnswer"];
+                        "application/x-ndjson": string;
                     };
                 };
                 400: components["responses"]["Error"];
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
                 413: components["responses"]["Error"];
                 503: components["responses"]["Error"];
             };
         };
         put?: never;
-        post?: never;
+        /**
+         * A query, with the parameters as a JSON object
+         * @description `q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /**
+                         * @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes.
+                         * @default null
+                         */
+                        after?: (string | number) | null;
+                        /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                        cursor?: string | null;
+                        /**
+                         * @description The end of the range, exclusive; open when absent.
+                         * @default null
+                         */
+                        end?: (string | number) | null;
+                        /**
+                         * @description Adds `explain` to the answer: what was skipped and why, and what was read.
+                         * @default null
+                         */
+                        explain?: boolean | null;
+                        /**
+                         * @description When absent, the Accept header decides; the default is `json`.
+                         * @enum {string|null}
+                         */
+                        format?: "json" | "ndjson" | null;
+                        /**
+                         * Format: uint
+                         * @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent.
+                         * @default null
+                         */
+                        limit?: number | null;
+                        /**
+                         * @description The query, in the search language, up to 16 KiB. Empty matches every record.
+                         * @default
+                         */
+                        q?: string;
+                        /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                        since?: string | null;
+                        /**
+                         * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
+                         * @default null
+                         */
+                        start?: (string | number) | null;
+                        /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                        tz?: string | null;
+                        /**
+                         * @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
+                         * @default null
+                         */
+                        why?: boolean | null;
+                    };
+                };
+            };
+            responses: {
+                /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["QueryAnswer"];
+                        "application/x-ndjson": string;
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/spans/search": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Records, newest first by (time, sequence) */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes. */
+                    after?: string | number;
+                    /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                    cursor?: string;
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description When absent, the Accept header decides; the default is `json`. */
+                    format?: "json" | "ndjson";
+                    /** @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent. */
+                    limit?: number;
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                    /** @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most. */
+                    why?: boolean;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The records, and what it took to find them. As NDJSON: one record per line, then a line with the key `summary`. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["SearchAnswer"];
+                        "application/x-ndjson": string;
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        /** Records, with the parameters as a JSON object */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /**
+                         * @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes.
+                         * @default null
+                         */
+                        after?: (string | number) | null;
+                        /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                        cursor?: string | null;
+                        /**
+                         * @description The end of the range, exclusive; open when absent.
+                         * @default null
+                         */
+                        end?: (string | number) | null;
+                        /**
+                         * @description Adds `explain` to the answer: what was skipped and why, and what was read.
+                         * @default null
+                         */
+                        explain?: boolean | null;
+                        /**
+                         * @description When absent, the Accept header decides; the default is `json`.
+                         * @enum {string|null}
+                         */
+                        format?: "json" | "ndjson" | null;
+                        /**
+                         * Format: uint
+                         * @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent.
+                         * @default null
+                         */
+                        limit?: number | null;
+                        /**
+                         * @description The query, in the search language, up to 16 KiB. Empty matches every record.
+                         * @default
+                         */
+                        q?: string;
+                        /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                        since?: string | null;
+                        /**
+                         * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
+                         * @default null
+                         */
+                        start?: (string | number) | null;
+                        /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                        tz?: string | null;
+                        /**
+                         * @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
+                         * @default null
+                         */
+                        why?: boolean | null;
+                    };
+                };
+            };
+            responses: {
+                /** @description The records, and what it took to find them. As NDJSON: one record per line, then a line with the key `summary`. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["SearchAnswer"];
+                        "application/x-ndjson": string;
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
         delete?: never;
         options?: never;
         head?: never;
@@ -1134,19 +4027,25 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Records as they arrive, as server-sent events (spans)
-         * @description As /api/v1/logs/tail, over spans.
+         * Records as they arrive, as server-sent events
+         * @description Each record is a `message` event with the record as `data` and its sequence as `id`. The other events are:
+         *
+         *     - `begin`, with `after`: where the stream starts.
+         *     - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query memory was short; null if they could not be counted.
+         *     - `end`, with `reason`: `stopping` when the collector stops, `revoked` when the token no longer permits it.
+         *
+         *     A comment is sent at least every 10 seconds. A reader that reconnects with `Last-Event-ID`, as browsers do, gets each record once. At most 64 clients follow at once, 32 per tenant.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description Begins behind this sequence, or with `start` at the first record that is stored, instead of now. */
+                    /** @description Starts after this sequence instead of now; `start` starts at the first stored record. */
                     after?: string;
+                    /** @description The query, in the search language. Empty matches every record. */
+                    q?: string;
                 };
                 header?: {
-                    /** @description The `id` of the last event that was received; it wins over `after`. */
+                    /** @description The `id` of the last event received; overrides `after`. */
                     "Last-Event-ID"?: string;
                 };
                 path?: never;
@@ -1178,112 +4077,71 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/spans/export": {
+    "/api/v1/status/buildinfo": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /**
-         * Everything that matches, newest first, as NDJSON or CSV (spans)
-         * @description As /api/v1/logs/export, over spans.
-         */
+        /** Prometheus: the version of this API */
         get: {
-            parameters: {
-                query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    format?: "ndjson" | "csv";
-                    /** @description For CSV: fields with commas between them, as the pipe `fields` takes them. Without it: time, sequence, level, service, body, trace_id, span_id, attributes and resource. */
-                    columns?: string;
-                    /** @description Most records. */
-                    limit?: number;
-                    /** @description `next` of an export or search: goes on where that one ended. */
-                    cursor?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The records. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/x-ndjson": string;
-                        "text/csv": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/spans/delete": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Deletes the records that match (spans)
-         * @description As /api/v1/logs/delete, over spans.
-         */
-        post: {
             parameters: {
                 query?: never;
                 header?: never;
                 path?: never;
                 cookie?: never;
             };
-            requestBody: {
-                content: {
-                    "application/json": components["schemas"]["DeleteRequest"];
-                    "application/x-www-form-urlencoded": components["schemas"]["DeleteRequest"];
-                };
-            };
+            requestBody?: never;
             responses: {
-                /** @description What was deleted, or would be. */
+                /** @description The answer, as Prometheus gives it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/json": components["schemas"]["DeleteAnswer"];
+                        "application/json": {
+                            data: components["schemas"]["BuildInfo"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
                     };
                 };
-                400: components["responses"]["Error"];
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
             };
         };
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -1297,26 +4155,26 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Traces of which some span matches */
+        /** Traces with a matching span */
         get: {
             parameters: {
                 query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Most traces. */
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string | number;
+                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    explain?: boolean;
+                    /** @description Most traces in the answer. */
                     limit?: number;
-                    /** @description `slowest`: the longest matches of the whole range. */
+                    /** @description `slowest` returns the longest matches of the whole range. */
                     order?: "newest" | "slowest";
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
+                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                    q?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string | number;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
                 };
                 header?: never;
                 path?: never;
@@ -1359,7 +4217,7 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description With `true` each span has the place of its resource and scope in `sources` instead of both. */
+                    /** @description Lists each resource and scope once, in `sources`; spans refer to them by index. */
                     compact?: boolean;
                 };
                 header?: never;
@@ -1394,379 +4252,32 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/services": {
+    "/api/v1/traces/{trace_id}/journey": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /**
-         * How the requests of each service went
-         * @description A request is a span of kind server or consumer, or one without a parent.
-         */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The services. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Services"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/services/{service}/operations": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The same for each operation of a service */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
-                };
-                header?: never;
-                path: {
-                    service: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The operations; all of their spans count. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Operations"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/services/graph": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** Who calls whom */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The question in the search language; empty matches every record. */
-                    q?: components["parameters"]["q"];
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Services with the databases, caches, queues and servers that they call. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["ServiceGraph"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/findings": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * What is wrong, where, and since when
-         * @description The range is held against an equally long time before it, and at least an hour. Counted facts only, each with the question `q` for its records; what was there all along is no finding. `faults` are looked for in spans, `patterns` in log records, `releases` in both.
-         */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-                    since?: components["parameters"]["since"];
-                    /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: components["parameters"]["start"];
-                    /** @description First moment behind; open when absent. */
-                    end?: components["parameters"]["end"];
-                    /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-                    tz?: components["parameters"]["tz"];
-                    /** @description Most findings of each kind: the clearest ones. */
-                    limit?: number;
-                    /** @description Adds `explain`: what was passed over and why, and what was read. */
-                    explain?: components["parameters"]["explain"];
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The findings, the earliest first. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Findings"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/ingest": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The loss ledger: received = stored + rejected + dropped + in_flight */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The caller's tenant; every tenant for scope admin. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Ingest"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/ingest/refused": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * The newest requests that were turned away whole, and what mends each
-         * @description At most 50 lines for each tenant, kept in memory. A request that is refused before its tenant is known, for want of a token for instance, stands with tenant `default`.
-         */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Those of the caller's tenant; of every tenant for scope admin. The newest first. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["RefusedRequests"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/caches": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The cache-proxies that can be asked here */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Those of `collector.bridges.caches`, else the one in this process. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            /** @description Their names; `local` is the one in this process. */
-                            bridges: string[];
-                        };
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/caches/{bridge}/overview": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * What a cache has done since its start
-         * @description Needs the scope cache. The cache-proxy is asked with the same credential.
-         */
+        /** The path of a request, step by step */
         get: {
             parameters: {
                 query?: never;
                 header?: never;
                 path: {
-                    bridge: string;
+                    trace_id: string;
                 };
                 cookie?: never;
             };
             requestBody?: never;
             responses: {
-                /** @description Counts, memory, namespaces and times, as its own `/v1/overview` tells them. */
+                /** @description The traces that it links to, the trace itself, and the traces that link to it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/json": Record<string, never>;
+                        "application/json": components["schemas"]["Journey"];
                     };
                 };
                 400: components["responses"]["Error"];
@@ -1778,340 +4289,6 @@ export interface paths {
         };
         put?: never;
         post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/caches/{bridge}/hot": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The keys of a cache that are used most */
-        get: {
-            parameters: {
-                query?: {
-                    limit?: number;
-                };
-                header?: never;
-                path: {
-                    bridge: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Keys, the most used first. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": Record<string, never>;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/caches/{bridge}/key": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** What lies under one key of a cache */
-        get: {
-            parameters: {
-                query: {
-                    /** @description The whole key, such as `user:7`. */
-                    key: string;
-                };
-                header?: never;
-                path: {
-                    bridge: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Its type, the time it has left, and its value or how many elements it has. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": Record<string, never>;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/queues": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** The queue-bridges that can be asked here */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Those of `collector.bridges.queues`, else the one in this process. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            /** @description Their names; `local` is the one in this process. */
-                            bridges: string[];
-                        };
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/queues/{bridge}/topics": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * The topics of a queue with their subscriptions
-         * @description Needs the scope queue. The queue-bridge is asked with the same credential.
-         */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    bridge: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description As the queue-bridge tells them. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": Record<string, never>;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/queues/{bridge}/topics/{topic}/subscriptions/{subscription}/dead-letters": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** Dead letters of a subscription */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The first sequence. */
-                    from?: number;
-                    limit?: number;
-                };
-                header?: never;
-                path: {
-                    bridge: string;
-                    topic: string;
-                    subscription: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description A page of them, as the queue-bridge tells them. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": Record<string, never>;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/queues/{bridge}/topics/{topic}/subscriptions/{subscription}/dead-letters/redrive": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Hands dead letters out again */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    bridge: string;
-                    topic: string;
-                    subscription: string;
-                };
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        all?: boolean;
-                        sequences?: number[];
-                        reason?: string;
-                    };
-                };
-            };
-            responses: {
-                /** @description How many. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": Record<string, never>;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/queues/{bridge}/topics/{topic}/subscriptions/{subscription}/dead-letters/delete": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Deletes dead letters */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    bridge: string;
-                    topic: string;
-                    subscription: string;
-                };
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        all?: boolean;
-                        sequences?: number[];
-                        reason?: string;
-                    };
-                };
-            };
-            responses: {
-                /** @description How many. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": Record<string, never>;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
         delete?: never;
         options?: never;
         head?: never;
@@ -2125,7 +4302,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The saved views of the caller's tenant, by name */
+        /** The saved views of the caller's tenant */
         get: {
             parameters: {
                 query?: never;
@@ -2135,7 +4312,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description All of them. */
+                /** @description All views, by name. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -2148,12 +4325,13 @@ export interface paths {
                 403: components["responses"]["Error"];
                 404: components["responses"]["Error"];
                 500: components["responses"]["Error"];
+                503: components["responses"]["Error"];
             };
         };
         put?: never;
         /**
-         * Saves a view, or replaces or renames one
-         * @description A view is a name for an address of the page, kept for everybody of a tenant. It is durable before the answer comes.
+         * Saves, replaces or renames a view
+         * @description A view is a named address of the page, shared within a tenant. It is durable before the answer is sent.
          */
         post: {
             parameters: {
@@ -2164,11 +4342,20 @@ export interface paths {
             };
             requestBody: {
                 content: {
-                    "application/json": components["schemas"]["SavedView"];
+                    "application/json": {
+                        name: string;
+                        /** @description As in the address bar, from `/ui/` on: `/ui/logs?q=level%3Aerror&since=1h`. A relative range stays relative. */
+                        path: string;
+                        /**
+                         * @description The view that this one replaces: the same name to overwrite it, another to rename it. Without this, a name that is
+                         *     taken is refused.
+                         */
+                        replaces?: string | null;
+                    };
                 };
             };
             responses: {
-                /** @description All views, with this one. */
+                /** @description All views, including this one. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -2190,7 +4377,7 @@ export interface paths {
         delete: {
             parameters: {
                 query: {
-                    /** @description What it is called. */
+                    /** @description The name of the view. */
                     name: string;
                 };
                 header?: never;
@@ -2199,7 +4386,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description All views that are left. */
+                /** @description The remaining views. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -2221,20 +4408,15 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/backup": {
+    "/metrics/fleet": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        get?: never;
-        put?: never;
-        /**
-         * Makes a backup of all data on the collector's own disk
-         * @description Needs scope admin. The backup holds everything that was acknowledged before the call, of all tenants. It is made in the directory `backups` of the data directory, out of second names for files that never change, so it takes next to no time and room; `outrigger data backup DIR` calls this and moves it to where it belongs.
-         */
-        post: {
+        /** The latest value of each series that services sent, for scraping */
+        get: {
             parameters: {
                 query?: never;
                 header?: never;
@@ -2243,37 +4425,38 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The backup is whole and durable. */
+                /** @description Prometheus' text format. OpenMetrics, if the Accept header asks for it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/json": components["schemas"]["Backup"];
+                        "application/openmetrics-text": string;
+                        "text/plain": string;
                     };
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
                 503: components["responses"]["Error"];
             };
         };
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/api/v1/forward": {
+    "/prometheus/api/v1/alerts": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /**
-         * Where telemetry goes on to, and what was refused there
-         * @description Needs scope admin. One route for each signal and destination of collector.forward. Requests that a destination refused for good are kept in the data directory for 30 days, at most 256 MiB of each route; the newest 100 are shown.
-         */
+        /** Prometheus: active alerts */
         get: {
             parameters: {
                 query?: never;
@@ -2283,44 +4466,50 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description All routes. */
+                /** @description The answer, as Prometheus gives it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
                         "application/json": {
-                            routes: {
-                                destination: string;
-                                /** @enum {string} */
-                                signal: "logs" | "spans" | "metrics";
-                                /** @description Requests that have not been sent yet. */
-                                waiting: number;
-                                /** @description Why the last attempt has to be repeated. */
-                                waiting_for?: string | null;
-                                /** @description Since the start, as all counts that follow. */
-                                sent: number;
-                                refused: number;
-                                /** @description The write-ahead log could not be kept for them any longer. */
-                                skipped: number;
-                                /** @description Refused requests that were not sent again in time. */
-                                expired: number;
-                                /** @description Refused requests that are kept now. */
-                                kept: number;
-                                kept_requests: {
-                                    position: number;
-                                    tenant: string;
-                                    /** Format: date-time */
-                                    time: string;
-                                    reason: string;
-                                    bytes: number;
-                                }[];
-                            }[];
+                            data: components["schemas"]["ActiveAlerts"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
                         };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
                     };
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
             };
         };
         put?: never;
@@ -2331,109 +4520,78 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/forward/retry": {
+    "/prometheus/api/v1/label/{name}/values": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        get?: never;
-        put?: never;
-        /**
-         * Sends the refused requests of a destination again
-         * @description Needs scope admin. They go out behind what is on its way. One that is refused again stays, with the new reason.
-         */
-        post: {
-            parameters: {
-                query: {
-                    /** @description A name of collector.forward. */
-                    destination: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description They will be sent. */
-                202: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            retried: number;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/alerts/receivers": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Alertmanagers and webhooks, and the alerts that they refused
-         * @description Needs scope admin. Refused alerts are kept in memory for 30 days, at most 1 MiB of each receiver; the newest 100 are shown.
-         */
+        /** Prometheus: the values of a label */
         get: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
                 header?: never;
-                path?: never;
+                path: {
+                    name: string;
+                };
                 cookie?: never;
             };
             requestBody?: never;
             responses: {
-                /** @description All receivers. */
+                /** @description The answer, as Prometheus gives it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
                         "application/json": {
-                            receivers: {
-                                /** @description Its number, Alertmanagers first, and its address without the path. */
-                                receiver: string;
-                                waiting: number;
-                                sent: number;
-                                refused: number;
-                                /** @description Too many others were waiting. */
-                                dropped: number;
-                                expired: number;
-                                kept: number;
-                                kept_alerts: {
-                                    labels: {
-                                        [key: string]: string;
-                                    };
-                                    annotations: {
-                                        [key: string]: string;
-                                    };
-                                    /** @enum {string} */
-                                    state: "firing" | "inactive";
-                                    /** Format: date-time */
-                                    time: string;
-                                    reason: string;
-                                }[];
-                            }[];
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
                         };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
                     };
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
             };
         };
         put?: never;
@@ -2444,41 +4602,145 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/alerts/retry": {
+    "/prometheus/api/v1/labels": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        get?: never;
-        put?: never;
-        /**
-         * Sends refused alerts again
-         * @description Needs scope admin. Each goes to the receiver that refused it. One that is refused again stays, with the new reason.
-         */
-        post: {
+        /** Prometheus: label names */
+        get: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
                 header?: never;
                 path?: never;
                 cookie?: never;
             };
             requestBody?: never;
             responses: {
-                /** @description They will be sent. */
-                202: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
                         "application/json": {
-                            retried: number;
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
                         };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
                     };
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Prometheus: label names
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
             };
         };
         delete?: never;
@@ -2487,14 +4749,754 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/openapi.json": {
+    "/prometheus/api/v1/metadata": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** This document */
+        /** Prometheus: type, help and unit of metrics */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Only this metric. */
+                    metric?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: {
+                                [key: string]: components["schemas"]["MetricMetadata"][];
+                            };
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/prometheus/api/v1/query": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: an instant query */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339; now when absent. */
+                    time?: string;
+                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    lookback_delta?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["QueryResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Prometheus: an instant query
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339; now when absent. */
+                    time?: string;
+                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    lookback_delta?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["QueryResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/prometheus/api/v1/query_exemplars": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: the exemplars of a query's series */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["SeriesExemplars"][];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Prometheus: the exemplars of a query's series
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["SeriesExemplars"][];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/prometheus/api/v1/query_range": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: a range query */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Seconds, or a duration such as `5m`; about 240 steps when absent. */
+                    step?: string;
+                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    lookback_delta?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["QueryResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Prometheus: a range query
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description The PromQL expression. */
+                    query?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Seconds, or a duration such as `5m`; about 240 steps when absent. */
+                    step?: string;
+                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    lookback_delta?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["QueryResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/prometheus/api/v1/rules": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: rules and their state */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description `alert` or `record`. */
+                    type?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["RuleGroups"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/prometheus/api/v1/series": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: the labels of the matching series */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: {
+                                [key: string]: string;
+                            }[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Prometheus: the labels of the matching series
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: {
+                                [key: string]: string;
+                            }[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/prometheus/api/v1/status/buildinfo": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Prometheus: the version of this API */
         get: {
             parameters: {
                 query?: never;
@@ -2504,13 +5506,48 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description OpenAPI 3.1 */
+                /** @description The answer, as Prometheus gives it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/json": unknown;
+                        "application/json": {
+                            data: components["schemas"]["BuildInfo"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
                     };
                 };
             };
@@ -2527,779 +5564,1484 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
-        SearchRequest: {
-            q?: string;
-            since?: string;
-            /** @description Whose days and times without a zone are meant. */
-            tz?: string;
-            start?: string | number;
-            end?: string | number;
-            limit?: number | string;
-            cursor?: string;
-            after?: string | number;
-            /** @enum {unknown} */
-            format?: "json" | "ndjson";
-            explain?: boolean | string;
-            why?: boolean | string;
+        Account: {
+            dropped: {
+                [key: string]: number;
+            };
+            /** Format: uint64 */
+            in_flight: number;
+            is_balanced: boolean;
+            /** Format: uint64 */
+            received: number;
+            /** @description Requests that were refused whole, by reason. Their senders still have them. */
+            refused: {
+                [key: string]: components["schemas"]["RefusedCount"];
+            };
+            rejected: {
+                [key: string]: number;
+            };
+            /**
+             * Format: uint64
+             * @description Requests that came again and were stored once.
+             */
+            retries: number;
+            /** @description `logs`, `spans` or `metrics`. */
+            signal: string;
+            /** Format: uint64 */
+            stored: number;
+            tenant: string;
         };
+        ActiveAlert: {
+            /** Format: date-time */
+            activeAt: string;
+            annotations: {
+                [key: string]: string;
+            };
+            labels: {
+                [key: string]: string;
+            };
+            /** @description `pending` or `firing`. */
+            state: string;
+            value: string;
+        };
+        ActiveAlerts: {
+            alerts: components["schemas"]["ActiveAlert"][];
+        };
+        AlertReceiver: {
+            /**
+             * Format: uint64
+             * @description Not queued because too many others were waiting.
+             */
+            dropped: number;
+            /**
+             * Format: uint64
+             * @description Refused alerts that were removed for their age or their memory.
+             */
+            expired: number;
+            /**
+             * Format: uint64
+             * @description Refused alerts that are kept now.
+             */
+            kept: number;
+            /** @description The newest 100 of them. */
+            kept_alerts: components["schemas"]["RefusedAlert"][];
+            /** @description Its number, Alertmanagers first, and its address without the path. */
+            receiver: string;
+            /** Format: uint64 */
+            refused: number;
+            /**
+             * Format: uint64
+             * @description Since the start of the process, like `refused`, `dropped` and `expired`.
+             */
+            sent: number;
+            /**
+             * Format: uint64
+             * @description Alerts that are not sent yet.
+             */
+            waiting: number;
+        };
+        AlertReceiverList: {
+            receivers: components["schemas"]["AlertReceiver"][];
+        };
+        /** @description Any value; null if the row has none. Times are RFC 3339, and durations have a unit. */
+        AnyCell: unknown;
+        /** @description A log record or a span, depending on the path. */
+        AnyRecord: components["schemas"]["Record"] | components["schemas"]["Span"];
+        /** @description Any value. Bytes are base64; numbers that JSON lacks are `"NaN"`, `"Infinity"` and `"-Infinity"`. */
+        AnyValue: unknown;
         Backup: {
-            /** @description Where it lies, from the data directory. */
-            directory: string;
-            parts: number;
-            /** @description Records in its parts, deleted ones that are not removed yet included. */
-            records: number;
-            /** @description Bytes of their files. */
+            /**
+             * Format: uint64
+             * @description The size of the parts' files.
+             */
             bytes: number;
-        };
-        DeleteRequest: {
-            /** @description Which records; `*` for all of them. Pipes are not taken. */
-            q: string;
-            /** @description Whose days and times without a zone are meant. */
-            tz?: string;
-            /** @description How far back from now, such as `15m`; excludes `start` and `end`. Without any of the three it is about records of all times. */
-            since?: string;
-            /** @description First moment inside: RFC 3339, a Unix time, or `-2h`. */
-            start?: string | number;
-            /** @description First moment behind. */
-            end?: string | number;
+            /** @description Its path, relative to the data directory. */
+            directory: string;
+            /** Format: uint64 */
+            parts: number;
             /**
-             * @description Only count what matches.
-             * @default false
+             * Format: uint64
+             * @description Records in its parts, including deleted ones that are still on disk.
              */
-            dry_run: boolean;
-            /**
-             * @description When not everything can be deleted at once (more than 1048576 records match, or the search was cut short), delete what was found; ask again while the answer says so.
-             * @default false
-             */
-            partial: boolean;
+            records: number;
         };
-        DeleteAnswer: {
-            dry_run: boolean;
-            /** @description Records found that match. */
+        BridgeList: {
+            /** @description Their names; `local` is the one in this process. */
+            bridges: string[];
+        };
+        BuildInfo: {
+            branch: string;
+            buildDate: string;
+            buildUser: string;
+            goVersion: string;
+            /** @description The version of Outrigger. */
+            revision: string;
+            /** @description The version of Prometheus whose API this is. */
+            version: string;
+        };
+        /** @description Bytes read from files for this answer. Cached data is not read again. */
+        BytesRead: {
+            /** Format: uint64 */
+            index: number;
+            /** Format: uint64 */
+            records: number;
+        };
+        Callee: {
+            /** @enum {string} */
+            kind: "service" | "database" | "cache" | "queue" | "external";
+            name: string;
+        };
+        /** @description A record and its neighbours. When cut short for `memory` or `deadline`, it has the nearest ones. */
+        Context: {
+            /** @description The records after it, newest first. */
+            after: components["schemas"]["AnyRecord"][];
+            /** @description The records before it, newest first. */
+            before: components["schemas"]["AnyRecord"][];
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            record: components["schemas"]["AnyRecord"] | null;
+            /** Format: double */
+            took_ms: number;
+        };
+        Counted: {
+            /** @description Counting stopped, so there may be more. */
+            is_more: boolean;
+            /** Format: uint64 */
             matched: number;
-            /** @description Records deleted by this call. */
+            /** @description The query; null if the search language cannot express it. */
+            q: string | null;
+        };
+        /**
+         * @description Why the answer is incomplete; null when it is complete. With `memory` and `deadline` it covers the newest records without
+         *     gaps. With `replaying` and `damaged` records may be missing anywhere.
+         * @enum {string|null}
+         */
+        CutShortReason: "replaying" | "damaged" | "memory" | "deadline" | null;
+        DeleteAnswer: {
+            cut_short: components["schemas"]["CutShortReason"];
+            /**
+             * Format: uint64
+             * @description Records deleted by this request.
+             */
             deleted: number;
-            /** @description Time of the oldest of them. */
-            oldest: string | null;
-            /** @description Time of the newest of them. */
-            newest: string | null;
-            /** @description More match than one delete takes; ask again. */
+            dry_run: boolean;
+            /** @description More records match than one request can delete. */
             has_more: boolean;
             /**
-             * @description Why not everything was looked at; ask again.
-             * @enum {unknown}
+             * Format: uint64
+             * @description Matching records that were found.
              */
-            cut_short: "replaying" | "damaged" | "memory" | "deadline" | null;
-            took_ms: number;
-        };
-        SearchAnswer: {
-            records: components["schemas"]["AnyRecord"][];
-            /** @description Records looked at. */
-            scanned: number;
-            /** @description Records found among them. The search stops when the answer is full, so there may be more. */
             matched: number;
-            took_ms: number;
-            /** @description Why the answer is not whole: `replaying`, `damaged`, `memory` or `deadline`; null when it is. The records are the newest ones all the same, without gaps but for `replaying` and `damaged`. */
-            cut_short: string | null;
-            /** @description The cursor for older records; null when none can follow. */
-            next: string | null;
-            /** @description The highest sequence in the store when the search ran: to follow, ask for what comes `after` it. Null when nothing is stored, and while records are read back after a restart. */
-            newest_sequence: string | null;
-            explain?: components["schemas"]["Explanation"];
-            nothing?: components["schemas"]["Nothing"];
-        };
-        /** @description What was passed over and why, and what was read. */
-        Explanation: {
-            /** @description Batches of recent records, which are always looked at. */
-            batches_in_memory: number;
-            parts: {
-                /** @description Parts of the tenant. */
-                all: number;
-                /** @description Those of other times, or of records that arrived too early. */
-                skipped_by_time: number;
-            };
-            row_groups: {
-                /** @description Row groups of the parts that were not skipped. */
-                all: number;
-                skipped_by_time: number;
-                /** @description Those whose index says that no word or letters of them match. */
-                skipped_by_words: number;
-                /** @description Those whose records were counted by what is asked when they were written: none of them was read. */
-                counted_in_advance: number;
-                /** @description Those behind the end of the reading: the answer was full, or cut short. */
-                not_reached: number;
-                /** @description Those of which columns were read. */
-                read: number;
-                /** @description Those of them whose message texts were not read: shapes or other columns decided. */
-                read_without_texts: number;
-            };
-            /** @description Bytes read from files for this answer. What is kept in memory of earlier ones is not read again. */
-            bytes_read: {
-                index: number;
-                records: number;
-            };
-        };
-        /** @description Why nothing was found. */
-        Nothing: {
-            /** @description The conditions that all have to hold, each alone in the range. */
-            conditions: components["schemas"]["Counted"][];
-            /** @description When each condition matches something alone: the question without each of them. */
-            without: components["schemas"]["Counted"][];
-            /** @description Fields of the question, or of its pipes, that no record of the range has, and fields there are that are near to each. */
-            unknown_fields: {
-                name: string;
-                near: string[];
-            }[];
-            /** @description What there is among the newest records of the range that is near to a word, value or field that nothing has. */
-            near: {
-                condition: string | null;
-                asked: string;
-                found: string;
-                /** @description The whole question with that instead. */
-                q: string | null;
-            }[];
             /**
              * Format: date-time
-             * @description The newest match before the range.
+             * @description The time of the newest match.
              */
-            last_before: string | null;
+            newest: string | null;
+            /**
+             * Format: date-time
+             * @description The time of the oldest match.
+             */
+            oldest: string | null;
+            /** Format: double */
+            took_ms: number;
+        };
+        /** @description The body of every answer with a status of 400 or above. */
+        Error: {
+            error: components["schemas"]["ErrorDetails"];
+        };
+        ErrorDetails: {
+            /** @description The kind of error, such as `invalid`, `not_found` or `overloaded`. */
+            class: string;
+            message: string;
+            /** @description The parameter that is wrong. */
+            parameter?: string;
+            span?: components["schemas"]["QuerySpan"];
+            /** @description What may have been meant. */
+            suggestion?: string;
+        };
+        Exemplar: {
+            labels: components["schemas"]["ExemplarLabels"];
+            /**
+             * Format: double
+             * @description Seconds since 1970.
+             */
+            timestamp: number;
+            value: string;
+        };
+        ExemplarLabels: {
+            span_id: string;
+            trace_id: string;
+        };
+        /** @description With `explain=true`: what was skipped and why, and what was read. */
+        Explanation: {
+            /**
+             * Format: uint64
+             * @description Batches of recent records, which are always examined.
+             */
+            batches_in_memory: number;
+            bytes_read: components["schemas"]["BytesRead"];
+            parts: components["schemas"]["PartCounts"];
+            row_groups: components["schemas"]["RowGroupCounts"];
+        };
+        Fault: {
+            /** @description All such spans before it, from the start of `compared_with`: the baseline. */
+            before: components["schemas"]["FaultFigures"];
+            /**
+             * @description The caller, if the fault is about calls that no span of the service answers. `operations`, `during`, `before` and `q`
+             *     then refer to the caller's spans.
+             */
+            caller: components["schemas"]["FaultCaller"] | null;
+            /** @description What the service calls there, if the callee has no span that tells more. */
+            calls: components["schemas"]["Callee"] | null;
+            /** @description All such spans since the fault started. */
+            during: components["schemas"]["FaultFigures"];
+            /** @enum {string} */
+            kind: "failure" | "delay";
+            /** @description The names of the spans. */
+            operations: string[];
+            /** @description Services that failed or waited because of it, nearest first. */
+            passed_on_by: string[];
+            /** @description The query for the affected spans. */
+            q: string;
+            /** @description A version of the service that appeared at most 15 minutes earlier. */
+            release: components["schemas"]["Release"] | null;
+            service: string;
+            shared: components["schemas"]["SharedAttribute"][];
+            /** Format: date-time */
+            since: string;
+            /**
+             * Format: int64
+             * @description The duration from which a span counts as slow; null for a fault of failures alone.
+             */
+            slow_from_nano: number | null;
+            /**
+             * Format: date-time
+             * @description When the last affected span started; null while the fault continues.
+             */
+            until: string | null;
+        };
+        FaultCaller: {
+            name: string;
+            /** @description Some calls were refused on the way with 503: a circuit breaker is open, or no instance is available. */
+            refused: boolean;
+        };
+        FaultFigures: {
+            /** Format: uint64 */
+            errors: number;
+            /** Format: int64 */
+            p50_nano: number | null;
+            /** Format: int64 */
+            p95_nano: number | null;
+            /**
+             * Format: uint64
+             * @description Spans that took at least `slow_from_nano`.
+             */
+            slow: number;
+            /** Format: uint64 */
+            spans: number;
+        };
+        FieldUsage: {
+            /** @description As a query names it: an attribute by its key, a part of a structured body as `body.name`. */
+            name: string;
+            /**
+             * Format: uint64
+             * @description Records that have the field.
+             */
+            records: number;
+            /**
+             * Format: double
+             * @description Their share of the sample, from 0 to 1.
+             */
+            share: number;
+            /** @description Records by the type of the value: `string`, `int`, `double`, `bool`, `bytes`, `list`, `map`, `null`. */
+            types: {
+                [key: string]: number;
+            };
+        };
+        FieldValues: {
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            field: string;
+            /** @description There are more values than `limit`. */
+            has_more: boolean;
+            /**
+             * Format: uint64
+             * @description Matching records, including those without the field.
+             */
+            matched: number;
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+            values: components["schemas"]["ValueCount"][];
+        };
+        Fields: {
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            fields: components["schemas"]["FieldUsage"][];
+            /** @description There are more fields than `limit`. */
+            has_more: boolean;
+            /** @description Older records may match too. The counts are exact for the sample. */
+            is_sample: boolean;
+            /**
+             * Format: uint64
+             * @description Records in the sample.
+             */
+            records: number;
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+        };
+        Findings: {
+            compared_with: components["schemas"]["Range"];
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            /** @description Work that fails or is slow, at the place where the problem starts. */
+            faults: components["schemas"]["Fault"][];
+            /** @description Some kind may have more findings than `limit`. */
+            has_more: boolean;
+            /** @description Messages of level warn or above that are new, or were far rarer before. */
+            patterns: components["schemas"]["NewPattern"][];
+            range: components["schemas"]["Range"];
+            /** @description Each `service.version` that appeared in the range after another version of its service. */
+            releases: components["schemas"]["Release"][];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+        };
+        ForwardRouteStatus: {
+            destination: string;
+            /**
+             * Format: uint64
+             * @description Refused requests that were not sent again in time.
+             */
+            expired: number;
+            /**
+             * Format: uint
+             * @description Refused requests that are kept now.
+             */
+            kept: number;
+            /** @description The newest 100 of them. */
+            kept_requests: components["schemas"]["KeptRequest"][];
+            /** Format: uint64 */
+            refused: number;
+            /**
+             * Format: uint64
+             * @description Since the start of the process, like `refused`, `skipped` and `expired`.
+             */
+            sent: number;
+            /** @enum {string} */
+            signal: "logs" | "spans" | "metrics";
+            /**
+             * Format: uint64
+             * @description Requests that the write-ahead log could not keep any longer.
+             */
+            skipped: number;
+            /**
+             * Format: uint64
+             * @description Requests that are not sent yet.
+             */
+            waiting: number;
+            /** @description Why the last attempt must be repeated. */
+            waiting_for: string | null;
+        };
+        ForwardStatus: {
+            /** @description One for each signal and destination of `collector.forward`. */
+            routes: components["schemas"]["ForwardRouteStatus"][];
+        };
+        /** @description Calls from one node to another, as the caller saw them. */
+        GraphEdge: {
+            /** Format: uint64 */
+            errors: number;
+            from: string;
+            /**
+             * Format: int64
+             * @description Percentiles are accurate to half a per cent, and null without requests.
+             */
+            p50_nano: number | null;
+            /** Format: int64 */
+            p95_nano: number | null;
+            /** Format: int64 */
+            p99_nano: number | null;
+            /** Format: double */
+            rate_per_s: number;
+            /** Format: uint64 */
+            requests: number;
+            to: string;
+        };
+        GraphNode: {
+            /** Format: uint64 */
+            errors: number;
+            /** @enum {string} */
+            kind: "service" | "database" | "cache" | "queue" | "external";
+            name: string;
+            /**
+             * Format: int64
+             * @description Percentiles are accurate to half a per cent, and null without requests.
+             */
+            p50_nano: number | null;
+            /** Format: int64 */
+            p95_nano: number | null;
+            /** Format: int64 */
+            p99_nano: number | null;
+            /** Format: double */
+            rate_per_s: number;
+            /** Format: uint64 */
+            requests: number;
+        };
+        Histogram: {
+            buckets: components["schemas"]["HistogramBucket"][];
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            /** Format: double */
+            interval_ms: number;
+            /** Format: uint64 */
+            matched: number;
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+        };
+        HistogramBucket: {
+            /** Format: uint64 */
+            count: number;
+            /** @description Counts by level; `none` for records without one. */
+            levels: {
+                [key: string]: number;
+            };
+            /** Format: date-time */
+            start: string;
+        };
+        /** @description What came in and where it is: received = stored + rejected + dropped + in_flight in every account. */
+        Ingest: {
+            accounts: components["schemas"]["Account"][];
+            /** @description Only with scope admin. */
+            log?: components["schemas"]["LogState"];
+            parts: components["schemas"]["PartsState"];
+            replay: components["schemas"]["Replay"];
+            spans: components["schemas"]["SignalStorage"];
+        };
+        InstantSeries: {
+            metric: {
+                [key: string]: string;
+            };
+            value: [
+                number,
+                string
+            ];
+        };
+        InstrumentationScope: {
+            attributes?: {
+                [key: string]: components["schemas"]["AnyValue"];
+            };
+            attributes_repeated?: components["schemas"]["RepeatedAttribute"][];
+            name?: string;
+            schema_url?: string;
+            version?: string;
+        };
+        JaegerDependency: {
+            /** Format: uint64 */
+            callCount: number;
+            child: string;
+            parent: string;
+            source: string;
+        };
+        JaegerError: {
+            /** Format: uint16 */
+            code: number;
+            msg: string;
+        };
+        JaegerLog: {
+            fields: components["schemas"]["JaegerTag"][];
+            /** Format: int64 */
+            timestamp: number;
+        };
+        JaegerOperation: {
+            name: string;
+            spanKind: string;
+        };
+        JaegerProcess: {
+            serviceName: string;
+            tags: components["schemas"]["JaegerTag"][];
+        };
+        JaegerReference: {
+            refType: string;
+            spanID: string;
+            traceID: string;
+        };
+        JaegerSpan: {
+            /** Format: int64 */
+            duration: number;
+            /** Format: uint32 */
+            flags: number;
+            logs: components["schemas"]["JaegerLog"][];
+            operationName: string;
+            processID: string;
+            references: components["schemas"]["JaegerReference"][];
+            spanID: string;
+            /** Format: int64 */
+            startTime: number;
+            tags: components["schemas"]["JaegerTag"][];
+            traceID: string;
+            warnings: null;
+        };
+        JaegerTag: {
+            key: string;
+            type: string;
+            value: unknown;
+        };
+        /** @description A trace in Jaeger's format. Times and durations are microseconds. */
+        JaegerTrace: {
+            processes: {
+                [key: string]: components["schemas"]["JaegerProcess"];
+            };
+            spans: components["schemas"]["JaegerSpan"][];
+            traceID: string;
+            warnings: string[] | null;
+        };
+        Journey: {
+            traces: components["schemas"]["JourneyTrace"][];
+        };
+        JourneyStep: {
+            /**
+             * Format: int64
+             * @description From the start of the trace to the start of this step.
+             */
+            after_nano: number;
+            /**
+             * Format: uint32
+             * @description The number of steps above it.
+             */
+            depth: number;
+            /**
+             * Format: int64
+             * @description From its first start to its last end.
+             */
+            duration_nano: number;
+            /**
+             * Format: uint32
+             * @description Calls that failed.
+             */
+            errors: number;
+            /** @enum {string} */
+            kind: "service" | "consumer" | "cache" | "database" | "queue" | "waiting" | "external";
+            /**
+             * Format: uint32
+             * @description Log records of the service in the trace.
+             */
+            logs: number;
+            /** @description The service, or what was called: `valkey/0`, `outrigger/orders`. */
+            name: string;
+            /**
+             * Format: int64
+             * @description The part of its duration in which it waited for no other step.
+             */
+            own_nano: number;
+            /**
+             * Format: double
+             * @description `own_nano` as a share of the trace's duration.
+             */
+            share: number;
+            /**
+             * Format: uint32
+             * @description How often it was called.
+             */
+            times: number;
+            /**
+             * Format: uint32
+             * @description Log records of level warn or above.
+             */
+            warnings: number;
+            /** @description Its first operation. */
+            work: string;
+        };
+        JourneyTrace: {
+            cut_short: components["schemas"]["CutShortReason"];
+            /** Format: int64 */
+            duration_nano: number;
+            relation: components["schemas"]["Relation"];
+            steps: components["schemas"]["JourneyStep"][];
+            /**
+             * Format: date-time
+             * @description When its first step started.
+             */
+            time: string;
+            trace_id: string;
+        };
+        KeptRequest: {
+            /** Format: uint64 */
+            bytes: number;
+            /** Format: uint64 */
+            position: number;
+            reason: string;
+            tenant: string;
+            /** Format: date-time */
+            time: string;
+        };
+        /** @description The write-ahead log of the signal. */
+        LogState: {
+            /** Format: uint64 */
+            failures: number;
+            /** Format: uint64 */
+            limit_bytes: number;
+            /** Format: uint64 */
+            lost_entries: number;
+            /** Format: uint64 */
+            quarantined_bytes: number;
+            state: string;
+            /** Format: uint64 */
+            syncs: number;
+            /** Format: uint64 */
+            used_bytes: number;
+        };
+        MetricMetadata: {
+            help: string;
+            type: string;
+            unit: string;
+        };
+        /** @description Something that has a name. */
+        NameHit: {
+            /** @description True when the name matches only if `q` has a typing error. */
+            has_typo: boolean;
+            /** @description The help text of a metric. */
+            help: string | null;
+            kind: components["schemas"]["NameHitKind"];
+            /** @description The type of a metric, where it is known. */
+            metric_type: string | null;
+            /** @description The name. That of a field is written as a query needs it. */
+            name: string;
+            /** @description The service of an operation, the field of a value, or the bridge of a topic or namespace. */
+            parent: string | null;
+            /** @description For each signal that has the name, a query that shows its data. */
+            queries: components["schemas"]["NameQuery"][];
+            /**
+             * Format: uint64
+             * @description How many stored records have the name: an estimate for fields and values, 0 for what is not in records.
+             */
+            records: number;
+        };
+        /**
+         * @description What a name stands for.
+         * @enum {string}
+         */
+        NameHitKind: "service" | "operation" | "metric" | "topic" | "namespace" | "field" | "value";
+        /** @description A query that shows the data of a name. */
+        NameQuery: {
+            /** @description In the search language, or for metrics in PromQL. */
+            q: string;
+            /** @description `logs`, `spans` or `metrics`. */
+            signal: string;
+        };
+        /** @description The names that match, the best first. */
+        Names: {
+            /** @description Why names may be missing; null when none are. */
+            cut_short: components["schemas"]["NamesCutShort"] | null;
+            /** @description True when more names match. */
+            has_more: boolean;
+            /** @description The bridges whose topics or namespaces are missing, such as `queue-bridge shop`. */
+            missing_bridges: string[];
+            names: components["schemas"]["NameHit"][];
+            /** Format: double */
+            took_ms: number;
+        };
+        /** @description Why names may be missing. */
+        NamesCutShort: "replaying" | "damaged" | "memory" | "indexing" | "bridge" | "limit";
+        NearMatch: {
+            asked: string;
+            /** @description The condition that contains `asked`. */
+            condition: string | null;
+            found: string;
+            /** @description The whole query with `found` in place of `asked`. */
+            q: string | null;
+        };
+        NewPattern: {
+            /**
+             * Format: uint64
+             * @description Earlier records, from the start of `compared_with`.
+             */
+            before: number;
+            /** @description The pattern with the values that all its records share, and `…` for the rest. */
+            message: string;
+            /** @description With `<_>` for the parts that can vary. */
+            pattern: string;
+            /** @description The query for its records. */
+            q: string;
+            /** @description The newest record. */
+            record: components["schemas"]["Record"] | null;
+            /** Format: uint64 */
+            records: number;
+            service: string;
+            shared: components["schemas"]["SharedAttribute"][];
+            /** Format: date-time */
+            since: string;
+            /**
+             * Format: date-time
+             * @description The time of its last record; null while it continues.
+             */
+            until: string | null;
+        };
+        /** @description With `why=true`: why nothing was found. */
+        Nothing: {
+            /** @description The conditions that must all hold, each counted alone in the range. */
+            conditions: components["schemas"]["Counted"][];
+            cut_short: components["schemas"]["CutShortReason"];
             /**
              * Format: date-time
              * @description The oldest match after the range.
              */
             first_after: string | null;
-            /** @description Why some of this is missing. */
-            cut_short: string | null;
+            /**
+             * Format: date-time
+             * @description The newest match before the range.
+             */
+            last_before: string | null;
+            /** @description Words, values and fields in the newest records of the range that resemble one without matches. */
+            near: components["schemas"]["NearMatch"][];
+            /** @description Fields of the query or its pipes that no record in the range has. */
+            unknown_fields: components["schemas"]["UnknownField"][];
+            /** @description If each condition matches alone: the query without each of them. */
+            without: components["schemas"]["Counted"][];
         };
-        Counted: {
-            /** @description The question; null where the language has no words for it. */
-            q: string | null;
-            matched: number;
-            /** @description True when counting stopped. */
-            is_more: boolean;
+        OperationFigures: {
+            /** Format: uint64 */
+            errors: number;
+            /** @description The span kind; empty if unspecified. */
+            kind: string;
+            /**
+             * Format: date-time
+             * @description When the last span started.
+             */
+            last_time: string;
+            name: string;
+            /**
+             * Format: int64
+             * @description Percentiles are accurate to half a per cent, and null without requests.
+             */
+            p50_nano: number | null;
+            /** Format: int64 */
+            p95_nano: number | null;
+            /** Format: int64 */
+            p99_nano: number | null;
+            /** Format: double */
+            rate_per_s: number;
+            /** Format: uint64 */
+            requests: number;
+            service: string;
+            /**
+             * Format: uint64
+             * @description All spans, whether requests or not.
+             */
+            spans: number;
         };
-        Fields: {
-            fields: {
-                /** @description As a query names it. */
-                name: string;
-                /** @description Records that have it. */
-                records: number;
-                /** @description Of the records that were looked at. */
-                share: number;
-                /** @description Records by the type of its value: `string`, `int`, `double`, `bool`, `bytes`, `list`, `map`, `null`. */
-                types: {
-                    [key: string]: number;
-                };
-            }[];
-            /** @description True when there are more fields than `limit` let through. */
-            has_more: boolean;
-            /** @description Records that were looked at: the newest ones. */
+        Operations: {
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            operations: components["schemas"]["OperationFigures"][];
+            range: components["schemas"]["Range"];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+        };
+        PartCounts: {
+            /**
+             * Format: uint64
+             * @description Parts of the tenant.
+             */
+            all: number;
+            /**
+             * Format: uint64
+             * @description Parts outside the time range, or whose records arrived too early.
+             */
+            skipped_by_time: number;
+        };
+        /** @description The parts on disk: of all tenants with scope admin, otherwise of the caller's. */
+        PartsState: {
+            /** Format: uint64 */
+            bytes: number;
+            /**
+             * Format: double
+             * @description At the present rate; null when unknown.
+             */
+            bytes_per_day: number | null;
+            /**
+             * Format: uint64
+             * @description Parts whose index is damaged; searches read their records instead.
+             */
+            damaged_indexes: number;
+            /**
+             * Format: double
+             * @description Until the disk is full at that rate; null when old parts expire first, or when unknown.
+             */
+            days_left: number | null;
+            /**
+             * Format: uint64
+             * @description Deleted records that are still to be removed.
+             */
+            hidden_records: number;
+            /** Format: uint64 */
+            parts: number;
+            /**
+             * Format: uint64
+             * @description Damaged parts, which are not searched.
+             */
+            quarantined: number;
+            /** Format: uint64 */
             records: number;
-            /** @description True when older records may match as well. */
-            is_sample: boolean;
-            scanned: number;
-            took_ms: number;
-            cut_short: string | null;
-            explain?: components["schemas"]["Explanation"];
         };
-        FieldValues: {
-            field: string;
-            values: {
-                value: unknown;
-                count: number;
-            }[];
-            /** @description True when there are more values than `limit` let through. */
-            has_more: boolean;
-            scanned: number;
-            /** @description Records that match, those without the field among them. */
-            matched: number;
-            took_ms: number;
-            /** @description Why the counts are those of a part of the records, the newer ones. */
-            cut_short: string | null;
-            explain?: components["schemas"]["Explanation"];
-        };
-        Patterns: {
-            patterns: {
-                pattern: string;
-                count: number;
-                /** @description The newest body of it. */
-                example: string;
-                /** @description The record of that body. */
-                record: components["schemas"]["AnyRecord"] | null;
-                /** @description How many in each bucket. */
-                trend: number[];
-            }[];
-            /** @description True when there are more patterns than `limit` let through. */
-            has_more: boolean;
-            interval_ms: number;
-            /** @description When the buckets begin, empty ones included. */
-            bucket_starts: string[];
-            scanned: number;
-            matched: number;
-            took_ms: number;
-            /** @description Why the counts are those of a part of the records. Trends and records may be missing then. */
-            cut_short: string | null;
-            explain?: components["schemas"]["Explanation"];
-        };
-        Context: {
-            /** @description The records after it, newest first. */
-            after: components["schemas"]["AnyRecord"][];
+        Pattern: {
+            /** Format: uint64 */
+            count: number;
+            /** @description The newest body with this pattern. */
+            example: string;
+            pattern: string;
+            /** @description The record of that body. */
             record: components["schemas"]["AnyRecord"] | null;
-            /** @description The records before it, newest first. */
-            before: components["schemas"]["AnyRecord"][];
-            took_ms: number;
-            /** @description Why there may be more. Those given are the nearest ones, but for `replaying` and `damaged`. */
-            cut_short: string | null;
+            /** @description The count in each bucket. */
+            trend: number[];
+        };
+        /** @description Patterns with their counts. Trends and records may be missing when the answer is cut short. */
+        Patterns: {
+            /** @description When each bucket starts, empty ones included. */
+            bucket_starts: string[];
+            cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
+            /** @description There are more patterns than `limit`. */
+            has_more: boolean;
+            /** Format: double */
+            interval_ms: number;
+            /** Format: uint64 */
+            matched: number;
+            patterns: components["schemas"]["Pattern"][];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+        };
+        /** @description An error in Prometheus' format. */
+        PrometheusError: {
+            error: string;
+            errorType: string;
+            /** @description Always `error`. */
+            status: string;
+        };
+        /** @description A table or records, depending on the pipes. */
+        QueryAnswer: components["schemas"]["QueryTable"] | components["schemas"]["QueryRecords"] | components["schemas"]["SearchAnswer"];
+        QueryRecords: {
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            /** @description There are more rows than `limit`. */
+            has_more: boolean;
+            /**
+             * Format: uint64
+             * @description Records that reached the first pipe that combines rows. If only the newest are needed, reading stops once they are found.
+             */
+            matched: number;
+            nothing?: components["schemas"]["Nothing"];
+            records: components["schemas"]["AnyRecord"][];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+        };
+        /** @description The result of a PromQL query. A sample is a time in seconds and a value as text. */
+        QueryResult: {
+            result: [
+                number,
+                string
+            ];
+            /** @constant */
+            resultType: "scalar";
+        } | {
+            result: [
+                number,
+                string
+            ];
+            /** @constant */
+            resultType: "string";
+        } | {
+            result: components["schemas"]["InstantSeries"][];
+            /** @constant */
+            resultType: "vector";
+        } | {
+            result: components["schemas"]["RangeSeries"][];
+            /** @constant */
+            resultType: "matrix";
+        };
+        /** @description The position of a mistake in the query text, in bytes. */
+        QuerySpan: {
+            /** Format: uint */
+            end: number;
+            /** Format: uint */
+            start: number;
         };
         QueryTable: {
             columns: string[];
-            rows: unknown[][];
-            /** @description Records looked at. */
-            scanned: number;
-            /** @description Records that came to the first pipe that looks at more than one at a time. Where only the newest are wanted, reading stops when they are there. */
-            matched: number;
-            took_ms: number;
-            /** @description Why the answer is made of a part of the records only; null when it is of all. */
-            cut_short: string | null;
-            /** @description True when there are more rows than `limit` let through. */
-            has_more: boolean;
+            cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
-            nothing?: components["schemas"]["Nothing"];
-        };
-        QueryRecords: {
-            records: components["schemas"]["AnyRecord"][];
-            /** @description Records looked at. */
-            scanned: number;
-            /** @description Records that came to the first pipe that looks at more than one at a time. Where only the newest are wanted, reading stops when they are there. */
-            matched: number;
-            took_ms: number;
-            /** @description Why the answer is made of a part of the records only; null when it is of all. */
-            cut_short: string | null;
-            /** @description True when there are more rows than `limit` let through. */
+            /** @description There are more rows than `limit`. */
             has_more: boolean;
-            explain?: components["schemas"]["Explanation"];
+            /**
+             * Format: uint64
+             * @description Records that reached the first pipe that combines rows. If only the newest are needed, reading stops once they are found.
+             */
+            matched: number;
             nothing?: components["schemas"]["Nothing"];
+            /** @description One value for each column. */
+            rows: components["schemas"]["AnyCell"][][];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
         };
-        Record: {
+        /** @description A time range; `end` is exclusive. */
+        Range: {
             /** Format: date-time */
-            time: string;
-            time_unix_nano: string;
+            end: string;
+            /** Format: date-time */
+            start: string;
+        };
+        RangeSeries: {
+            metric: {
+                [key: string]: string;
+            };
+            values: [
+                number,
+                string
+            ][];
+        };
+        /** @description A log record. */
+        Record: {
+            attributes?: {
+                [key: string]: components["schemas"]["AnyValue"];
+            };
+            attributes_repeated?: components["schemas"]["RepeatedAttribute"][];
+            body: components["schemas"]["AnyValue"];
+            /** Format: uint32 */
+            dropped_attributes_count?: number;
+            event_name?: string;
+            /** @description The fields that pipes computed for this record. */
+            fields?: {
+                [key: string]: components["schemas"]["AnyCell"];
+            };
+            /** Format: uint32 */
+            flags?: number;
+            /** @enum {string} */
+            level?: "trace" | "debug" | "info" | "warn" | "error" | "fatal";
             /** Format: date-time */
             observed_time: string;
-            /** @description Order of arrival; unique within a tenant. */
+            resource?: {
+                [key: string]: components["schemas"]["AnyValue"];
+            };
+            resource_repeated?: components["schemas"]["RepeatedAttribute"][];
+            scope?: components["schemas"]["InstrumentationScope"];
+            /** @description The order of arrival; unique within a tenant. */
             sequence: string;
-            /** @enum {unknown} */
-            level?: "trace" | "debug" | "info" | "warn" | "error" | "fatal";
+            service?: string;
+            /** Format: uint8 */
             severity_number?: number;
             severity_text?: string;
-            service?: string;
-            body: unknown;
-            trace_id?: string;
+            /** @description 16 hexadecimal digits. */
             span_id?: string;
-            event_name?: string;
-            flags?: number;
-            dropped_attributes_count?: number;
-            attributes?: Record<string, never>;
-            attributes_repeated?: components["schemas"]["Repeated"];
-            resource?: Record<string, never>;
-            resource_repeated?: components["schemas"]["Repeated"];
-            scope?: {
-                name?: string;
-                version?: string;
-                schema_url?: string;
-                attributes?: Record<string, never>;
-                attributes_repeated?: components["schemas"]["Repeated"];
-            };
-            /** @description What pipes made of the record; only behind pipes. */
-            fields?: Record<string, never>;
-        };
-        /** @description What a sender gave under a key that the object beside this holds already, in order. */
-        Repeated: {
-            key: string;
-            value: unknown;
-        }[];
-        Histogram: {
-            interval_ms: number;
-            buckets: {
-                /** Format: date-time */
-                start: string;
-                count: number;
-                /** @description Counts by level; `none` for records without one. */
-                levels: {
-                    [key: string]: number;
-                };
-            }[];
-            scanned: number;
-            matched: number;
-            took_ms: number;
-            cut_short: string | null;
-            explain?: components["schemas"]["Explanation"];
-        };
-        Ingest: {
-            accounts: {
-                tenant: string;
-                /** @enum {unknown} */
-                signal: "logs" | "spans";
-                received: number;
-                stored: number;
-                rejected: {
-                    [key: string]: number;
-                };
-                dropped: {
-                    [key: string]: number;
-                };
-                in_flight: number;
-                refused: {
-                    [key: string]: Record<string, never>;
-                };
-                /** @description Requests that came again and were stored once. */
-                retries: number;
-                is_balanced: boolean;
-            }[];
-            log?: Record<string, never>;
-            /** @description The parts on disk: of all tenants for scope admin, else of the caller's. */
-            parts: {
-                parts?: number;
-                records?: number;
-                bytes?: number;
-                /** @description Damaged parts that are not searched. */
-                quarantined?: number;
-                /** @description Parts whose index is damaged; searches read their records instead. */
-                damaged_indexes?: number;
-                /** @description Deleted records that are still to be removed from disk. */
-                hidden_records?: number;
-                bytes_per_day?: number | null;
-                /** @description Until there is no room for more, at that rate; null when old parts go by age before. */
-                days_left?: number | null;
-            };
-            replay: Record<string, never>;
-            /** @description The log and the parts of spans; those beside it are of log records. */
-            spans?: {
-                log?: Record<string, never>;
-                /** @description The parts on disk: of all tenants for scope admin, else of the caller's. */
-                parts?: {
-                    parts?: number;
-                    records?: number;
-                    bytes?: number;
-                    /** @description Damaged parts that are not searched. */
-                    quarantined?: number;
-                    /** @description Parts whose index is damaged; searches read their records instead. */
-                    damaged_indexes?: number;
-                    /** @description Deleted records that are still to be removed from disk. */
-                    hidden_records?: number;
-                    bytes_per_day?: number | null;
-                    /** @description Until there is no room for more, at that rate; null when old parts go by age before. */
-                    days_left?: number | null;
-                };
-                replay?: Record<string, never>;
-            };
-        };
-        Error: {
-            error: {
-                class: string;
-                message: string;
-                parameter?: string;
-                span?: {
-                    start?: number;
-                    end?: number;
-                };
-                suggestion?: string;
-            };
-        };
-        Span: {
-            /**
-             * Format: date-time
-             * @description When it began.
-             */
+            /** Format: date-time */
             time: string;
             time_unix_nano: string;
-            /** @description Order of arrival; unique within a tenant. */
-            sequence: string;
-            /** @description With a unit, as queries compare it. */
-            duration: string;
-            duration_nano: number;
-            ends_before_start?: boolean;
-            service?: string;
-            name: string;
-            /** @enum {unknown} */
-            kind?: "internal" | "server" | "client" | "producer" | "consumer";
-            /** @enum {unknown} */
-            status?: "ok" | "error";
-            status_message?: string;
-            trace_state?: string;
+            /** @description 32 hexadecimal digits. */
             trace_id?: string;
-            span_id?: string;
-            parent_span_id?: string;
-            flags?: number;
-            attributes?: Record<string, never>;
-            attributes_repeated?: components["schemas"]["Repeated"];
-            resource?: Record<string, never>;
-            resource_repeated?: components["schemas"]["Repeated"];
-            scope?: {
-                name?: string;
-                version?: string;
-                schema_url?: string;
-                attributes?: Record<string, never>;
-                attributes_repeated?: components["schemas"]["Repeated"];
-            };
-            events?: {
-                /** Format: date-time */
-                time?: string;
-                name?: string;
-                attributes?: Record<string, never>;
-                dropped_attributes_count?: number;
-            }[];
-            links?: {
-                trace_id?: string;
-                span_id?: string;
-                trace_state?: string;
-                attributes?: Record<string, never>;
-                dropped_attributes_count?: number;
-                flags?: number;
-            }[];
-            dropped_attributes_count?: number;
-            dropped_events_count?: number;
-            dropped_links_count?: number;
-            /** @description What pipes made of the record; only behind pipes. */
-            fields?: Record<string, never>;
-            /** @description With `compact=true`: place in `sources`. */
-            source?: number;
         };
-        /** @description A log record or a span, as the path says. */
-        AnyRecord: components["schemas"]["Record"] | components["schemas"]["Span"];
-        TraceSummary: {
-            trace_id: string;
-            /**
-             * Format: date-time
-             * @description When its first span began.
-             */
+        RefusedAlert: {
+            annotations: {
+                [key: string]: string;
+            };
+            labels: {
+                [key: string]: string;
+            };
+            reason: string;
+            /** @enum {string} */
+            state: "firing" | "inactive";
+            /** Format: date-time */
             time: string;
-            time_unix_nano: string;
-            /** @description Until its last span ended. */
-            duration_nano: number;
-            /** @description Its first span without a parent; null while that is missing. */
-            root: {
-                service?: string;
-                name?: string;
-                span_id?: string | null;
-            } | null;
-            spans: number;
-            /** @description Spans that failed. */
-            errors: number;
-            /** @description Spans that match the question. */
-            matched?: number;
-            services: {
-                service?: string;
-                spans?: number;
-                errors?: number;
-            }[];
         };
-        Traces: {
-            traces: components["schemas"]["TraceSummary"][];
-            scanned: number;
-            took_ms: number;
-            /** @description Why the answer is not whole: `replaying`, `damaged`, `memory` or `deadline`; null when it is. The records are the newest ones all the same, without gaps but for `replaying` and `damaged`. */
-            cut_short: string | null;
-            explain?: components["schemas"]["Explanation"];
+        RefusedCount: {
+            /** Format: uint64 */
+            bytes: number;
+            /** Format: uint64 */
+            requests: number;
         };
-        Trace: {
-            trace: components["schemas"]["TraceSummary"] | null;
-            spans: components["schemas"]["Span"][];
-            logs: components["schemas"]["Record"][];
-            /** @description The oldest spans are missing. */
-            has_more_spans: boolean;
-            has_more_logs: boolean;
-            took_ms: number;
-            /** @description Why the answer is not whole: `replaying`, `damaged`, `memory` or `deadline`; null when it is. The records are the newest ones all the same, without gaps but for `replaying` and `damaged`. */
-            cut_short: string | null;
-            /** @description With `compact=true`: the resources and scopes of the spans. */
-            sources?: {
-                [key: string]: unknown;
-            }[];
-        };
-        Services: {
-            services: {
-                service?: string;
-                spans?: number;
-                /** Format: date-time */
-                last_time?: string;
-                requests?: number;
-                errors?: number;
-                rate_per_s?: number;
-                /** @description Within half a per cent, as the others. */
-                p50_nano?: number | null;
-                p95_nano?: number | null;
-                p99_nano?: number | null;
-            }[];
-            range: {
-                /** Format: date-time */
-                start?: string;
-                /** Format: date-time */
-                end?: string;
-            };
-            scanned?: number;
-            took_ms?: number;
-            /** @description Why the answer is not whole: `replaying`, `damaged`, `memory` or `deadline`; null when it is. The records are the newest ones all the same, without gaps but for `replaying` and `damaged`. */
-            cut_short?: string | null;
-            explain?: components["schemas"]["Explanation"];
-        };
-        Operations: {
-            operations: {
-                service?: string;
-                spans?: number;
-                /** Format: date-time */
-                last_time?: string;
-                name?: string;
-                kind?: string;
-                requests?: number;
-                errors?: number;
-                rate_per_s?: number;
-                /** @description Within half a per cent, as the others. */
-                p50_nano?: number | null;
-                p95_nano?: number | null;
-                p99_nano?: number | null;
-            }[];
-            range: {
-                /** Format: date-time */
-                start?: string;
-                /** Format: date-time */
-                end?: string;
-            };
-            scanned?: number;
-            took_ms?: number;
-            /** @description Why the answer is not whole: `replaying`, `damaged`, `memory` or `deadline`; null when it is. The records are the newest ones all the same, without gaps but for `replaying` and `damaged`. */
-            cut_short?: string | null;
-            explain?: components["schemas"]["Explanation"];
-        };
-        ServiceGraph: {
-            nodes: {
-                name?: string;
-                /** @enum {unknown} */
-                kind?: "service" | "database" | "cache" | "queue" | "external";
-                requests?: number;
-                errors?: number;
-                rate_per_s?: number;
-                /** @description Within half a per cent, as the others. */
-                p50_nano?: number | null;
-                p95_nano?: number | null;
-                p99_nano?: number | null;
-            }[];
-            edges: {
-                from?: string;
-                to?: string;
-                requests?: number;
-                errors?: number;
-                rate_per_s?: number;
-                /** @description Within half a per cent, as the others. */
-                p50_nano?: number | null;
-                p95_nano?: number | null;
-                p99_nano?: number | null;
-            }[];
-            range: {
-                /** Format: date-time */
-                start?: string;
-                /** Format: date-time */
-                end?: string;
-            };
-            scanned?: number;
-            took_ms?: number;
-            /** @description Why the answer is not whole: `replaying`, `damaged`, `memory` or `deadline`; null when it is. The records are the newest ones all the same, without gaps but for `replaying` and `damaged`. */
-            cut_short?: string | null;
-            explain?: components["schemas"]["Explanation"];
-        };
-        Release: {
-            service: string;
-            version: string;
-            /**
-             * Format: date-time
-             * @description When its first record or span was.
-             */
-            time: string;
-            /** @description The question for its records, and for its spans. */
-            q: string;
-        };
-        Findings: {
-            range: {
-                /** Format: date-time */
-                start: string;
-                /** Format: date-time */
-                end: string;
-            };
-            compared_with: {
-                /** Format: date-time */
-                start: string;
-                /** Format: date-time */
-                end: string;
-            };
-            /** @description Work that fails or is slow, at the place where that began. */
-            faults: {
-                /** @enum {unknown} */
-                kind: "failure" | "delay";
-                service: string;
-                /** @description What the service calls there, when no span of it tells more. */
-                calls: {
-                    name?: string;
-                    /** @enum {unknown} */
-                    kind?: "service" | "database" | "cache" | "queue" | "external";
-                } | null;
-                /** @description Who calls the service, when it is about calls that no span of the service answers. `operations`, `during`, `before` and `q` are then about the spans of the caller. */
-                caller?: {
-                    name: string;
-                    /** @description Some were refused on their way, with 503: a circuit breaker is open, or no instance is there to answer. */
-                    refused: boolean;
-                } | null;
-                /** @description The names of the spans. */
-                operations: string[];
-                /** Format: date-time */
-                since: string;
-                /**
-                 * Format: date-time
-                 * @description When the last one was; null when it goes on.
-                 */
-                until: string | null;
-                /** @description All such spans since then. */
-                during: {
-                    spans?: number;
-                    errors?: number;
-                    /** @description How many took at least `slow_from_nano`. */
-                    slow?: number;
-                    p50_nano?: number | null;
-                    p95_nano?: number | null;
-                };
-                /** @description All such spans earlier, since the beginning of `compared_with`: what is usual. */
-                before: {
-                    spans?: number;
-                    errors?: number;
-                    /** @description How many took at least `slow_from_nano`. */
-                    slow?: number;
-                    p50_nano?: number | null;
-                    p95_nano?: number | null;
-                };
-                /** @description From when on a span counts as slow; null when it is about failures alone. */
-                slow_from_nano?: number | null;
-                /** @description Services that failed or waited because of it, the nearest first. */
-                passed_on_by?: string[];
-                /** @description A version of the service that came at most 15 minutes before. */
-                release?: components["schemas"]["Release"] | null;
-                /** @description Attributes whose one value nearly all of them share, while others of the service have another one. */
-                shared?: {
-                    field: string;
-                    value: string;
-                    /** @description How many have it. */
-                    records: number;
-                    /** @description Of how many: the newest ones. */
-                    of: number;
-                }[];
-                /** @description The question for the bad spans. */
-                q: string;
-            }[];
-            /** @description Messages of level warn or above that were not there before, or were far fewer. */
-            patterns: {
-                service: string;
-                /** @description With `<_>` for what varies. */
-                pattern: string;
-                /** @description The same with what all of its records say alike, and `…` for the rest. */
-                message: string;
-                /** Format: date-time */
-                since: string;
-                /**
-                 * Format: date-time
-                 * @description When the last one was; null when it goes on.
-                 */
-                until: string | null;
-                records: number;
-                /** @description How many there were earlier, since the beginning of `compared_with`. */
-                before: number;
-                /** @description Attributes whose one value nearly all of them share, while others of the service have another one. */
-                shared?: {
-                    field: string;
-                    value: string;
-                    /** @description How many have it. */
-                    records: number;
-                    /** @description Of how many: the newest ones. */
-                    of: number;
-                }[];
-                /** @description The newest one. */
-                record?: components["schemas"]["Record"] | null;
-                /** @description The question for its records. */
-                q: string;
-            }[];
-            /** @description Each `service.version` that came in the range, after another one of its service. */
-            releases: components["schemas"]["Release"][];
-            /** @description There may be more findings of some kind than `limit`: the less clear ones were not followed. */
-            has_more: boolean;
-            scanned: number;
-            took_ms: number;
-            /** @description Why findings may be missing: `replaying`, `damaged`, `memory` or `deadline`; null when none are. */
-            cut_short: string | null;
-            explain?: components["schemas"]["Explanation"];
-        };
-        Views: {
-            views: {
-                name: string;
-                /**
-                 * @description An address below `/ui/` on the same port.
-                 * @example /ui/logs?q=level%3Aerror&since=1h
-                 */
-                path: string;
-            }[];
-        };
-        SavedView: {
-            name: string;
-            /**
-             * @description As the address bar has it, from `/ui/` on. A range such as `since=1h` stays relative.
-             * @example /ui/logs?q=level%3Aerror&since=1h
-             */
+        /** @description Refused requests that differ only in their time. */
+        RefusedRequest: {
+            /** @description The address that they came from. */
+            address: string;
+            /** @description The sender's user agent. */
+            agent: string;
+            /** Format: date-time */
+            first_time: string;
+            /** @description What the sender was told. */
+            message: string;
+            /** @description Without the query string. */
             path: string;
-            /** @description The name of the view that this one takes the place of: the same name to replace it, another one to rename that view. Without it a name that is taken is refused. */
-            replaces?: string;
+            /** @enum {string} */
+            protocol: "http" | "grpc";
+            /** @description The reason in the ledger, or why they did not get that far. */
+            reason: string;
+            /** @description How to fix it. */
+            remedy: string;
+            /** Format: uint64 */
+            requests: number;
+            tenant: string;
+            /**
+             * Format: date-time
+             * @description When the last one arrived.
+             */
+            time: string;
         };
         RefusedRequests: {
-            refused: {
-                /** @description When the last of them came. */
-                time: string;
-                first_time: string;
-                /** @description How many came that are alike in everything else. */
-                requests: number;
-                tenant: string;
-                /** @enum {unknown} */
-                protocol: "http" | "grpc";
-                /** @description Without its parameters. */
-                path: string;
-                /** @description The address that they came from. */
-                address: string;
-                /** @description What the sender calls itself. */
-                agent: string;
-                /** @description As in the ledger, or why they did not get that far. */
-                reason: string;
-                /** @description What the sender was told. */
-                message: string;
-                remedy: string;
-            }[];
+            refused: components["schemas"]["RefusedRequest"][];
+        };
+        /** @description How a trace relates to the requested one. */
+        Relation: "asked" | "before" | "after";
+        Release: {
+            /** @description The query for its records and spans. */
+            q: string;
+            service: string;
+            /**
+             * Format: date-time
+             * @description The time of its first record or span.
+             */
+            time: string;
+            version: string;
+        };
+        /** @description A further value that the sender gave for a key. An object can hold only the first. */
+        RepeatedAttribute: {
+            key: string;
+            value: components["schemas"]["AnyValue"];
+        };
+        Replay: {
+            /** Format: uint64 */
+            end?: number;
+            is_replaying: boolean;
+            /** Format: uint64 */
+            position?: number;
+        };
+        RetriedAlerts: {
+            /** Format: uint */
+            retried: number;
+        };
+        RetriedRequests: {
+            /** Format: uint */
+            retried: number;
+        };
+        RootSpan: {
+            name: string;
+            service: string;
+            span_id: string | null;
+        };
+        RowGroupCounts: {
+            /**
+             * Format: uint64
+             * @description Row groups of the parts that were not skipped.
+             */
+            all: number;
+            /**
+             * Format: uint64
+             * @description Answered from counts made when they were written, without reading a record.
+             */
+            counted_in_advance: number;
+            /**
+             * Format: uint64
+             * @description Not read because the answer was already full, or was cut short.
+             */
+            not_reached: number;
+            /**
+             * Format: uint64
+             * @description Row groups of which columns were read.
+             */
+            read: number;
+            /**
+             * Format: uint64
+             * @description Of these, the ones whose message texts were not needed: shapes or other columns decided.
+             */
+            read_without_texts: number;
+            /** Format: uint64 */
+            skipped_by_time: number;
+            /**
+             * Format: uint64
+             * @description Skipped because their index shows that no word or letters match.
+             */
+            skipped_by_words: number;
+        };
+        Rule: {
+            /**
+             * Format: uint32
+             * @description Always 0.
+             */
+            evaluationTime: number;
+            /** @enum {string} */
+            health: "ok" | "err" | "unknown";
+            labels: {
+                [key: string]: string;
+            };
+            lastError?: string;
+            /** Format: date-time */
+            lastEvaluation: string;
+            name: string;
+            query: string;
+        } & ({
+            /** @constant */
+            type: "recording";
+        } | {
+            alerts: components["schemas"]["ActiveAlert"][];
+            annotations: {
+                [key: string]: string;
+            };
+            /**
+             * Format: double
+             * @description The rule's `for`, in seconds.
+             */
+            duration: number;
+            /**
+             * Format: double
+             * @description In seconds.
+             */
+            keepFiringFor: number;
+            state: string;
+            /** @constant */
+            type: "alerting";
+        });
+        RuleGroup: {
+            /**
+             * Format: uint32
+             * @description Always 0.
+             */
+            evaluationTime: number;
+            file: string;
+            /**
+             * Format: double
+             * @description In seconds.
+             */
+            interval: number;
+            /** Format: date-time */
+            lastEvaluation: string;
+            /**
+             * Format: uint32
+             * @description Always 0.
+             */
+            limit: number;
+            name: string;
+            rules: components["schemas"]["Rule"][];
+        };
+        RuleGroups: {
+            groups: components["schemas"]["RuleGroup"][];
+        };
+        /** @description Records, newest first. */
+        SearchAnswer: {
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            /**
+             * Format: uint64
+             * @description Matches among the scanned records. The search stops when the answer is full, so there may be more.
+             */
+            matched: number;
+            /**
+             * @description The highest sequence in the store when the search ran; pass it as `after` to follow. Null when nothing is stored, and
+             *     during the replay after a restart.
+             */
+            newest_sequence: string | null;
+            /** @description The cursor for older records; null when none can follow. */
+            next: string | null;
+            nothing?: components["schemas"]["Nothing"];
+            records: components["schemas"]["AnyRecord"][];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+        };
+        SeriesExemplars: {
+            exemplars: components["schemas"]["Exemplar"][];
+            seriesLabels: {
+                [key: string]: string;
+            };
+        };
+        ServiceFigures: {
+            /** Format: uint64 */
+            errors: number;
+            /**
+             * Format: date-time
+             * @description When the last span started.
+             */
+            last_time: string;
+            /**
+             * Format: int64
+             * @description Percentiles are accurate to half a per cent, and null without requests.
+             */
+            p50_nano: number | null;
+            /** Format: int64 */
+            p95_nano: number | null;
+            /** Format: int64 */
+            p99_nano: number | null;
+            /** Format: double */
+            rate_per_s: number;
+            /** Format: uint64 */
+            requests: number;
+            service: string;
+            /**
+             * Format: uint64
+             * @description All spans, whether requests or not.
+             */
+            spans: number;
+        };
+        ServiceGraph: {
+            cut_short: components["schemas"]["CutShortReason"];
+            edges: components["schemas"]["GraphEdge"][];
+            explain?: components["schemas"]["Explanation"];
+            nodes: components["schemas"]["GraphNode"][];
+            range: components["schemas"]["Range"];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+        };
+        Services: {
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            range: components["schemas"]["Range"];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            services: components["schemas"]["ServiceFigures"][];
+            /** Format: double */
+            took_ms: number;
+        };
+        /** @description An attribute value that nearly all records of a finding share, while other records of the service have another. */
+        SharedAttribute: {
+            field: string;
+            /**
+             * Format: uint64
+             * @description Records that were sampled: the newest ones.
+             */
+            of: number;
+            /**
+             * Format: uint64
+             * @description Records that have the value.
+             */
+            records: number;
+            value: string;
+        };
+        /** @description The write-ahead log and the parts of a signal. Those at the top level are for log records. */
+        SignalStorage: {
+            /** @description Only with scope admin. */
+            log?: components["schemas"]["LogState"];
+            parts: components["schemas"]["PartsState"];
+            replay: components["schemas"]["Replay"];
+        };
+        /** @description The resource and the instrumentation scope that sent a record. */
+        Source: {
+            resource?: {
+                [key: string]: components["schemas"]["AnyValue"];
+            };
+            resource_repeated?: components["schemas"]["RepeatedAttribute"][];
+            scope?: components["schemas"]["InstrumentationScope"];
+        };
+        /** @description A span. */
+        Span: {
+            attributes?: {
+                [key: string]: components["schemas"]["AnyValue"];
+            };
+            attributes_repeated?: components["schemas"]["RepeatedAttribute"][];
+            /** Format: uint32 */
+            dropped_attributes_count?: number;
+            /** Format: uint32 */
+            dropped_events_count?: number;
+            /** Format: uint32 */
+            dropped_links_count?: number;
+            /** @description With a unit, as queries compare it. */
+            duration: string;
+            /** Format: int64 */
+            duration_nano: number;
+            ends_before_start?: boolean;
+            events?: components["schemas"]["SpanEvent"][];
+            /** @description The fields that pipes computed for this span. */
+            fields?: {
+                [key: string]: components["schemas"]["AnyCell"];
+            };
+            /** Format: uint32 */
+            flags?: number;
+            /** @enum {string} */
+            kind?: "internal" | "server" | "client" | "producer" | "consumer";
+            links?: components["schemas"]["SpanLink"][];
+            name: string;
+            /** @description 16 hexadecimal digits. */
+            parent_span_id?: string;
+            resource?: {
+                [key: string]: components["schemas"]["AnyValue"];
+            };
+            resource_repeated?: components["schemas"]["RepeatedAttribute"][];
+            scope?: components["schemas"]["InstrumentationScope"];
+            /** @description The order of arrival; unique within a tenant. */
+            sequence: string;
+            service?: string;
+            /**
+             * Format: uint
+             * @description With `compact=true`: the index of its resource and scope in `sources`.
+             */
+            source?: number;
+            /** @description 16 hexadecimal digits. */
+            span_id?: string;
+            /** @enum {string} */
+            status?: "ok" | "error";
+            status_message?: string;
+            /**
+             * Format: date-time
+             * @description When it started.
+             */
+            time: string;
+            time_unix_nano: string;
+            /** @description 32 hexadecimal digits. */
+            trace_id?: string;
+            trace_state?: string;
+        };
+        /** @description An event of a span. */
+        SpanEvent: {
+            attributes?: {
+                [key: string]: components["schemas"]["AnyValue"];
+            };
+            /** Format: uint32 */
+            dropped_attributes_count?: number;
+            name?: string;
+            /** Format: date-time */
+            time?: string;
+        };
+        /** @description A link from a span to another. */
+        SpanLink: {
+            attributes?: {
+                [key: string]: components["schemas"]["AnyValue"];
+            };
+            /** Format: uint32 */
+            dropped_attributes_count?: number;
+            /** Format: uint32 */
+            flags?: number;
+            span_id?: string;
+            trace_id?: string;
+            trace_state?: string;
+        };
+        Trace: {
+            cut_short: components["schemas"]["CutShortReason"];
+            /** @description The oldest log records are missing. */
+            has_more_logs: boolean;
+            /** @description The oldest spans are missing. */
+            has_more_spans: boolean;
+            logs: components["schemas"]["Record"][];
+            /** @description With `compact=true`: the resources and scopes of the spans. */
+            sources?: components["schemas"]["Source"][];
+            spans: components["schemas"]["Span"][];
+            /** Format: double */
+            took_ms: number;
+            /** @description Null if only log records were found. */
+            trace: components["schemas"]["TraceSummary"] | null;
+        };
+        TraceService: {
+            /** Format: uint64 */
+            errors: number;
+            service: string;
+            /** Format: uint64 */
+            spans: number;
+        };
+        TraceSummary: {
+            /**
+             * Format: int64
+             * @description From the start of its first span to the end of its last.
+             */
+            duration_nano: number;
+            /**
+             * Format: uint64
+             * @description Spans that failed.
+             */
+            errors: number;
+            /**
+             * Format: uint64
+             * @description In a search: the spans that match the query.
+             */
+            matched?: number;
+            /** @description Its first span without a parent; null while that is missing. */
+            root: components["schemas"]["RootSpan"] | null;
+            services: components["schemas"]["TraceService"][];
+            /** Format: uint64 */
+            spans: number;
+            /**
+             * Format: date-time
+             * @description When its first span started.
+             */
+            time: string;
+            time_unix_nano: string;
+            /** @description 32 hexadecimal digits. */
+            trace_id: string;
+        };
+        Traces: {
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+            traces: components["schemas"]["TraceSummary"][];
+        };
+        UnknownField: {
+            name: string;
+            /** @description Existing fields with similar names. */
+            near: string[];
+        };
+        ValueCount: {
+            /** Format: uint64 */
+            count: number;
+            value: components["schemas"]["AnyCell"];
+        };
+        View: {
+            name: string;
+            /** @description An address below `/ui/` on the same port. */
+            path: string;
+        };
+        Views: {
+            views: components["schemas"]["View"][];
         };
     };
     responses: {
-        /** @description The records and what it took to find them. As NDJSON: one record a line, last a line with the key `summary`. */
-        Search: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": components["schemas"]["SearchAnswer"];
-                "application/x-ndjson": string;
-            };
-        };
-        /** @description A table (`columns` and `rows`), or records. As NDJSON: for a table first a line with the key `columns`, then one row (a list) or record a line, last a line with the key `summary`. */
-        Query: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/json": components["schemas"]["QueryTable"] | components["schemas"]["QueryRecords"] | components["schemas"]["SearchAnswer"];
-                "application/x-ndjson": string;
-            };
-        };
         /** @description What is wrong, where, and what may have been meant. */
         Error: {
             headers: {
@@ -3310,22 +7052,7 @@ export interface components {
             };
         };
     };
-    parameters: {
-        /** @description The question in the search language; empty matches every record. */
-        q: string;
-        /** @description Whose days and times without a zone are meant, in the question and in steps of days and weeks: `Asia/Seoul`, `+09:00`. UTC when absent. */
-        tz: string;
-        /** @description How far back from the present, such as `15m` or `1h30m`. Excludes start and end. Without any time: one hour. */
-        since: string;
-        /** @description First moment inside: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-        start: string;
-        /** @description First moment behind; open when absent. */
-        end: string;
-        /** @description Adds `explain`: what was passed over and why, and what was read. */
-        explain: boolean;
-        /** @description When nothing was found, or nothing stands in a column of what pipes made: adds `nothing`, which tells why. It takes some seconds at most. */
-        why: boolean;
-    };
+    parameters: never;
     requestBodies: never;
     headers: never;
     pathItems: never;

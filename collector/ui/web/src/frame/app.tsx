@@ -1,10 +1,11 @@
-// The frame around every page: the rail, the page itself, the list of keys and the question for a token.
+// The frame around every page: the rail, the page itself, the finder, the list of keys and the question for a token.
 import type { ComponentType } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { wantsToken } from '../api/client';
 import { pages } from '../pages';
+import { Finder } from './finder';
 import { KeyList } from './key-list';
-import { showsKeys, useKeys, type Keys } from './keys';
+import { showsFinder, showsKeys, useKeys, type Keys } from './keys';
 import type { Page } from './page';
 import { Rail } from './rail';
 import { carried } from './range';
@@ -39,6 +40,7 @@ export function App() {
       </main>
       {showsKeys.value && <KeyList />}
       {showsViews.value && !wantsToken.value && <ViewList />}
+      {showsFinder.value && !wantsToken.value && <Finder />}
     </>
   );
 }

@@ -8,7 +8,7 @@ const text = texts({
   en: {
     title: 'Keys', close: 'Close', off: 'Turn single letters off', on: 'Turn single letters on',
     keys: [
-      ['/', 'go to the question'], ['Esc', 'leave the question, or close'], ['j  k', 'next and previous'], ['Enter', 'open'],
+      ['Ctrl K', 'find anything by name'], ['/', 'go to the question'], ['Esc', 'leave the question, or close'], ['j  k', 'next and previous'], ['Enter', 'open'],
       ['Shift C', 'records before and after'], ['f', 'follow what arrives'], ['w', 'wrap long lines'], ['[  ]', 'earlier and later'],
       ['-', 'a wider range'], ['n  p', 'next and previous match in a trace'], ['e', 'collapse a trace'], ['y', 'copy'], ['v', 'saved views'], ['?', 'this list'],
     ],
@@ -16,7 +16,7 @@ const text = texts({
   ko: {
     title: '단축키', close: '닫기', off: '한 글자 단축키 끄기', on: '한 글자 단축키 켜기',
     keys: [
-      ['/', '검색창으로 이동'], ['Esc', '검색창에서 나가기, 닫기'], ['j  k', '다음, 이전'], ['Enter', '열기'],
+      ['Ctrl K', '이름으로 찾기'], ['/', '검색창으로 이동'], ['Esc', '검색창에서 나가기, 닫기'], ['j  k', '다음, 이전'], ['Enter', '열기'],
       ['Shift C', '앞뒤 레코드'], ['f', '새 레코드 따라가기'], ['w', '긴 줄 바꾸기'], ['[  ]', '이전 시간, 다음 시간'],
       ['-', '시간 범위 넓히기'], ['n  p', '트레이스에서 다음, 이전 일치'], ['e', '트레이스 접기'], ['y', '복사'], ['v', '저장된 보기'], ['?', '이 목록'],
     ],

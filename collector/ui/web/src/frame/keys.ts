@@ -10,6 +10,8 @@ export type Keys = Record<string, Action>;
 const listeners: { current: Keys }[] = [];
 /** Whether the list of all keys is shown. */
 export const showsKeys = signal(false);
+/** Whether the field that finds names is shown. */
+export const showsFinder = signal(false);
 /** Single letters as commands can be turned off, for those who speak to their computer. */
 export const hasLetters = signal(kept('letters') !== 'off');
 
@@ -43,6 +45,12 @@ export function nameOf(event: KeyboardEvent): string | null {
   return event.shiftKey ? letter : letter.toLowerCase();
 }
 
+/** Ctrl K or Cmd K, in any keyboard layout. */
+export function opensFinder(event: KeyboardEvent): boolean {
+  const isK = /^[a-z]$/i.test(event.key) ? event.key.toLowerCase() === 'k' : event.code === 'KeyK';
+  return isK && (event.ctrlKey || event.metaKey) && !event.altKey && !event.shiftKey;
+}
+
 /** True where keys write text. */
 function writes(target: EventTarget | undefined): boolean {
   if (!(target instanceof HTMLElement)) return false;
@@ -52,6 +60,13 @@ function writes(target: EventTarget | undefined): boolean {
 let isGoing = false;
 
 export function followKeys(): void {
+  // Captured, so that it works in the editor and in dialogs too.
+  addEventListener('keydown', (event) => {
+    if (!opensFinder(event)) return;
+    event.preventDefault();
+    event.stopPropagation();
+    showsFinder.value = !showsFinder.value;
+  }, { capture: true });
   addEventListener('keydown', (event) => {
     const name = nameOf(event);
     if (name === null || event.defaultPrevented || writes(event.composedPath()[0])) return;

@@ -1,7 +1,7 @@
 // The rail: all pages, what language and theme they are shown in, and the keys.
 import { useEffect, useRef } from 'preact/hooks';
 import { pages } from '../pages';
-import { showsKeys } from './keys';
+import { showsFinder, showsKeys } from './keys';
 import type { Page } from './page';
 import { carried } from './range';
 import { href } from './router';
@@ -10,9 +10,11 @@ import { switchTheme, theme } from './theme';
 import { showsViews } from './views';
 
 const text = texts({
-  en: { pages: 'Pages', views: 'Views', keys: 'Keys', dark: 'Dark', light: 'Light' },
-  ko: { pages: '페이지', views: '보기', keys: '단축키', dark: '어둡게', light: '밝게' },
+  en: { pages: 'Pages', find: 'Find', views: 'Views', keys: 'Keys', dark: 'Dark', light: 'Light' },
+  ko: { pages: '페이지', find: '찾기', views: '보기', keys: '단축키', dark: '어둡게', light: '밝게' },
 });
+
+const FIND_KEY = /Mac|iPhone|iPad/.test(navigator.userAgent) ? '⌘ K' : 'Ctrl K';
 
 export function Rail({ current }: { current: Page | undefined }) {
   const at = current?.under ?? current?.path;
@@ -33,6 +35,9 @@ export function Rail({ current }: { current: Page | undefined }) {
         </svg>
         Outrigger
       </a>
+      <button class="opener" type="button" aria-haspopup="dialog" aria-keyshortcuts="Control+K Meta+K" onClick={() => { showsFinder.value = true; }}>
+        {text().find} <kbd>{FIND_KEY}</kbd>
+      </button>
       <ul ref={list}>
         {pages.map((page) => page.name && (
           <li key={page.path}>

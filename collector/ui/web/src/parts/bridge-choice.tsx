@@ -41,5 +41,5 @@ export function BridgeChoice({ kind, all, chosen }: { kind: BridgeKind; all: Loa
     );
   }
   if (all.value.length === 1) return null;
-  return <ul class="bridges">{all.value.map((name) => <li key={name}><a href={hrefWith({ bridge: name, topic: null, of: null, key: null })} aria-current={name === chosen ? 'true' : undefined}>{name}</a></li>)}</ul>;
+  return <ul class="bridges">{all.value.map((name) => <li key={name}><a href={hrefWith({ bridge: name, topic: null, of: null, key: null, namespace: null })} aria-current={name === chosen ? 'true' : undefined}>{name}</a></li>)}</ul>;
 }

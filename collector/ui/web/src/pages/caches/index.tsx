@@ -6,6 +6,7 @@ import { change, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { BridgeChoice, useBridge } from '../../parts/bridge-choice';
 import { Failed } from '../../parts/said';
+import { sought } from '../../parts/sought';
 import '../../parts/bridges.css';
 import { between, hitsOf, hotKeys, missesOf, overview, readsOf, valueOf, type Overview, type Stretch } from './calls';
 import { text } from './texts';
@@ -130,7 +131,7 @@ function Namespaces({ cache }: { cache: Overview }) {
           <thead><tr>{[text().namespace, text().hits, text().memory, text().share].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
           <tbody>
             {cache.namespaces.map((one) => (
-              <tr key={one.name}>
+              <tr key={one.name} {...sought(one.name === param('namespace'))}>
                 <th scope="row">{one.name}</th><td>{one.hits + one.misses > 0 ? share(one.hits / (one.hits + one.misses)) : '–'}</td>
                 <td>{bytes(one.bytes)}</td><td>{cache.bytes > 0 ? share(one.bytes / cache.bytes) : '–'}</td>
               </tr>

@@ -1,9 +1,7 @@
 // What the logs page asks of the API.
-import { get, type Params, type Record_, type Schemas } from '../../api/client';
+import { get, type Params, type Record_ } from '../../api/client';
 import { asked, type Range } from '../../frame/range';
 import { zone } from '../../frame/time';
-import type { Complete, Suggestion } from '../../parts/ask-editor';
-import { fieldName, pipes, valueText } from '../../parts/question';
 import { width, type Bar } from '../../parts/scale';
 
 /** Records in the first answer, and in each that follows. */
@@ -80,45 +78,4 @@ export function patterns(question: Question, signal: AbortSignal, limit = 100) {
 
 export function fields(question: Question, signal?: AbortSignal) {
   return get('/api/v1/logs/fields', { ...params(question), limit: 200 }, signal);
-}
-
-/** Completes names of fields and their values with what the range holds. */
-export function completion(range: () => Range): Complete {
-  let names: Promise<Schemas['Fields']> | undefined;
-  let of = '';
-  return async (place, question) => {
-    const now = range();
-    const key = JSON.stringify(now);
-    if (key !== of) names = undefined;
-    of = key;
-    if (place.of === 'value') return values(place.field, place.typed, now);
-    names ??= fields({ q: '', range: now });
-    const known = await names.catch(() => undefined);
-    const typed = place.typed.toLowerCase();
-    const words = /\S/.test(pipes(question).query.slice(0, place.from)) ? ['AND', 'OR', 'NOT'] : ['NOT'];
-    const found: Suggestion[] = (known?.fields ?? [])
-      .filter(({ name }) => name.toLowerCase().includes(typed))
-      .sort((a, b) => Number(b.name.toLowerCase().startsWith(typed)) - Number(a.name.toLowerCase().startsWith(typed)))
-      .slice(0, 12)
-      .map(({ name, share, types }) => ({ text: `${name}:`, label: name, detail: `${Object.keys(types).join(', ')}, ${Math.round(share * 100)} %` }));
-    if (typed !== '') found.push(...words.filter((word) => word.toLowerCase().startsWith(typed)).map((word) => ({ text: `${word} `, label: word })));
-    return found;
-  };
-}
-
-async function values(name: string, typed: string, range: Range): Promise<Suggestion[]> {
-  const field = fieldOf(name);
-  const begun = typed.replace(/^"|"$/g, '');
-  const q = begun && /^[\p{L}\p{N}_.-]+$/u.test(begun) && field !== 'level' ? `${field}:${valueText(begun)}*` : '';
-  const answer = await get('/api/v1/logs/field-values', { field, ...params({ q, range }), limit: 12 }).catch(() => undefined);
-  return (answer?.values ?? [])
-    .filter(({ value }) => value !== null && String(value).toLowerCase().includes(begun.toLowerCase()))
-    .map(({ value, count }) => ({ text: valueText(value), label: String(value).slice(0, 80), detail: count.toLocaleString('en') }));
-}
-
-const OWN = new Set(['service', 'level', 'trace_id', 'span_id', 'event_name', 'scope_name', 'scope_version', 'body']);
-
-/** A name that a person wrote or chose, as a question names it. */
-export function fieldOf(name: string): string {
-  return OWN.has(name) || name.startsWith('body.') || name.startsWith('"') ? name : fieldName(name);
 }

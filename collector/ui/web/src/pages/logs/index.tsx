@@ -8,6 +8,7 @@ import { change, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { zone } from '../../frame/time';
 import { Ask } from '../../parts/ask';
+import { completion } from '../../parts/completion';
 import { marked } from '../../parts/marks';
 import { byUrgency, concerning, findings, marks, sharedByAll, type Findings, type NewPattern } from '../../parts/findings';
 import { Found, type Told } from '../../parts/found';
@@ -18,7 +19,7 @@ import { Cut, Failed } from '../../parts/said';
 import { TraceOffer } from '../../parts/trace-offer';
 import { Water } from '../../parts/water';
 import { When } from '../../parts/when';
-import { completion, histogram, type Question } from './calls';
+import { histogram, type Question } from './calls';
 import { Around } from './around';
 import { Columns } from './columns';
 import { Exports } from './exports';
@@ -32,7 +33,7 @@ import { Table } from './table';
 import { text } from './texts';
 import './logs.css';
 
-const complete = completion(range);
+const complete = completion('logs');
 
 export default function Logs() {
   const q = param('q');

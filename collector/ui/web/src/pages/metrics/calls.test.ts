@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { figuresOf, group, search, split, usualQuery } from './calls';
+import { figuresOf, group, split, usualQuery } from './calls';
 import { span } from './chart';
 
 test('the series of a histogram are one metric, and what came without a type is guessed by its names', () => {
@@ -8,16 +8,6 @@ test('the series of a histogram are one metric, and what came without a type is 
   const found = group(names, said);
   expect(found.map(({ name, type }) => `${name} ${type}`)).toEqual(['http_seconds histogram', 'pool gauge', 'rpc histogram', 'up ', 'writes_total counter']);
   expect(found.map(usualQuery)[0]).toBe('histogram_quantile(0.95, sum by (job, le) (rate(http_seconds_bucket[5m])))');
-});
-
-test('a metric is found by words of its name and of what it says, also with typing errors', () => {
-  const metric = { name: 'http_server_request_duration_seconds', type: 'histogram', help: 'Duration of HTTP server requests.' };
-  const other = { name: 'pool_usage', type: 'gauge', help: '' };
-  for (const asked of ['server dur', 'HTTP requests', 'http.server.request', 'reqest', 'http duraiton']) {
-    expect(search([metric, other], asked), asked).toEqual([metric]);
-  }
-  expect(search([metric, other], '')).toHaveLength(2);
-  expect(search([metric, other], 'client')).toEqual([]);
 });
 
 test('what all series have alike is said once', () => {

@@ -1,5 +1,4 @@
 // Asks the query API of Prometheus, which the collector speaks, and makes of its answers what is drawn.
-import { distance } from 'fastest-levenshtein';
 import { ask } from '../../api/client';
 import type { Range } from '../../frame/range';
 import { width, widthMs } from '../../parts/scale';
@@ -70,26 +69,6 @@ export function usualQuery({ name, type }: Metric): string {
   if (type === 'counter') return `sum by (job) (rate(${name}[5m]))`;
   if (type === 'histogram') return `histogram_quantile(0.95, sum by (job, le) (rate(${name}_bucket[5m])))`;
   return name;
-}
-
-/** The metrics that have each word of a search in their name or help. When none has, those that have words much like them. */
-export function search(all: Metric[], asked: string): Metric[] {
-  // A sender's own name has dots where ours has underscores.
-  const words = asked.toLowerCase().replaceAll('.', '_').split(/\s+/).filter(Boolean);
-  const texts = all.map(({ name, help }) => `${name} ${help}`.toLowerCase());
-  const found = all.filter((_, index) => words.every((word) => texts[index]?.includes(word)));
-  if (found.length > 0) return found;
-  const parts = words.flatMap((word) => word.split('_')).filter(Boolean);
-  return all.filter((_, index) => {
-    const known = texts[index]?.split(/[^a-z0-9]+/) ?? [];
-    return parts.every((part) => known.some((word) => isLike(part, word)));
-  });
-}
-
-/** Whether somebody who typed this may have meant that word, or its beginning. */
-function isLike(typed: string, word: string): boolean {
-  const errors = typed.length >= 8 ? 2 : typed.length >= 4 ? 1 : 0;
-  return [typed.length - 1, typed.length, typed.length + 1].some((length) => distance(typed, word.slice(0, length)) <= errors);
 }
 
 export async function chart(query: string, range: Range, signal: AbortSignal): Promise<Shown> {

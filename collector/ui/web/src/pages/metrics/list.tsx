@@ -3,21 +3,34 @@ import { useMemo, useState } from 'preact/hooks';
 import { count } from '../../frame/figures';
 import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
-import { search, usualQuery, type Metric } from './calls';
+import { closest, useNames } from '../../parts/names';
+import { Cut, Failed } from '../../parts/said';
+import { usualQuery, type Metric } from './calls';
 import { text } from './texts';
 
 /** More than anybody reads; a word finds the others. */
 const ROWS = 300;
+/** The most that the index gives. */
+const FOUND = 500;
 
 export function List({ all }: { all: Metric[] }) {
   const [asked, setAsked] = useState('');
-  const found = useMemo(() => search(all, asked), [all, asked]);
+  const typed = asked.trim();
+  const { value, error, again } = useNames(typed ? { q: typed, kind: 'metric', limit: FOUND } : null);
+  const found = useMemo(() => {
+    if (!value) return all;
+    // The index knows the metrics of all time; the list has those of the range.
+    const byName = new Map(all.map((metric) => [metric.name, metric]));
+    return closest(value.names.filter(({ name }) => byName.has(name))).flatMap(({ name }) => byName.get(name) ?? []);
+  }, [all, value]);
   return (
     <>
       <p class="find">
         <input type="search" value={asked} placeholder={text().find} aria-label={text().find} onInput={(event) => setAsked(event.currentTarget.value)} />
         {found.length === all.length ? text().all(count(all.length)) : text().found(count(found.length), count(all.length))}
       </p>
+      {error && <Failed error={error} again={again} />}
+      {value?.cut_short && <Cut reason={value.cut_short} />}
       {found.length === 0 && <p class="said">{text().no}</p>}
       {found.length > 0 && (
         <table class="rows metrics">

@@ -6,6 +6,7 @@ import { hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { BridgeChoice, useBridge } from '../../parts/bridge-choice';
 import { Failed } from '../../parts/said';
+import { sought } from '../../parts/sought';
 import '../../parts/bridges.css';
 import { topics, type Subscription, type Topic } from './calls';
 import { Dead } from './dead';
@@ -83,10 +84,11 @@ function Table({ rows, open }: { rows: Row[]; open: Row | undefined }) {
       <tbody>
         {rows.map((row) => {
           const { topic, subscription } = row;
-          if (!subscription) return <tr key={topic.name}><th scope="row">{topic.name}</th><td class="unread">{text().unread(count(topic.messages))}</td></tr>;
+          const marked = sought(!open && topic.name === param('topic'));
+          if (!subscription) return <tr key={topic.name} {...marked}><th scope="row">{topic.name}</th><td class="unread">{text().unread(count(topic.messages))}</td></tr>;
           const { name, depth, in_flight, oldest_age_ms, dead_letters } = subscription;
           return (
-            <tr key={`${topic.name} ${name}`} class={row === open ? 'open' : undefined}>
+            <tr key={`${topic.name} ${name}`} class={row === open ? 'open' : undefined} {...marked}>
               <th scope="row">{topic.name}</th><td>{name}</td><td>{count(depth - in_flight)}</td>
               <td>{oldest_age_ms === undefined ? '–' : duration(oldest_age_ms * 1e6)}</td><td>{count(in_flight)}</td>
               <td>{dead_letters > 0 ? <a class="bad" href={addressOf(row)}>{count(dead_letters)}</a> : '0'}</td>

@@ -8,6 +8,7 @@ import { texts } from '../../frame/texts';
 import { ofNanoseconds, precise, told, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { Ask } from '../../parts/ask';
+import { completion } from '../../parts/completion';
 import { Nothing } from '../../parts/nothing';
 import { Cut, Failed } from '../../parts/said';
 import { colourOf } from '../../parts/services';
@@ -15,7 +16,7 @@ import { searchTraces, type TraceSummary } from '../../parts/spans';
 import { traceIdIn } from '../../parts/trace-id';
 import { Water } from '../../parts/water';
 import { When } from '../../parts/when';
-import { spanCompletion, spansOverTime, whyNothing } from './calls';
+import { spansOverTime, whyNothing } from './calls';
 import './traces.css';
 
 const PAGE = 50;
@@ -39,7 +40,7 @@ const text = texts({
   },
 });
 
-const complete = spanCompletion(range);
+const complete = completion('spans');
 
 export default function TracesPage() {
   const q = param('q');

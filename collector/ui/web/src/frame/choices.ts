@@ -1,0 +1,64 @@
+// What the finder offers for a text, and where each choice leads.
+import { pages } from '../pages';
+import type { Name } from '../parts/names';
+import { phrase } from '../parts/question';
+import { traceIdIn } from '../parts/trace-id';
+import { carried } from './range';
+import { href, path } from './router';
+import { language } from './texts';
+import type { View } from './views';
+
+export interface Choice {
+  kind: Name['kind'] | 'page' | 'view' | 'trace' | 'search';
+  name: string;
+  /** What it belongs to, or its help text. */
+  about: string;
+  /** The path of the page that opens. */
+  page: string;
+  address: string;
+}
+
+/** The page of each signal. */
+const PAGES: Record<string, string> = { spans: '/traces', logs: '/logs', metrics: '/metrics' };
+
+export function choices(typed: string, names: Name[], views: View[]): Choice[] {
+  const trace = traceIdIn(typed);
+  if (trace) return [{ kind: 'trace', name: trace, about: '', page: '/traces', address: href(`/trace/${trace}`) }, search(trace)];
+  // The best match is offered on each page that has it, the others once.
+  const found = (wanted: Name[]) => wanted.flatMap((name) => ofName(name).slice(0, typed && name === names[0] ? undefined : 1));
+  if (!typed) return [...found(names), ...ofViews('', views)];
+  const [begun, whole] = [ofPages(typed).filter((page) => !isNamed(page, typed)), ofPages(typed).filter((page) => isNamed(page, typed))];
+  return [
+    ...whole, ...found(names.filter((name) => !name.has_typo)), ...begun, ...ofViews(typed, views),
+    ...found(names.filter((name) => name.has_typo)), search(typed),
+  ];
+}
+
+const isNamed = (choice: Choice, typed: string) => choice.name.toLowerCase() === typed.toLowerCase();
+
+/** One choice for each page that shows the name, the current page first. */
+function ofName({ kind, name, parent, help, metric_type, queries }: Name): Choice[] {
+  const choice = (page: string, params: Record<string, string | null | undefined>): Choice => (
+    { kind, name, about: help ?? parent ?? metric_type ?? '', page, address: href(page, { ...carried(), ...params }) }
+  );
+  if (kind === 'topic') return [choice('/queues', { bridge: parent, topic: name })];
+  if (kind === 'namespace') return [choice('/caches', { bridge: parent, namespace: name })];
+  const order = [path.value, ...(kind === 'service' ? ['/traces', '/logs'] : ['/logs', '/traces']), '/metrics'];
+  return queries.map(({ signal, q }) => choice(PAGES[signal] ?? '/logs', { q })).sort((a, b) => order.indexOf(a.page) - order.indexOf(b.page));
+}
+
+function ofPages(typed: string): Choice[] {
+  const isMeant = (name: string) => name.toLowerCase().startsWith(typed.toLowerCase());
+  return pages.flatMap(({ path: page, name }) => (
+    name && Object.values(name).some(isMeant) ? [{ kind: 'page' as const, name: name[language.value], about: '', page: '', address: href(page, carried()) }] : []
+  ));
+}
+
+function ofViews(typed: string, views: View[]): Choice[] {
+  const meant = views.filter((view) => view.name.toLowerCase().includes(typed.toLowerCase())).slice(0, 5);
+  return meant.map((view) => ({ kind: 'view', name: view.name, about: '', page: '', address: view.path }));
+}
+
+function search(typed: string): Choice {
+  return { kind: 'search', name: typed, about: '', page: '/logs', address: href('/logs', { ...carried(), q: phrase(typed) }) };
+}

@@ -1,0 +1,127 @@
+// The field that finds anything with a name, from every page: Ctrl K, or a click in the rail.
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { pages } from '../pages';
+import { useNames, type Names } from '../parts/names';
+import { Failed } from '../parts/said';
+import { choices, type Choice } from './choices';
+import { nameOf, showsFinder } from './keys';
+import { useLoad } from './load';
+import { go } from './router';
+import { language, texts } from './texts';
+import { views } from './views';
+
+const text = texts({
+  en: {
+    title: 'Find by name', hint: 'Service, operation, metric, topic, field, value, trace id', results: 'Results',
+    move: 'select', open: 'open', close: 'close', none: 'No name matches.', typo: 'No exact match; these names are similar.', count: (count: number) => `${count} results`,
+    kinds: {
+      service: 'Service', operation: 'Operation', metric: 'Metric', topic: 'Topic', namespace: 'Namespace', field: 'Field', value: 'Value',
+      page: 'Page', view: 'Saved view', trace: 'Trace', search: 'Search for',
+    },
+    missing: {
+      indexing: 'Older data is still being indexed.', replaying: 'The server has just started; some names are still missing.',
+      damaged: 'A part of the store is damaged; its names are missing.', memory: 'There is not enough memory to index all names.',
+      limit: 'There are more names than the index holds; the oldest are left out.', bridge: 'No answer from',
+    },
+  },
+  ko: {
+    title: '이름으로 찾기', hint: '서비스, 오퍼레이션, 메트릭, 토픽, 필드, 값, 트레이스 ID', results: '결과',
+    move: '선택', open: '열기', close: '닫기', none: '일치하는 이름이 없습니다.', typo: '정확히 일치하는 이름이 없어 비슷한 이름을 표시합니다.', count: (count: number) => `결과 ${count}개`,
+    kinds: {
+      service: '서비스', operation: '오퍼레이션', metric: '메트릭', topic: '토픽', namespace: '네임스페이스', field: '필드', value: '값',
+      page: '페이지', view: '저장된 보기', trace: '트레이스', search: '검색',
+    },
+    missing: {
+      indexing: '이전 데이터를 색인하는 중입니다.', replaying: '서버가 방금 시작되어 일부 이름이 아직 없습니다.',
+      damaged: '저장소 일부가 손상되어 그 안의 이름이 빠져 있습니다.', memory: '메모리가 부족해 모든 이름을 색인하지 못했습니다.',
+      limit: '색인 한도를 넘어 오래된 이름이 빠져 있습니다.', bridge: '응답 없음:',
+    },
+  },
+});
+
+/** Names that are asked for, with and without a text. */
+const FOUND = 30;
+const SUGGESTED = 8;
+
+export function Finder() {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [input, setInput] = useState('');
+  const [selected, select] = useState(0);
+  // Enter opens the best match for what was typed, even if that answer is not there yet.
+  const [isEntered, setEntered] = useState(false);
+  const typed = input.trim();
+  const names = useNames({ q: typed, limit: typed ? FOUND : SUGGESTED });
+  const saved = useLoad('views', views);
+  const list = choices(typed, (!names.error && names.value?.names) || [], saved.value ?? []);
+  const at = Math.min(selected, list.length - 1);
+  const close = () => { showsFinder.value = false; };
+  const open = (choice: Choice | undefined) => {
+    if (!choice) return;
+    close();
+    go(choice.address);
+  };
+  useEffect(() => {
+    dialog.current?.querySelector('[aria-selected="true"]')?.scrollIntoView({ block: 'nearest' });
+  }, [at, typed]);
+  useEffect(() => {
+    if (!isEntered || names.isLoading) return;
+    setEntered(false);
+    open(list[at]);
+  }, [isEntered, names.isLoading]);
+  // Before the paint, so that no key typed right after Ctrl K is lost.
+  useLayoutEffect(() => {
+    const shown = dialog.current;
+    shown?.showModal();
+    // Closing gives the focus back to where it was.
+    return () => shown?.close();
+  }, []);
+
+  const keys = (event: KeyboardEvent) => {
+    // Null while a syllable is being composed: arrows and Enter belong to the input method then.
+    const key = nameOf(event);
+    if (key === 'ArrowDown' || key === 'ArrowUp') select((at + (key === 'ArrowDown' ? 1 : list.length - 1)) % Math.max(1, list.length));
+    else if (key === 'Enter') setEntered(true);
+    else return;
+    event.preventDefault();
+  };
+  // Not onClose: that event comes late, and would close a finder that was opened again meanwhile.
+  return (
+    <dialog ref={dialog} class="keys finder" aria-label={text().title} onCancel={close} onClick={(event) => event.target === dialog.current && close()}
+      onKeyDown={(event) => { if (nameOf(event)) event.stopPropagation(); }}>
+      <input role="combobox" aria-label={text().title} aria-expanded={list.length > 0} aria-controls="finder-list" aria-autocomplete="list"
+        aria-activedescendant={at >= 0 ? `finder-${at}` : undefined} placeholder={text().hint} autocomplete="off" autocapitalize="off" spellcheck={false} enterkeyhint="go"
+        onKeyDown={keys} onInput={(event) => { setInput(event.currentTarget.value); select(0); setEntered(false); }} />
+      <div id="finder-list" role="listbox" aria-label={text().results} hidden={list.length === 0} class={names.isLate ? 'late' : undefined}>
+        {list.map((choice, index) => (
+          <a key={index} id={`finder-${index}`} role="option" aria-selected={index === at} tabIndex={-1} href={choice.address}
+            onPointerMove={() => select(index)} onClick={(event) => { if (!event.ctrlKey && !event.metaKey && !event.shiftKey) { event.preventDefault(); open(choice); } }}>
+            <small>{text().kinds[choice.kind]}</small>
+            <span>{choice.kind === 'value' && `${choice.about} = `}<b><Marked name={choice.name} typed={typed} /></b> {choice.kind !== 'value' && choice.about}</span>
+            <small>{pages.find((page) => page.path === choice.page)?.name?.[language.value]}</small>
+          </a>
+        ))}
+      </div>
+      {names.error && <Failed error={names.error} again={names.again} />}
+      <footer>
+        <span role="status">{note(list, typed, names.error ? undefined : names.value) || <span class="unseen">{text().count(list.length)}</span>}</span>
+        <kbd>↑ ↓ {text().move}</kbd><kbd>Enter {text().open}</kbd><kbd>Esc {text().close}</kbd>
+      </footer>
+    </dialog>
+  );
+}
+
+/** Why names are missing, or why those shown differ from the text. */
+function note(list: Choice[], typed: string, answer: Names | undefined): string {
+  if (!answer) return '';
+  if (answer.cut_short === 'bridge') return `${text().missing.bridge} ${answer.missing_bridges.join(', ')}`;
+  if (answer.cut_short) return text().missing[answer.cut_short];
+  if (answer.names[0]?.has_typo) return text().typo;
+  return list.length === (typed ? 1 : 0) ? text().none : '';
+}
+
+/** A name with the typed words marked where they stand in it unchanged. */
+function Marked({ name, typed }: { name: string; typed: string }) {
+  const words = typed.match(/[\p{L}\p{N}]+/gu);
+  if (!words) return <>{name}</>;
+  return <>{name.split(new RegExp(`(${words.join('|')})`, 'iu')).map((piece, index) => (index % 2 ? <mark key={index}>{piece}</mark> : piece))}</>;
+}
