@@ -87,18 +87,19 @@ fn names_come_and_go_with_the_data_and_are_shown_only_to_their_tenant_and_scope(
     let owner = new_token("owner", "ingest,query,queue,cache,admin", &["shop"]);
     let [reader, stranger] =
         [new_token("reader", "query", &["shop"]), new_token("stranger", "query,queue,cache", &["bank"])];
-    write_tokens(&file, &[&owner, &reader, &stranger]);
+    let member = new_token("member", "query,queue,cache", &["shop"]);
+    write_tokens(&file, &[&owner, &member, &reader, &stranger]);
     std::fs::write(&token_file, &owner.secret).unwrap();
     let [cache, queue] = [free_address().unwrap(), free_address().unwrap()];
     let mut plan = ProcessPlan::in_dir(dir.path());
     plan.more_yaml = format!(
         "cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"{cache}\" }}, \
-         namespaces: [{{ name: refund-limits }}] }}\n\
+         namespaces: [{{ name: refund-limits }}, {{ name: vault }}] }}\n\
          queue: {{ http: {{ listen: \"{queue}\" }} }}\nsecurity: {{ token_file: \"{}\" }}\n",
         file.display()
     );
     let process = start(&plan);
-    check(&process, &owner, "refund", &[]);
+    check(&process, &member, "refund", &[]);
     send_telemetry(&process, &owner);
     send(queue, "POST", "/api/v1/queue/topics/refund-requests/messages", &owner, &json!("hello"));
     send(cache, "PUT", "/v1/cache/refund-limits/7", &owner, &json!(1));
@@ -108,6 +109,14 @@ fn names_come_and_go_with_the_data_and_are_shown_only_to_their_tenant_and_scope(
     check(&process, &owner, "refund", &[service, namespace, metric, topic, field, operation]);
     check(&process, &reader, "refund", &[service, metric, field, operation]);
     check(&process, &stranger, "refund", &[]);
+    send(queue, "POST", "/api/v1/queue/topics/vault-keys/messages", &stranger, &json!("hello"));
+    send(cache, "PUT", "/v1/cache/vault/7", &stranger, &json!(1));
+    check(&process, &stranger, "vault", &["namespace vault", "topic vault-keys"]);
+    // An admin sees the namespaces of all tenants, and that must not reach others through the index that they share.
+    check(&process, &owner, "vault", &["namespace vault"]);
+    let answer = request(process.web, "GET", "/api/v1/names?q=vault", &member, &Value::Null).json().unwrap();
+    assert_eq!(answer["names"], json!([]));
+    check(&process, &member, "limits", &[namespace]);
     check(&process, &reader, "custmers money", &[metric]);
     check(&process, &reader, "베송 ㅈ", &["value 배송 지연"]);
     let status =

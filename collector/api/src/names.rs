@@ -156,11 +156,11 @@ pub(crate) async fn find(
     access.require(Scope::Query)?;
     let asked = state.clock.monotonic();
     let request = parse(given(params)?, &access)?;
-    let tenant = access.tenant().clone();
+    let (tenant, credential) = (access.tenant().clone(), access.name().to_owned());
     let entry = state.names.of(&tenant, asked);
     let missing_bridges = match extensions.get::<Bridges>() {
         Some(bridges) if request.signal.is_none() => {
-            entry.listings.refresh(bridges, &request.kinds, &extensions, &state.names.background).await
+            entry.listings.refresh(bridges, &request.kinds, &credential, &extensions, &state.names.background).await
         }
         Some(_) | None => Vec::new(),
     };
@@ -172,7 +172,7 @@ pub(crate) async fn find(
     let work = move |guard: &QueryGuard| {
         // After a panic the slot is empty, and the index is rebuilt from the data.
         let mut index = slot.take().unwrap_or_else(|| TenantNames::new(state.names.memory_of(&tenant)));
-        entry.listings.apply_to(&mut index);
+        entry.listings.apply_to(&mut index, &credential);
         let found = search(&mut index, &state, &tenant, &request, guard);
         *slot = Some(index);
         drop(slot);

@@ -140,6 +140,11 @@ impl TenantNames {
         self.catalog.insert(SourceId::Bridge(kind, bridge.into()), Source::current(None), names);
     }
 
+    /// Drops the topics or namespaces of all bridges.
+    pub fn clear_bridge_names(&mut self, kind: NameKind) {
+        self.catalog.retain(|id| !matches!(id, SourceId::Bridge(other, _) if *other == kind));
+    }
+
     /// Brings the index up to date, as far as the time for that allows, and searches it.
     pub fn search(
         &mut self,

@@ -3,6 +3,9 @@
 //! A search starts a request when the last one is old. It waits a moment for the answer only if the bridge answered in
 //! that time before; a late answer serves the next search. The request carries the credential of the search that started
 //! it, which has the bridge's scope.
+//!
+//! A cache-proxy shows the namespaces of all tenants to an admin. So each credential has its own listing of namespaces,
+//! and each search puts the caller's into the index in the place of the previous one.
 
 use crate::bridges::Bridges;
 use axum::http::{Extensions, Request};
@@ -28,8 +31,15 @@ pub(super) struct Background {
     pub(super) stop: Shutdown,
 }
 
-/// By kind and the name of the bridge.
-type Listings = HashMap<(NameKind, String), Listing>;
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct ListingKey {
+    kind: NameKind,
+    bridge: String,
+    /// The name of the credential, for namespaces. All credentials of a tenant share its topics.
+    credential: Option<String>,
+}
+
+type Listings = HashMap<ListingKey, Listing>;
 
 /// See the module.
 #[derive(Default)]
@@ -42,8 +52,8 @@ struct Listing {
     was_slow: bool,
     /// The last request succeeded.
     is_known: bool,
-    /// An answer that the index has not seen; empty after a failure.
-    unapplied: Option<Bytes>,
+    /// Empty after a failure. A list of topics is dropped once the index has it.
+    answer: Option<Bytes>,
 }
 
 /// The part of a bridge's answer that is used.
@@ -53,14 +63,9 @@ struct Listed {
     topics: Vec<Named>,
 }
 
-/// A topic, or a namespace with its counts.
-#[derive(Default, Deserialize)]
-#[serde(default)]
+#[derive(Deserialize)]
 struct Named {
     name: String,
-    bytes: u64,
-    hits: u64,
-    misses: u64,
 }
 
 impl BridgeListings {
@@ -69,12 +74,14 @@ impl BridgeListings {
         &self,
         bridges: &Bridges,
         kinds: &[NameKind],
+        credential: &str,
         extensions: &Extensions,
         background: &Background,
     ) -> Vec<String> {
-        let caches = bridges.cache_names().map(|name| (NameKind::Namespace, name.to_owned()));
-        let queues = bridges.queue_names().map(|name| (NameKind::Topic, name.to_owned()));
-        let wanted: Vec<_> = caches.chain(queues).filter(|(kind, _)| kinds.contains(kind)).collect();
+        let key = |kind, bridge: &str, credential| ListingKey { kind, bridge: bridge.to_owned(), credential };
+        let caches = bridges.cache_names().map(|name| key(NameKind::Namespace, name, Some(credential.to_owned())));
+        let queues = bridges.queue_names().map(|name| key(NameKind::Topic, name, None));
+        let wanted: Vec<_> = caches.chain(queues).filter(|key| kinds.contains(&key.kind)).collect();
         let until = Instant::now() + WAIT_MAX;
         let started: Vec<_> =
             wanted.iter().filter_map(|key| self.start(key, bridges, extensions, background)).collect();
@@ -84,13 +91,13 @@ impl BridgeListings {
         let listings = lock(&self.0);
         let missing = wanted.iter().filter(|key| !listings.get(key).is_some_and(|listing| listing.is_known));
         let service = |kind: NameKind| if kind == NameKind::Topic { "queue-bridge" } else { "cache-proxy" };
-        missing.map(|(kind, name)| format!("{} {name}", service(*kind))).collect()
+        missing.map(|key| format!("{} {}", service(key.kind), key.bridge)).collect()
     }
 
     /// Starts a request if one is due. Returns its end if that is worth waiting for.
     fn start(
         &self,
-        key: &(NameKind, String),
+        key: &ListingKey,
         bridges: &Bridges,
         extensions: &Extensions,
         background: &Background,
@@ -116,7 +123,7 @@ impl BridgeListings {
                 answered: Some(Instant::now()),
                 was_slow: started.elapsed() > WAIT_MAX,
                 is_known: answer.is_some(),
-                unapplied: Some(answer.unwrap_or_default()),
+                answer: Some(answer.unwrap_or_default()),
             };
             lock(&listings).insert(key, listing);
             drop(done);
@@ -124,27 +131,34 @@ impl BridgeListings {
         (!was_slow).then_some(is_done)
     }
 
-    /// Parses the new answers and puts their names into the index. For a query thread.
-    pub(super) fn apply_to(&self, index: &mut TenantNames) {
-        let take = |(key, listing): (&(NameKind, String), &mut Listing)| Some((key.clone(), listing.unapplied.take()?));
-        let answers: Vec<_> = lock(&self.0).iter_mut().filter_map(take).collect();
+    /// Puts new topics, and the namespaces that `credential` may see, into the index. For a query thread.
+    pub(super) fn apply_to(&self, index: &mut TenantNames, credential: &str) {
+        index.clear_bridge_names(NameKind::Namespace);
+        let answer_of = |(key, listing): (&ListingKey, &mut Listing)| {
+            let answer = match &key.credential {
+                None => listing.answer.take(),
+                Some(owner) => listing.answer.clone().filter(|_| owner == credential),
+            };
+            Some((key.clone(), answer?))
+        };
+        let answers: Vec<_> = lock(&self.0).iter_mut().filter_map(answer_of).collect();
         for (key, answer) in answers {
             let listed = serde_json::from_slice::<Listed>(&answer);
             if listed.is_err() {
                 lock(&self.0).entry(key.clone()).or_default().is_known = false;
             }
-            // Namespaces are configured for all tenants together. One that this tenant does not use is another's.
-            let is_own =
-                |named: &Named| key.0 == NameKind::Topic || (named.bytes, named.hits, named.misses) != (0, 0, 0);
-            let own = listed.unwrap_or_default().topics.into_iter().filter(is_own);
-            let names: Vec<String> = own.map(|named| named.name).collect();
-            index.set_bridge_names(key.0, &key.1, &names);
+            let names: Vec<String> = listed.unwrap_or_default().topics.into_iter().map(|named| named.name).collect();
+            index.set_bridge_names(key.kind, &key.bridge, &names);
         }
     }
 }
 
 /// Sends the request that the pages Queues and Caches send.
-async fn ask(bridges: &Bridges, (kind, bridge): &(NameKind, String), extensions: &Extensions) -> Option<Bytes> {
+async fn ask(
+    bridges: &Bridges,
+    ListingKey { kind, bridge, .. }: &ListingKey,
+    extensions: &Extensions,
+) -> Option<Bytes> {
     let path = match *kind == NameKind::Topic {
         true => format!("/api/v1/queues/{bridge}/topics"),
         false => format!("/api/v1/caches/{bridge}/overview"),
