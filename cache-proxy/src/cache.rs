@@ -29,8 +29,6 @@ pub(crate) struct Cache {
     pub(crate) durable: Option<Durable>,
     /// The server behind this address, when one is configured.
     pub(crate) backend: Option<Arc<Backend>>,
-    /// Values of it that are kept here, where a namespace wants that.
-    pub(crate) near: Option<Arc<Near>>,
     /// What single services may do.
     pub(crate) services: Services,
     pub(crate) clients: Arc<Clients>,
@@ -74,12 +72,11 @@ impl Cache {
         // A URL that cannot be read was refused with the configuration.
         let url = config.backend.url.as_deref().and_then(|url| BackendUrl::parse(url).ok());
         let near = Near::new(&config.namespaces, bytes_max, budget).map(Arc::new);
-        let backend = url.map(|url| Backend::new(url, config, near.clone()).map(Arc::new)).transpose()?;
+        let backend = url.map(|url| Backend::new(url, config, near).map(Arc::new)).transpose()?;
         let durable = has_durable.then(|| Durable::open(surroundings, threads, &tenants)).transpose()?;
         let server =
             backend.as_ref().map_or_else(|| config.resp.listen.to_string(), |backend| backend.url.address.clone());
         Ok(Arc::new(Cache {
-            near,
             services: services(&config.services, &surroundings.registry),
             tenants,
             strangers_budget,

@@ -6,7 +6,7 @@ use crate::prefix::{KeysIn, Prefix};
 use crate::services::{Connected, Rules};
 use crate::tenants::Tenant;
 use basics::{MemoryBudget, Timestamp};
-use cache_engine::{ClientId, Letter};
+use cache_engine::{ClientId, PushMessage};
 pub(crate) use mailbox::{Mail, Mailbox};
 use resp::{Command, Protocol};
 use service::metrics::Histogram;
@@ -62,6 +62,7 @@ pub(crate) struct Client {
     facts: Mutex<ClientFacts>,
     /// A glance at this saves most a look at the facts.
     has_rules: AtomicBool,
+    has_left: AtomicBool,
     /// The certificate that it has shown, when it speaks TLS.
     tls: OnceLock<Option<Arc<[u8]>>>,
 }
@@ -69,6 +70,16 @@ pub(crate) struct Client {
 impl Client {
     pub(crate) fn facts(&self) -> MutexGuard<'_, ClientFacts> {
         self.facts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes that it has closed the connection during a long turn.
+    pub(crate) fn note_left(&self) {
+        self.has_left.store(true, Ordering::Relaxed);
+    }
+
+    /// Tells whether work that only produces replies for it can be skipped.
+    pub(crate) fn has_left(&self) -> bool {
+        self.has_left.load(Ordering::Relaxed)
     }
 
     /// Notes that it speaks TLS, and the certificate that it has shown.
@@ -123,12 +134,12 @@ impl Client {
         self.has_rules.store(has_rules, Ordering::Relaxed);
     }
 
-    /// A letter as this client is to read it: without the prefix of its service.
-    pub(crate) fn letter(&self, letter: Letter) -> Letter {
+    /// A message as this client is to read it: without the prefix of its service.
+    pub(crate) fn without_prefix(&self, message: PushMessage) -> PushMessage {
         let facts = self.facts();
-        let Some(prefix) = facts.prefix.as_ref().filter(|_| !letter.is_overflow()) else { return letter };
-        let keys = if letter.is_reply { &facts.keys_in_late_reply } else { &KeysIn::Message };
-        Letter { bytes: prefix.take_off(keys, &letter.bytes).into(), ..letter }
+        let Some(prefix) = facts.prefix.as_ref().filter(|_| !message.is_overflow()) else { return message };
+        let keys = if message.is_reply { &facts.keys_in_late_reply } else { &KeysIn::Message };
+        PushMessage { bytes: prefix.take_off(keys, &message.bytes).into(), ..message }
     }
 
     pub(crate) fn note_seen(&self, now: Timestamp) {
@@ -202,6 +213,7 @@ impl Clients {
             last_command: AtomicU16::new(u16::MAX),
             facts: Mutex::default(),
             has_rules: AtomicBool::new(false),
+            has_left: AtomicBool::new(false),
             tls: OnceLock::new(),
         });
         self.lock().insert(client.id, Arc::clone(&client));
@@ -230,11 +242,11 @@ impl Clients {
         (self.last_id.load(Ordering::Relaxed), self.refused.load(Ordering::Relaxed))
     }
 
-    /// Brings letters to those they are for, and charges them to the budget of their tenant.
-    pub(crate) fn deliver(&self, letters: impl Iterator<Item = Letter>, budget: &MemoryBudget) {
-        for letter in letters {
-            if let Some(client) = self.get(letter.to) {
-                client.mailbox.put(&client.letter(letter), budget);
+    /// Brings messages to those they are for, and charges them to the budget of their tenant.
+    pub(crate) fn deliver(&self, messages: impl Iterator<Item = PushMessage>, budget: &MemoryBudget) {
+        for message in messages {
+            if let Some(client) = self.get(message.to) {
+                client.mailbox.put(&client.without_prefix(message), budget);
             }
         }
     }

@@ -8,6 +8,7 @@ use crate::cache::Cache;
 use crate::clients::Client;
 use crate::durable::{NOT_DURABLE, is_durable};
 use crate::limits::{READ_BYTES, UNCHARGED_BYTES, WRITE_STALLED};
+use crate::request_reader::NO_MEMORY_FOR_REQUEST;
 use crate::responder::{After, Pace, Responder};
 use crate::wire::Wire;
 use resp::Trust;
@@ -76,7 +77,7 @@ impl Connection {
                         let after = responder.turn(turn, Pace::Long);
                         (responder, after)
                     });
-                    let Some((returned, after)) = answered.await else { return };
+                    let Some((returned, after)) = self.watch_client_during(answered).await else { return };
                     responder = returned;
                     after
                 }
@@ -109,24 +110,31 @@ impl Connection {
         }
     }
 
+    /// Awaits a long turn, and lets it know if the client leaves in the meantime.
+    async fn watch_client_during<T>(&self, turn: impl Future<Output = T>) -> T {
+        let mut turn = pin!(turn);
+        tokio::select! {
+            result = &mut turn => return result,
+            () = self.stream.closed_by_peer() => self.client.note_left(),
+        }
+        turn.await
+    }
+
     /// Reads more of the requests, or returns when somebody else has something for this client. `false` at the end.
     async fn read(&mut self, responder: &mut Responder, at_least: usize) -> bool {
         if !responder.make_room(at_least) {
-            responder
-                .out
-                .reply(responder.session.protocol())
-                .error("OOM the request does not fit into the memory that is left (memory.budget); try again later");
+            responder.out.reply(responder.session.protocol()).error(NO_MEMORY_FOR_REQUEST);
             basics::carry_on(self.send(responder).await, "the connection is closed either way");
             return false;
         }
-        if responder.input.len() > UNCHARGED_BYTES {
+        if responder.reader.len() > UNCHARGED_BYTES {
             // The socket of a fast sender is always ready, so a long request would be parsed without a pause.
             tokio::task::yield_now().await;
         }
         // Whoever listens to channels has asked for what is to come.
         let is_listening = responder.session.is_listening();
         self.client.note(if is_listening { Activity::Working } else { Activity::Resting });
-        matches!(self.next_event(&mut responder.input, None).await, Event::Mail | Event::Read(Ok(1..)))
+        matches!(self.next_event(responder.reader.buffer(), None).await, Event::Mail | Event::Read(Ok(1..)))
     }
 
     async fn next_event(&mut self, input: &mut Vec<u8>, deadline: Option<Instant>) -> Event {
@@ -150,9 +158,9 @@ impl Connection {
         let deadline = time.and_then(|time| Instant::now().checked_add(time));
         loop {
             // A client that goes on sending meanwhile is read no further than this.
-            let length = responder.input.len();
+            let length = responder.reader.len();
             let event = if length < UNCHARGED_BYTES && responder.make_room(length + READ_BYTES) {
-                self.next_event(&mut responder.input, deadline).await
+                self.next_event(responder.reader.buffer(), deadline).await
             } else {
                 self.next_mail(deadline).await
             };

@@ -5,35 +5,76 @@
 
 use crate::cache::Cache;
 use crate::clients::Client;
+use crate::prefix::{Prefix, Prefixed};
 use crate::services::{Connected, Rules};
 use http::{HeaderMap, HeaderValue, header};
+use resp::{Command, Request, Trust};
 use service::auth::Auth;
 use service::{Caller, Refusal, Scope};
 use std::sync::Arc;
+use tokio::time::Instant;
 
 pub(crate) const NO_AUTH: &str = "NOAUTH Authentication required.";
 pub(crate) const WRONG_PASSWORD: &str = "WRONGPASS invalid username-password pair or user is disabled.";
 const TOO_MANY: &str = "ERR this service has as many connections as it may (cache.services)";
 const NO_SCOPE: &str = "NOPERM this token may not use the cache; it needs the scope `cache`";
 
-/// Notes who a client is, and the rules of its service. A connection counts against its service until it ends.
-///
-/// # Errors
-/// The service has as many connections as it may.
-pub(crate) fn let_in(cache: &Cache, client: &Client, caller: Caller) -> Result<Option<Arc<Rules>>, &'static str> {
-    let rules = cache.services.get(&*caller.name).cloned();
-    let is_same = |connected: &Arc<Connected>| rules.as_ref().is_some_and(|rules| Arc::ptr_eq(rules, &connected.0));
-    let mut facts = client.facts();
-    if !facts.connected.as_ref().is_some_and(is_same) {
-        facts.connected = match &rules {
-            Some(rules) => Some(Arc::new(rules.connect().ok_or(TOO_MANY)?)),
-            None => None,
-        };
+/// Who a Redis client is, and what follows from that for each of its requests: admission and the prefix of its keys.
+pub(crate) struct Identity {
+    pub(crate) trust: Trust,
+    /// The error for a client that has not logged in.
+    pub(crate) no_entry: &'static str,
+    /// The rules of its service, if there are any.
+    pub(crate) rules: Option<Arc<Rules>>,
+}
+
+impl Identity {
+    /// Returns the identity of a client that has just connected.
+    pub(crate) fn new(auth: &Auth) -> Identity {
+        let trust = if auth.is_configured() { Trust::Stranger } else { Trust::Known };
+        Identity { trust, no_entry: NO_AUTH, rules: None }
     }
-    facts.caller = Some(caller);
-    client.note_rules(rules.is_some());
-    facts.prefix = rules.as_ref().and_then(|rules| rules.prefix.clone());
-    Ok(rules)
+
+    /// Completes a login. The connection counts against its service until it ends.
+    ///
+    /// # Errors
+    /// The service is at its limit of connections.
+    pub(crate) fn enter(&mut self, cache: &Cache, client: &Client, caller: Caller) -> Result<(), &'static str> {
+        let rules = cache.services.get(&*caller.name).cloned();
+        let is_same = |connected: &Arc<Connected>| rules.as_ref().is_some_and(|rules| Arc::ptr_eq(rules, &connected.0));
+        let mut facts = client.facts();
+        if !facts.connected.as_ref().is_some_and(is_same) {
+            facts.connected = match &rules {
+                Some(rules) => Some(Arc::new(rules.connect().ok_or(TOO_MANY)?)),
+                None => None,
+            };
+        }
+        facts.caller = Some(caller);
+        client.note_rules(rules.is_some());
+        (self.trust, self.rules) = (Trust::Known, rules);
+        facts.prefix = self.prefix().cloned();
+        Ok(())
+    }
+
+    /// Admits a request. Must be called once for each, because it counts against the service's rate limit.
+    ///
+    /// # Errors
+    /// The refusal, as Redis clients know it.
+    pub(crate) fn admit(&self, command: Option<Command>, request: &Request<'_>) -> Result<(), String> {
+        if self.trust == Trust::Stranger && !command.is_some_and(|command| command.flags().is_for_strangers()) {
+            return Err(self.no_entry.to_owned());
+        }
+        self.rules.as_ref().map_or(Ok(()), |rules| rules.admit(command, request, Instant::now()))
+    }
+
+    pub(crate) fn prefix(&self) -> Option<&Arc<Prefix>> {
+        self.rules.as_ref()?.prefix.as_ref()
+    }
+
+    /// Returns the request with the service's prefix on its keys; `None` if it stays as it is.
+    pub(crate) fn put_prefix_on(&self, command: Option<Command>, request: &Request<'_>) -> Option<Prefixed> {
+        self.prefix()?.put_on(command, request)
+    }
 }
 
 /// Who a user with a password is.

@@ -1,7 +1,9 @@
-//! The front door of the cache house: one address for the cache of every service.
+//! The cache service: one address for the cache of every service.
 //!
-//! Clients of Redis come in by `resp_listener`, are served by `workers`, one `connection` each, and answered by a
-//! `responder` with their `session`, in turns at the engine of their tenant (`tenants`). Before a real server a `relay` takes the place of a connection.
+//! Redis clients are accepted by `resp_listener` and served by `workers`. Their requests are parsed by `request_reader`, and
+//! admitted and prefixed by their `credentials`. For the embedded cache, a `connection` has them answered by a `responder` with
+//! its `session`, in turns at the engine of the tenant (`tenants`). For a backend, a `relay` sends them over the connections of
+//! `upstream`. `http_api` serves both over HTTP.
 //!
 //! Start at [`CacheProxy::prepare`].
 
@@ -9,6 +11,7 @@ mod app;
 mod backend;
 mod cache;
 mod caretaker;
+mod charge;
 mod clients;
 mod config;
 mod connection;
@@ -17,7 +20,6 @@ mod durable;
 mod error;
 mod front_door;
 mod http_api;
-mod lanes;
 mod limits;
 mod metrics;
 mod near;
@@ -25,11 +27,13 @@ mod observed;
 mod output;
 mod prefix;
 mod relay;
+mod request_reader;
 mod resp_listener;
 mod responder;
 mod services;
 mod session;
 mod tenants;
+mod upstream;
 mod wire;
 mod workers;
 

@@ -33,6 +33,9 @@ pub(crate) const MAIL_BYTES_MAX: usize = 32 * 1024 * 1024;
 pub(crate) const TRANSACTION_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// How long a client may take no byte of a reply. Then it is disconnected.
 pub(crate) const WRITE_STALLED: Duration = Duration::from_secs(30);
+/// How often a long turn checks that its client is still there. A client that has closed only its sending side cannot be told
+/// from one that has left, so it gets this long for the reads of a transaction.
+pub(crate) const PEER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often tokens of open connections are looked up again.
 pub(crate) const STANDING_INTERVAL: Duration = Duration::from_secs(2);
 /// Longest name that a client gives itself.
@@ -69,8 +72,15 @@ pub(crate) const CHECKPOINT_BYTES: u64 = 64 * basics::MIB;
 const _: () = assert!(CHECKPOINT_BYTES >= DURABLE_SEGMENT_BYTES * 4 && CHECKPOINT_BYTES * 4 <= DURABLE_LOG_BYTES);
 /// States that are written anew in one step, while others wait.
 pub(crate) const REWRITE_BYTES: usize = 256 * 1024;
-/// Replies that one client may be owed by a backend. At the ceiling its next requests wait in the kernel.
-pub(crate) const OWED_MAX: usize = 10_000;
+/// Requests that one client may have in flight on its dedicated connection. At the ceiling its next ones wait in the kernel.
+pub(crate) const DEDICATED_PIPELINE_MAX: usize = 10_000;
+/// Replies that one client may have asked for and not read, estimated from its recent ones. At the ceiling its next requests wait.
+pub(crate) const ASKED_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// Each byte of a pipeline raises that ceiling by this much. Many clients read nothing until they have written a whole pipeline,
+/// so one with long requests has to be taken whole.
+pub(crate) const ASKED_BYTES_PER_SENT_BYTE: usize = 64;
+/// While this much waits for a client, its dedicated connection is not read. One more read then needs no reservation.
+pub(crate) const DEDICATED_UNSENT_BYTES: usize = UNCHARGED_BYTES - READ_BYTES;
 /// What may wait in each direction between a client and a backend before its source is read on.
 pub(crate) const RELAYED_BYTES: usize = 256 * 1024;
 /// How long connecting to a backend may take, login included.
@@ -92,20 +102,21 @@ pub(crate) const NEAR_LAYOUT_INTERVAL: Duration = Duration::from_millis(100);
 pub(crate) const RETRIES_ALWAYS: u64 = 100;
 /// For how long retries are counted.
 pub(crate) const RETRY_WINDOW: Duration = Duration::from_secs(10);
-/// Replies that one client may be owed over shared connections, since nobody knows how long they are. A client that asks for
-/// more at once gets a connection of its own, which is read no faster than the client reads.
-pub(crate) const SHARED_OWED_MAX: usize = 16;
-/// The same before a cluster, where one connection does not reach all keys. At the ceiling its next requests wait in the kernel.
-pub(crate) const CLUSTER_OWED_MAX: usize = 64;
-/// Requests that such a client sends one by one before it shares connections again.
+/// Requests that one client may have in flight on multiplexed connections, where replies of unknown length delay others. A deeper
+/// pipeline gets a dedicated connection, which is read no faster than the client reads.
+pub(crate) const MULTIPLEXED_PIPELINE_MAX: usize = 16;
+/// The same in a cluster, where one connection does not reach all keys. At the ceiling the next requests wait in the kernel.
+pub(crate) const CLUSTER_PIPELINE_MAX: usize = 64;
+/// Reads that a new client may have in flight on multiplexed connections. Each reply allows one more, up to the ceilings above.
+pub(crate) const FIRST_READS_MAX: u64 = 2;
+/// Requests that a client must send one at a time, after a deep pipeline, before it is multiplexed again.
 pub(crate) const SINGLE_REQUESTS: u32 = 100;
-/// Requests that may wait for a shared connection to take them. Then a client sends one at a time.
-pub(crate) const LANE_BYTES: usize = 1024 * 1024;
-/// A client whose requests or replies are longer gets a connection to the backend of its own, so that others do not wait for
-/// them.
-pub(crate) const SHARED_BYTES_MAX: usize = 32 * 1024;
-/// Shared connections that are about to begin. At the ceiling clients hear an error.
-pub(crate) const LANES_BEGINNING_MAX: usize = 256;
+/// Requests that may wait for a multiplexed connection. At the ceiling each client sends one at a time.
+pub(crate) const BACKLOG_BYTES: usize = 1024 * 1024;
+/// A longer request goes over a dedicated connection, so that other clients do not wait behind it.
+pub(crate) const MULTIPLEXED_REQUEST_BYTES_MAX: usize = 32 * 1024;
+/// Multiplexed connections whose tasks are about to start. At the ceiling clients get an error.
+pub(crate) const CONNECTIONS_STARTING_MAX: usize = 256;
 /// How often a cluster may send a request elsewhere.
 pub(crate) const REDIRECTS_MAX: u8 = 5;
 /// Parts of the near cache, each with a lock of its own.
@@ -142,5 +153,3 @@ pub(crate) const HOT_KEYS_FADE: Duration = Duration::from_secs(60);
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the end of a TLS connection may wait for the other side.
 pub(crate) const CLOSE_PATIENCE: Duration = Duration::from_secs(1);
-/// Refusals that wait for a place between messages. At the ceiling the next requests of that client wait in the kernel.
-pub(crate) const REFUSALS_WAITING: usize = 16;

@@ -270,7 +270,7 @@ fn read(cache: &Cache, samples: &mut Samples) {
     samples.count(&Metric::RemovedKeys.def(), &["expired"], counts.expired);
     samples.count(&Metric::RemovedKeys.def(), &["evicted"], counts.evicted);
     samples.count(&Metric::BytesLimit.def(), &[], limit);
-    if let Some(near) = &cache.near {
+    if let Some(near) = cache.backend.as_ref().and_then(|backend| backend.near.as_ref()) {
         for (namespace, counts) in [("_all", near.found_in_all())].into_iter().chain(near.found()) {
             for (result, count) in Found::NAMES.iter().zip(counts) {
                 samples.count(&Metric::Reads.def(), &[namespace, result], count);

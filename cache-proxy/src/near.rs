@@ -15,7 +15,7 @@
 
 use crate::config::NamespaceConfig;
 use crate::limits::{NEAR_REPLIES_MAX, NEAR_SHARDS, NEAR_VALUE_BYTES_MAX};
-use crate::relay::Book;
+use crate::relay::ReplyQueue;
 use basics::{MemoryBudget, Reservation};
 use resp::{Answer, Command, Protocol, Request, SLOTS, lowered, slot_of};
 use std::collections::{HashMap, VecDeque};
@@ -28,7 +28,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Whoever waits for a value.
 #[derive(Debug)]
 pub(crate) struct Waiter {
-    pub(crate) book: Arc<Book>,
+    pub(crate) replies: Arc<ReplyQueue>,
     pub(crate) number: u64,
     pub(crate) protocol: Protocol,
 }
@@ -517,6 +517,18 @@ impl Forget {
         (!keys.is_empty()).then(|| Forget { near: Arc::clone(near), keys: Some(keys) })
     }
 
+    pub(crate) fn nothing(near: &Arc<Near>) -> Forget {
+        Forget { near: Arc::clone(near), keys: Some(Vec::new()) }
+    }
+
+    /// Adds the keys of another request.
+    pub(crate) fn add(&mut self, other: &Forget) {
+        match (&mut self.keys, &other.keys) {
+            (Some(keys), Some(more)) => keys.extend_from_slice(more),
+            _ => self.keys = None,
+        }
+    }
+
     /// Forgets them.
     pub(crate) fn run(&self) {
         match &self.keys {
@@ -535,13 +547,13 @@ fn forget_if_empty(shard: &mut Shard, key: &[u8]) {
 impl Waiter {
     fn answer(&self, reply: &[u8]) {
         match self.protocol {
-            Protocol::Two => self.book.deliver(self.number, &lowered(reply), true, Instant::now()),
-            Protocol::Three => self.book.deliver(self.number, reply, true, Instant::now()),
+            Protocol::Two => self.replies.deliver(self.number, &lowered(reply), true, Instant::now()),
+            Protocol::Three => self.replies.deliver(self.number, reply, true, Instant::now()),
         }
     }
 
     fn fail(&self, error: &str) {
-        self.book.fail(self.number, error);
+        self.replies.fail(self.number, error);
     }
 }
 

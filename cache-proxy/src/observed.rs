@@ -1,11 +1,11 @@
 //! What operators see of single commands: those of this moment, the keys that are asked for most, and spans.
 //!
-//! Whoever answers a client tells its [`Witness`] of each command. While nobody looks, that costs a glance at the reply: was it an
+//! Whoever answers a client tells its [`Sampler`] of each command. While nobody looks, that costs a glance at the reply: was it an
 //! error, did it take long?
 //!
 //! Always true: the texts that clients send, other than names of keys, are shown nowhere.
 //!
-//! Start at [`Witness::note`].
+//! Start at [`Sampler::note`].
 
 mod hot_keys;
 mod spans;
@@ -154,7 +154,7 @@ pub(crate) struct Seen<'a> {
     pub(crate) took: Duration,
 }
 
-/// What all witnesses tell to.
+/// What all samplers tell to.
 pub(crate) struct Observed {
     pub(crate) tail: Tail,
     pub(crate) hot: HotKeys,
@@ -192,7 +192,7 @@ pub(crate) fn pause(picked: u64, mean: u64) -> u64 {
 }
 
 /// Sees the commands of one client over RESP.
-pub(crate) struct Witness {
+pub(crate) struct Sampler {
     observed: Arc<Observed>,
     client: Arc<Client>,
     /// Commands until the next that is sampled.
@@ -200,17 +200,17 @@ pub(crate) struct Witness {
     picked: AtomicU64,
 }
 
-impl std::fmt::Debug for Witness {
+impl std::fmt::Debug for Sampler {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(out, "Witness({})", self.client.id)
+        write!(out, "Sampler({})", self.client.id)
     }
 }
 
-impl Witness {
-    pub(crate) fn new(observed: &Arc<Observed>, client: &Arc<Client>) -> Witness {
+impl Sampler {
+    pub(crate) fn new(observed: &Arc<Observed>, client: &Arc<Client>) -> Sampler {
         // Connections begin at different places, so that short ones are seen too.
         let until_next = AtomicU64::new(client.id.wrapping_mul(0x9e37_79b9) % COMMANDS_PER_SPAN);
-        Witness {
+        Sampler {
             observed: Arc::clone(observed),
             client: Arc::clone(client),
             until_next,

@@ -1,107 +1,84 @@
-//! One client before a backend: bytes are passed on as they are, both ways.
+//! Serves one Redis client in front of a backend. Requests and replies are passed on as bytes.
 //!
-//! Requests are only looked at for what they need; replies for where they end. Most requests go over connections that clients
-//! share. What leaves something behind in a connection, or waits there, goes over one of the client's own (a transaction, a
-//! blocking command, tracking). The client keeps its connection when one to the backend breaks: what was under way is answered
-//! with an error, and the next request finds a new one, set as the old one was.
+//! Every request takes one path, in `dispatch`: it is admitted, prefixed and planned, and then sent over a multiplexed connection
+//! (`routing`) or over the client's own (`dedicated`). Every reply returns through the client's [`ReplyQueue`]. If a connection to
+//! the backend breaks, its requests get errors and the client stays connected, unless it had state on the server.
 //!
 //! Always true:
-//! - each request has one reply, in order, whether it comes from the backend or from here;
-//! - a request never overtakes an earlier one of its client on another connection, unless a cluster keeps their keys apart;
-//! - a reply that was begun is ended, or the client is disconnected;
-//! - at most a bounded number of bytes waits in either direction, but for what is charged to the memory budget.
+//! - each request has one reply, in order, whether it comes from the backend or from the proxy;
+//! - a request never overtakes an earlier one of its client, unless a cluster keeps their keys on different nodes;
+//! - a reply that has begun is completed, or the client is disconnected;
+//! - a bounded number of bytes waits in each direction, apart from what is charged to the memory budget.
 //!
 //! Start at [`Relay::run`].
 
-mod after;
-mod book;
-mod guest;
-mod own;
-mod pipe;
-mod shared;
+mod client_state;
+mod dedicated;
+mod dispatch;
+mod reply_queue;
+mod rewrite;
+mod routing;
 
-use crate::backend::{Backend, Layout};
+use crate::backend::{Backend, Layout, outcome_unknown};
 use crate::cache::Cache;
 use crate::clients::Client;
 use crate::credentials::punish;
-use crate::lanes::{Lane, Lanes};
-use crate::limits::{BACKEND_CONNECT_TIMEOUT, HOT_KEYS_SAMPLED, READ_BYTES, RELAYED_BYTES, SHARED_BYTES_MAX};
-use crate::observed::{Asked, Witness, first_key, pause};
+use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES, WRITE_STALLED};
+use crate::observed::{Asked, Sampler};
+use crate::request_reader::{NO_MEMORY_FOR_REQUEST, RequestReader};
+use crate::upstream::Multiplexer;
 use crate::wire::Wire;
-use basics::{Reservation, TenantName};
-pub(crate) use book::Book;
-use guest::Guest;
-use own::OwnConnection;
-use resp::{Command, Parsed, Parser, Request};
+use basics::{MemoryBudget, TenantName};
+use client_state::ClientState;
+use dedicated::Dedicated;
+use dispatch::Next;
+#[cfg(test)]
+pub(crate) use reply_queue::Expected;
+pub(crate) use reply_queue::ReplyQueue;
+use routing::Router;
 use service::Activity;
 use service::metrics::Histogram;
-use std::pin::Pin;
+use std::future::poll_fn;
+use std::io;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::task::{Context, Poll, Waker};
+use tokio::io::{AsyncReadExt, AsyncWrite};
 use tokio::sync::watch;
-use tokio::time::{Instant, Sleep, sleep, timeout};
-
-const NO_MEMORY: &[u8] =
-    b"-OOM the request does not fit into the memory that is left (memory.budget); try again later\r\n";
-const SEVERAL_SLOTS: &[u8] =
-    b"-CROSSSLOT the keys of this command lie in several slots of the cluster; send one command for \
-                               each key, or give the keys a common {tag}\r\n";
-const NO_SLOT: &[u8] = b"-CLUSTERDOWN no server of the cluster has the slot of this key\r\n";
-
-/// What comes next for a client.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Next {
-    /// Requests over shared connections.
-    Shared,
-    /// Requests over a connection of its own.
-    Own,
-    /// The request at hand, over a connection that nothing else waits on.
-    Urgent,
-    /// From here on replies cannot be counted: pass on everything.
-    Pipe,
-    End,
-}
+use tokio::time::{Instant, Sleep, sleep};
 
 pub(crate) struct Relay {
     stream: Wire,
     client: Arc<Client>,
     cache: Arc<Cache>,
     backend: Arc<Backend>,
-    guest: Guest,
-    lanes: Arc<Lanes>,
-    /// Those it has used, by the places of their servers.
-    known_lanes: Vec<Option<Arc<Lane>>>,
+    /// The client's share of the memory for requests and replies.
+    budget: MemoryBudget,
+    state: ClientState,
     layouts: watch::Receiver<Arc<Layout>>,
     layout: Arc<Layout>,
-    parser: Parser,
-    /// From the client, not looked at yet.
-    input: Vec<u8>,
-    /// Memory that a long request takes.
-    held: Option<Reservation>,
-    /// For the client.
+    router: Router,
+    dedicated: Dedicated,
+    replies: Arc<ReplyQueue>,
+    /// Replies that have left the queue and are not written yet.
     out: Vec<u8>,
-    /// What it is owed over shared connections.
-    book: Arc<Book>,
-    /// The last request that changes what may be kept here, and the last that waits for it.
-    last_change: Option<u64>,
-    last_near: Option<u64>,
-    /// The request that is looked at, for whoever looks on.
-    at_hand: Option<Asked>,
-    /// Requests until the next whose key is counted.
+    /// The request that is being dispatched, for the sampler.
+    current: Option<Asked>,
+    /// The current request was admitted before it had to wait, and must not count against a rate limit twice.
+    is_admitted: bool,
+    /// No more requests are taken, and the connection closes after the last reply.
+    is_ending: bool,
+    /// Requests until the next one whose key is counted, and a seed for the gap after that.
     until_counted: u64,
     counted: u64,
-    /// When the requests under way came, and where it is counted how long they take.
-    asked: Option<Instant>,
+    /// When the oldest multiplexed request of the current burst arrived.
+    burst_since: Option<Instant>,
     seconds: Histogram,
     tenant_seconds: Histogram,
-    own: OwnConnection,
-    is_ending: bool,
-    /// Requests that it has yet to send one by one before it shares connections again: it asked for much at once.
-    singles_left: u32,
-    /// The request at hand was let in by the rules of its service; it may have to wait for its turn.
-    is_admitted: bool,
     timer: Pin<Box<Sleep>>,
-    /// Since when the client has taken no byte of what is there for it.
-    deaf_since: Option<Instant>,
+    /// When the client stopped reading its pending replies.
+    stalled_since: Option<Instant>,
 }
 
 impl Relay {
@@ -109,163 +86,178 @@ impl Relay {
         stream: Wire,
         client: Arc<Client>,
         cache: Arc<Cache>,
-        lanes: Arc<Lanes>,
+        multiplexer: Arc<Multiplexer>,
         seconds: Histogram,
     ) -> Relay {
-        let backend = Arc::clone(&lanes.backend);
+        let (backend, budget) = (Arc::clone(&multiplexer.backend), cache.budget().fair_share());
         let mut layouts = backend.layout();
         let layout = layouts.borrow_and_update().clone();
         Relay {
             stream,
-            guest: Guest::new(&cache, &client),
-            book: Arc::new(Book::new(cache.budget().fair_share(), Some(Witness::new(&cache.observed, &client)))),
-            at_hand: None,
+            state: ClientState::new(&cache, &client),
+            replies: Arc::new(ReplyQueue::new(budget.clone(), Some(Sampler::new(&cache.observed, &client)))),
             until_counted: client.id % HOT_KEYS_SAMPLED,
             counted: client.id,
-            client,
             tenant_seconds: cache.tenants.get(&TenantName::default_tenant()).seconds.clone(),
-            cache,
             timer: Box::pin(sleep(backend.timeout)),
+            client,
+            cache,
             backend,
-            lanes,
-            known_lanes: Vec::new(),
+            budget,
             layouts,
             layout,
-            parser: Parser::default(),
-            input: Vec::with_capacity(READ_BYTES),
-            held: None,
+            router: Router::new(multiplexer),
+            dedicated: Dedicated::default(),
             out: Vec::new(),
-            last_change: None,
-            last_near: None,
-            asked: None,
-            seconds,
-            own: OwnConnection::default(),
-            is_ending: false,
-            singles_left: 0,
+            current: None,
             is_admitted: false,
-            deaf_since: None,
+            is_ending: false,
+            burst_since: None,
+            seconds,
+            stalled_since: None,
         }
     }
 
     /// Serves the client until either side ends the connection.
     pub(crate) async fn run(mut self) {
-        self.serve().await;
+        if let Err(error) = self.serve().await {
+            tracing::debug!(error = ?error, "a connection to the cache has ended");
+        }
+        // A blocked command must not take a job while the TLS connection is closing.
+        self.dedicated = Dedicated::default();
         self.stream.close().await;
     }
 
-    async fn serve(&mut self) {
-        let mut next = Ok(Next::Shared);
+    async fn serve(&mut self) -> io::Result<()> {
+        let mut reader = RequestReader::default();
         loop {
-            next = match next {
-                Ok(Next::Shared) => self.serve_shared().await,
-                Ok(Next::Own) => {
-                    self.client.note(Activity::Working);
-                    self.serve_own().await
-                }
-                Ok(Next::Urgent) => Ok(self.ask_urgently().await),
-                Ok(Next::Pipe) => {
-                    self.client.note(Activity::Working);
-                    self.pipe().await.map(|()| Next::End)
-                }
-                Ok(Next::End) => return,
-                Err(error) => {
-                    tracing::debug!(error = ?error, "a connection to the cache has ended");
-                    return;
-                }
-            };
-        }
-    }
-
-    /// Answers the request at hand, whatever other requests wait for.
-    async fn ask_urgently(&mut self) -> Next {
-        let Ok(Parsed::Complete { length }) = self.parser.parse(&self.input, self.guest.trust) else {
-            return Next::End;
-        };
-        let request = self.parser.request(&self.input).to_owned();
-        self.input.drain(..length);
-        self.is_admitted = false;
-        let words: Vec<&[u8]> = request.borrow().from(0).collect();
-        let reply = self.backend.call_urgently(&words).await;
-        self.book.answer(Instant::now(), &reply, self.at_hand.as_ref());
-        Next::Shared
-    }
-
-    /// Lets a client wait that has sent a wrong password.
-    async fn look_at_login(&mut self) {
-        if let Some(refusal) = self.guest.failed_login.take() {
-            punish(&self.cache.auth, &self.client, refusal).await;
-        }
-    }
-
-    /// Takes note of what is new about the servers. To be called when nothing of this client is under way, so that a request
-    /// never overtakes one that was sent elsewhere.
-    fn look_at_layout(&mut self) {
-        if self.layouts.has_changed().unwrap_or(false) {
-            self.layout = self.layouts.borrow_and_update().clone();
-            self.known_lanes.clear();
-        }
-    }
-
-    /// Counts one request in some by its key. Those of other databases than the usual one are left out, since keys are told
-    /// without one.
-    fn count_key(&mut self, command: Option<Command>, request: &Request<'_>, now: Instant) {
-        if self.until_counted > 0 {
-            self.until_counted -= 1;
-            return;
-        }
-        self.counted = self.counted.wrapping_add(1);
-        self.until_counted = pause(self.counted, HOT_KEYS_SAMPLED);
-        if self.guest.settled.database.is_none()
-            && let Some(key) = first_key(command, request)
-        {
-            self.cache.observed.hot.count(key, now);
-        }
-    }
-
-    /// Whether others would have to wait for this request or its reply. What asks all servers of a cluster is shared anyway.
-    fn is_long(&self, command: Option<Command>, request: &Request<'_>, raw: &[u8]) -> bool {
-        let is_for_all =
-            || matches!(&*self.layout, Layout::Cluster(_)) && !matches!(slot_of_request(command, request), Ok(Some(_)));
-        (raw.len() > SHARED_BYTES_MAX || self.book.has_long_replies()) && !is_for_all()
-    }
-
-    /// Waits until somebody knows which servers there are, for a moment.
-    async fn wait_for_layout(&mut self) {
-        let known = self.layouts.wait_for(|layout| !matches!(**layout, Layout::Unknown));
-        let is_known = timeout(BACKEND_CONNECT_TIMEOUT, known).await.is_ok_and(|known| known.is_ok());
-        self.look_at_layout();
-        self.layout = self.layouts.borrow_and_update().clone();
-        if !is_known {
-            self.layout = Arc::new(Layout::Away("it does not answer".to_owned()));
-        }
-    }
-
-    /// Charges what a long request takes. Without room the client hears it, and is disconnected. `false` then.
-    fn charge(&mut self) -> bool {
-        if self.input.is_empty() {
-            self.parser.shrink();
-        }
-        let bytes = self.input.len() + self.parser.held_bytes() + self.own.requests.len() + self.own.partial.len();
-        if bytes <= RELAYED_BYTES * 2 {
-            if self.held.take().is_some() {
-                self.input.shrink_to(READ_BYTES);
-                self.own.requests = bytes::BytesMut::from(&*self.own.requests);
+            let wanted_bytes = self.dispatch_all(&mut reader).await;
+            let has_room = wanted_bytes.is_none_or(|bytes| reader.make_room(bytes, &self.budget));
+            if !self.is_ending && !(has_room && self.dedicated.charge(&self.budget)) {
+                reader = RequestReader::default();
+                self.end_with(NO_MEMORY_FOR_REQUEST);
             }
-            return true;
+            let is_answered = self.replies.status().pending == 0;
+            if self.is_ending && is_answered && !self.has_unsent_replies() {
+                return Ok(());
+            }
+            let is_resting = is_answered && !self.dedicated.is_active;
+            self.client.note(if is_resting { Activity::Resting } else { Activity::Working });
+            let mut input = wanted_bytes.filter(|_| !self.is_ending).map(|_| reader.buffer());
+            if !poll_fn(|context| self.poll_event(input.as_deref_mut(), context)).await? {
+                return Ok(());
+            }
         }
-        if self.held.is_none() {
-            self.held = self.cache.budget().fair_share().try_reserve(0);
-        }
-        let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
-        self.is_ending || self.held.as_mut().is_some_and(|held| held.try_grow_to(bytes))
     }
-}
 
-/// The slot that a request belongs to; `None` when any server will do.
-fn slot_of_request(command: Option<Command>, request: &Request<'_>) -> Result<Option<u16>, resp::SeveralSlots> {
-    match command {
-        Some(command) => command.slot(request),
-        // Commands of modules have their key in front.
-        None => Ok(request.get(1).map(resp::slot_of)),
+    /// Dispatches requests until I/O is needed. Returns the known length of the next request if the client is to be read.
+    async fn dispatch_all(&mut self, reader: &mut RequestReader) -> Option<usize> {
+        loop {
+            match self.take_requests(reader) {
+                Next::Read { at_least } => return Some(at_least),
+                // A blocked client is read on, or its departure would go unnoticed and it would take a job along.
+                Next::Wait => return (self.is_blocked() && reader.len() < RELAYED_BYTES).then_some(0),
+                Next::LearnLayout => self.layout = self.backend.wait_for_layout().await,
+                Next::Punish(refusal) => {
+                    punish(&self.cache.auth, &self.client, refusal).await;
+                    // Sending the refusal resumes dispatching.
+                    if self.has_unsent_replies() {
+                        return None;
+                    }
+                }
+                Next::CallUrgently(request) => {
+                    let words: Vec<&[u8]> = request.borrow().from(0).collect();
+                    let reply = self.backend.call_urgently(&words).await;
+                    self.answer(&reply, Instant::now());
+                }
+            }
+        }
+    }
+
+    /// Sends an error after the pending replies, and then closes the connection.
+    fn end_with(&mut self, error: &str) {
+        self.replies.answer(Instant::now(), format!("-{error}\r\n").as_bytes(), None);
+        self.is_ending = true;
+    }
+
+    fn has_unsent_replies(&mut self) -> bool {
+        // A spoiled queue has nothing more to send.
+        let _is_spoiled = self.replies.poll(&mut Context::from_waker(Waker::noop()), &mut self.out).is_ready();
+        !self.out.is_empty()
+    }
+
+    /// Does all I/O that is possible. Ready when requests may be able to go on; `false` at the end of the connection.
+    fn poll_event(&mut self, input: Option<&mut Vec<u8>>, context: &mut Context<'_>) -> Poll<io::Result<bool>> {
+        let has_relayed = self.poll_dedicated(context).is_ready();
+        let has_sent = self.write_replies(context)?;
+        if has_sent
+            && let Some(since) = self.burst_since
+            && self.replies.status().pending == 0
+        {
+            self.burst_since = None;
+            self.client.note_time(&self.seconds, &self.tenant_seconds, since.elapsed());
+        }
+        let may_go_on = has_relayed || (has_sent && (input.is_none() || self.dedicated.is_active));
+        if let Some(input) = input.filter(|_| !self.is_ending)
+            && let Poll::Ready(count) = pin!(self.stream.read_buf(input)).poll(context)?
+        {
+            // A client that has only closed its sending side still gets the replies that will come soon.
+            self.is_ending = count == 0;
+            return Poll::Ready(Ok(count > 0 || !self.is_blocked()));
+        }
+        if self.client.mailbox.poll(context).is_ready() {
+            return Poll::Ready(Ok(false));
+        }
+        if may_go_on { Poll::Ready(Ok(true)) } else { self.poll_deadlines(context).map(Ok) }
+    }
+
+    /// Writes replies until there are none or the client takes no more. Tells whether any byte was written.
+    fn write_replies(&mut self, context: &mut Context<'_>) -> io::Result<bool> {
+        let mut has_sent = false;
+        loop {
+            if self.out.is_empty() && self.replies.poll(context, &mut self.out)?.is_pending() {
+                // TLS may hold bytes back until it is flushed.
+                let _is_flushed = Pin::new(&mut self.stream).poll_flush(context)?.is_ready();
+                return Ok(has_sent);
+            }
+            match Pin::new(&mut self.stream).poll_write(context, &self.out)? {
+                Poll::Ready(0) => return Err(io::ErrorKind::WriteZero.into()),
+                Poll::Ready(count) => drop(self.out.drain(..count)),
+                Poll::Pending => {
+                    self.stalled_since.get_or_insert_with(Instant::now);
+                    return Ok(has_sent);
+                }
+            }
+            if self.out.is_empty() && self.out.capacity() > RELAYED_BYTES {
+                self.out = Vec::new();
+            }
+            (self.stalled_since, has_sent) = (None, true);
+        }
+    }
+
+    /// Fails multiplexed requests that take too long; `false` if the client has stopped reading for too long. The timer is reset
+    /// only when it fires early, not for each request.
+    fn poll_deadlines(&mut self, context: &mut Context<'_>) -> Poll<bool> {
+        let timeout = self.state.timeout(self.backend.timeout);
+        // A dedicated connection has a timeout of its own, which knows of blocking commands.
+        let reply_by = self.replies.oldest().filter(|_| !self.dedicated.is_active).map(|since| since + timeout);
+        let read_by = self.stalled_since.map(|since| since + WRITE_STALLED);
+        let Some(deadline) = reply_by.into_iter().chain(read_by).min() else { return Poll::Pending };
+        if self.timer.deadline() > deadline {
+            self.timer.as_mut().reset(deadline);
+        }
+        loop {
+            std::task::ready!(self.timer.as_mut().poll(context));
+            let now = Instant::now();
+            if read_by.is_some_and(|read_by| now >= read_by) {
+                return Poll::Ready(false);
+            }
+            if now >= deadline {
+                let expired = self.replies.expire(now - timeout, &outcome_unknown("did not answer in time"));
+                self.backend.failed.fetch_add(expired as u64, Ordering::Relaxed);
+                return Poll::Ready(true);
+            }
+            self.timer.as_mut().reset(deadline);
+        }
     }
 }

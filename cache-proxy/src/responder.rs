@@ -12,17 +12,15 @@
 use crate::cache::Cache;
 use crate::clients::Client;
 use crate::durable::Syncing;
-use crate::limits::{
-    COMMANDS_PER_CLOCK_CHECK, COMMANDS_PER_TURN, LONG_REQUEST_BYTES, READ_BYTES, REPLIES_BYTES, TURN_TIME,
-    UNCHARGED_BYTES,
-};
-use crate::observed::{Asked, Outcome, Witness};
+use crate::limits::{COMMANDS_PER_CLOCK_CHECK, COMMANDS_PER_TURN, LONG_REQUEST_BYTES, REPLIES_BYTES, TURN_TIME};
+use crate::observed::{Asked, Outcome, Sampler};
 use crate::output::Output;
+use crate::request_reader::{Incoming, Peeked, RequestReader};
 use crate::session::{Next, Session, is_login};
 use crate::tenants::Turn;
-use basics::Reservation;
-use cache_engine::{LONG_EFFORT, Letter};
-use resp::{Command, Group, Parsed, Parser};
+use cache_engine::{LONG_EFFORT, PushMessage};
+use resp::{Command, Group};
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -31,13 +29,8 @@ pub(crate) struct Responder {
     pub(crate) client: Arc<Client>,
     pub(crate) cache: Arc<Cache>,
     pub(crate) session: Session,
-    witness: Witness,
-    parser: Parser,
-    /// The length of a request that was found and has to wait for another kind of turn.
-    found: Option<usize>,
-    pub(crate) input: Vec<u8>,
-    /// Memory that a large request takes.
-    held: Option<Reservation>,
+    sampler: Sampler,
+    pub(crate) reader: RequestReader,
     pub(crate) out: Output,
     /// What has to be on disk before the replies go out.
     pub(crate) syncing: Option<Syncing>,
@@ -74,11 +67,8 @@ impl Responder {
     pub(crate) fn new(client: Arc<Client>, cache: Arc<Cache>) -> Responder {
         let session = Session::new(&cache, Arc::clone(&client));
         Responder {
-            witness: Witness::new(&cache.observed, &client),
-            parser: Parser::default(),
-            found: None,
-            input: Vec::with_capacity(READ_BYTES),
-            held: None,
+            sampler: Sampler::new(&cache.observed, &client),
+            reader: RequestReader::default(),
             out: Output::new(session.budget(&cache)),
             session,
             syncing: None,
@@ -93,82 +83,36 @@ impl Responder {
         if self.out.take_mail(&self.client.mailbox).is_closed {
             return After::Close;
         }
-        let (mut begin, mut count, mut effort) = (0, 0_usize, 0);
-        let after = loop {
+        let (mut count, mut effort) = (0_usize, 0);
+        let after = self.take_requests(|responder, incoming| {
             // Effort is an estimate, and the clock catches what it misses.
-            let is_late = (count + 1).is_multiple_of(COMMANDS_PER_CLOCK_CHECK)
-                && self.cache.clock.now().since(turn.now) > TURN_TIME;
-            if is_late || self.out.len() >= REPLIES_BYTES || count >= COMMANDS_PER_TURN || effort >= LONG_EFFORT {
-                break After::GoOn;
+            count += 1;
+            let is_late = count.is_multiple_of(COMMANDS_PER_CLOCK_CHECK)
+                && responder.cache.clock.now().since(turn.now) > TURN_TIME;
+            if is_late || count > COMMANDS_PER_TURN || effort >= LONG_EFFORT {
+                return Break(After::GoOn);
             }
-            let bytes = self.input.get(begin..).unwrap_or_default();
-            let parsed = match self.found.take() {
-                Some(length) => Ok(Parsed::Complete { length }),
-                None => self.parser.parse(bytes, self.session.trust()),
-            };
-            match parsed {
-                Ok(Parsed::Complete { length }) => {
-                    let request = self.parser.request(bytes);
-                    let command = Command::find(request.arg(0));
-                    if command.is_some_and(is_login) {
-                        self.found = Some(length);
-                        break After::LogIn;
-                    }
-                    if pace == Pace::Short {
-                        let is_long = length > LONG_REQUEST_BYTES;
-                        let own = if is_long { usize::MAX } else { self.session.effort(turn, command, &request) };
-                        if own > LONG_EFFORT {
-                            self.found = Some(length);
-                            break After::Aside;
-                        }
-                        effort += own;
-                    }
-                    begin += length;
-                    count += 1;
-                    if request.is_empty() {
-                        continue;
-                    }
-                    let is_sampled = self.witness.picks();
-                    // A look at the clock costs as much as a part of a short command.
-                    let is_timed = is_sampled || self.witness.is_asked() || command.is_some_and(may_take_long);
-                    let (answer_begins, asked_at) = (self.out.len(), is_timed.then(Instant::now));
-                    let next = self.session.answer(&self.cache, turn, command, &request, &mut self.out);
-                    let answer = self.out.bytes.get(answer_begins..).unwrap_or_default();
-                    let outcome = Outcome::of(command, answer);
-                    self.witness.count(outcome);
-                    if is_timed || matches!(outcome, Outcome::Error(_)) {
-                        let ended = Instant::now();
-                        let asked = Asked::of(command, &request, asked_at.unwrap_or(ended));
-                        self.witness.note(&asked, outcome, ended, is_sampled);
-                    }
-                    if turn.engine.has_letters() {
-                        // What this command tells its own client stands right behind its reply.
-                        let (own, others): (Vec<_>, Vec<_>) =
-                            turn.engine.take_letters().into_iter().partition(|letter| letter.to == self.client.id);
-                        self.cache.clients.deliver(others.into_iter(), &turn.tenant().budget);
-                        if own.iter().any(Letter::is_overflow) {
-                            break After::Close;
-                        }
-                        own.into_iter()
-                            .for_each(|letter| self.out.bytes.extend_from_slice(&self.client.letter(letter).bytes));
-                    }
-                    match next {
-                        // Whether the next one is long too is to be seen.
-                        Next::GoOn if pace == Pace::Long => break After::GoOn,
-                        Next::GoOn => {}
-                        Next::Wait(time) => break After::Wait(time),
-                        Next::Close => break After::Close,
-                    }
+            if pace == Pace::Short {
+                let is_long = incoming.raw.len() > LONG_REQUEST_BYTES;
+                let own = if is_long {
+                    usize::MAX
+                } else {
+                    responder.session.effort(turn, incoming.command, &incoming.request)
+                };
+                if own > LONG_EFFORT {
+                    return Break(After::Aside);
                 }
-                Ok(Parsed::Incomplete { at_least }) => break After::Read { at_least },
-                Err(error) => {
-                    self.out.reply(self.session.protocol()).error(&format!("ERR {error}"));
-                    break After::Close;
-                }
+                effort += own;
             }
-        };
+            Continue(match responder.answer(turn, incoming) {
+                // The next request may be short again.
+                Next::GoOn if pace == Pace::Long => Some(After::GoOn),
+                Next::GoOn => None,
+                Next::Wait(time) => Some(After::Wait(time)),
+                Next::Close => Some(After::Close),
+            })
+        });
         self.syncing = self.cache.write_durable(turn);
-        self.forget_input(begin);
         after
     }
 
@@ -178,83 +122,94 @@ impl Responder {
         if self.client.mailbox.empty_into(&mut Vec::new()).is_closed {
             return After::Close;
         }
-        let mut begin = 0;
+        self.take_requests(|responder, Incoming { command, request, .. }| {
+            let is_closed = !request.is_empty()
+                && responder.session.turn_away(command, &request, &mut responder.out) == Next::Close;
+            Continue(is_closed.then_some(After::Close))
+        })
+    }
+
+    /// Answers the login at the front of the requests.
+    pub(crate) async fn log_in(&mut self) -> After {
+        let Peeked::Request(Incoming { command, request, .. }) = self.reader.peek(self.session.trust()) else {
+            return After::GoOn;
+        };
+        let begins = self.out.len();
+        self.session.log_in(&self.cache, command, &request, &mut self.out).await;
+        self.sampler.count(Outcome::of(command, self.out.bytes.get(begins..).unwrap_or_default()));
+        self.reader.advance();
+        self.reader.compact();
+        // The client may belong to another tenant now, with another budget.
+        self.out.move_to(self.session.budget(&self.cache));
+        self.reader.release();
+        After::GoOn
+    }
+
+    /// Makes room for a request of `at_least` bytes. Returns `false` if the budget refuses.
+    pub(crate) fn make_room(&mut self, at_least: usize) -> bool {
+        self.reader.make_room(at_least, self.session.budget(&self.cache))
+    }
+
+    /// Passes the buffered requests to `take`, up to a login. `take` returns `Break` to leave a request for later, and
+    /// `Continue(Some(_))` to stop after it.
+    fn take_requests(
+        &mut self,
+        mut take: impl FnMut(&mut Responder, Incoming<'_>) -> ControlFlow<After, Option<After>>,
+    ) -> After {
+        let mut reader = std::mem::take(&mut self.reader);
         let after = loop {
             if self.out.len() >= REPLIES_BYTES {
                 break After::GoOn;
             }
-            let bytes = self.input.get(begin..).unwrap_or_default();
-            match self.parser.parse(bytes, self.session.trust()) {
-                Ok(Parsed::Complete { length }) => {
-                    let request = self.parser.request(bytes);
-                    let command = Command::find(request.arg(0));
-                    if command.is_some_and(is_login) {
-                        self.found = Some(length);
-                        break After::LogIn;
-                    }
-                    begin += length;
-                    if !request.is_empty() && self.session.turn_away(command, &request, &mut self.out) == Next::Close {
-                        break After::Close;
-                    }
-                }
-                Ok(Parsed::Incomplete { at_least }) => break After::Read { at_least },
-                Err(error) => {
+            let taken = match reader.peek(self.session.trust()) {
+                Peeked::Incomplete { at_least } => break After::Read { at_least },
+                Peeked::Invalid(error) => {
                     self.out.reply(self.session.protocol()).error(&format!("ERR {error}"));
                     break After::Close;
                 }
+                Peeked::Request(incoming) if incoming.command.is_some_and(is_login) => break After::LogIn,
+                Peeked::Request(incoming) => take(self, incoming),
+            };
+            if taken.is_continue() {
+                reader.advance();
+            }
+            if let Break(after) | Continue(Some(after)) = taken {
+                break after;
             }
         };
-        self.forget_input(begin);
+        reader.compact();
+        self.reader = reader;
         after
     }
 
-    /// Answers the request that was found to be about who the client is.
-    pub(crate) async fn log_in(&mut self) -> After {
-        let Some(length) = self.found.take() else { return After::GoOn };
-        let request = self.parser.request(&self.input).to_owned();
-        let command = Command::find(request.borrow().arg(0));
-        let begins = self.out.len();
-        self.session.log_in(&self.cache, command, &request.borrow(), &mut self.out).await;
-        self.witness.count(Outcome::of(command, self.out.bytes.get(begins..).unwrap_or_default()));
-        self.forget_input(length);
-        // It may belong to another tenant by now. Its input is charged again before the next read.
-        self.out.move_to(self.session.budget(&self.cache));
-        self.held = None;
-        After::GoOn
-    }
-
-    /// Drops requests that are answered, and memory that only a large one needed.
-    fn forget_input(&mut self, answered: usize) {
-        if answered == self.input.len() {
-            self.input.clear();
-            if self.input.capacity() > UNCHARGED_BYTES {
-                self.input = Vec::with_capacity(READ_BYTES);
-            }
-            self.held = None;
-            self.parser.shrink();
-        } else if answered > 0 {
-            self.input.drain(..answered);
+    /// Answers one request, reports it to the sampler, and delivers the push messages that it has caused.
+    fn answer(&mut self, turn: &mut Turn<'_>, Incoming { command, request, .. }: Incoming<'_>) -> Next {
+        if request.is_empty() {
+            return Next::GoOn;
         }
-    }
-
-    /// Makes room for what comes: at most twice of what is there, since a length may lie.
-    pub(crate) fn make_room(&mut self, at_least: usize) -> bool {
-        let (length, capacity) = (self.input.len(), self.input.capacity());
-        let wanted = at_least.min(length * 2 + READ_BYTES).max(length + READ_BYTES / 4);
-        // Short arguments announce little, and a long request of them is not to be moved at each read.
-        let wanted = if wanted <= capacity { capacity } else { wanted.max(length + length / 8) };
-        let bytes = wanted + self.parser.held_bytes();
-        if bytes > UNCHARGED_BYTES {
-            let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
-            if self.held.is_none() {
-                self.held = self.session.budget(&self.cache).try_reserve(0);
-            }
-            if !self.held.as_mut().is_some_and(|held| held.try_grow_to(bytes)) {
-                return false;
-            }
+        let is_sampled = self.sampler.picks();
+        // Reading the clock is a noticeable part of a short command.
+        let is_timed = is_sampled || self.sampler.is_asked() || command.is_some_and(may_take_long);
+        let (reply_begins, asked_at) = (self.out.len(), is_timed.then(Instant::now));
+        let next = self.session.answer(&self.cache, turn, command, &request, &mut self.out);
+        let outcome = Outcome::of(command, self.out.bytes.get(reply_begins..).unwrap_or_default());
+        self.sampler.count(outcome);
+        if is_timed || matches!(outcome, Outcome::Error(_)) {
+            let ended = Instant::now();
+            self.sampler.note(&Asked::of(command, &request, asked_at.unwrap_or(ended)), outcome, ended, is_sampled);
         }
-        self.input.reserve_exact(wanted - self.input.len());
-        true
+        if turn.engine.has_messages() {
+            // Messages for this client follow its reply directly.
+            let (own, others): (Vec<_>, Vec<_>) =
+                turn.engine.take_messages().into_iter().partition(|message| message.to == self.client.id);
+            self.cache.clients.deliver(others.into_iter(), &turn.tenant().budget);
+            if own.iter().any(PushMessage::is_overflow) {
+                return Next::Close;
+            }
+            own.into_iter()
+                .for_each(|message| self.out.bytes.extend_from_slice(&self.client.without_prefix(message).bytes));
+        }
+        next
     }
 }
 

@@ -13,11 +13,10 @@ mod transaction;
 
 use crate::cache::Cache;
 use crate::clients::Client;
-use crate::credentials::NO_AUTH;
+use crate::credentials::Identity;
 use crate::limits::{CONTROL_ARGUMENTS_MAX, CONTROL_BYTES_MAX};
 use crate::output::Output;
 use crate::prefix::KeysIn;
-use crate::services::Rules;
 use crate::tenants::{Tenant, Turn};
 use basics::{MemoryBudget, TenantName};
 use cache_engine::{Caller, CommandError, Ran};
@@ -27,7 +26,6 @@ use resp::{Command, Group, Protocol, Request, Trust};
 use service::Scope;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::Instant;
 use transaction::Transaction;
 
 /// What the connection does next.
@@ -45,11 +43,7 @@ pub(crate) struct Session {
     tenant: Arc<Tenant>,
     /// As the engine knows it.
     caller: Caller,
-    trust: Trust,
-    /// What a stranger hears.
-    no_entry: &'static str,
-    /// What its service may do, when there are rules for it.
-    rules: Option<Arc<Rules>>,
+    identity: Identity,
     transaction: Option<Transaction>,
     /// Keys that it watches for its next transaction.
     watched: usize,
@@ -66,20 +60,18 @@ impl Session {
         let tenant = cache.tenants.get(&TenantName::default_tenant());
         let caller =
             Caller { client: client.id, database: 0, protocol: Protocol::Two, is_tracking: false, may_wait: true };
-        let trust = if cache.auth.is_configured() { Trust::Stranger } else { Trust::Known };
+        let identity = Identity::new(&cache.auth);
         {
             let mut facts = client.facts();
             // Until it has logged in, no tenant can list or kill it.
-            facts.tenant = (trust == Trust::Known).then(|| Arc::clone(&tenant));
+            facts.tenant = (identity.trust == Trust::Known).then(|| Arc::clone(&tenant));
             facts.user = "default".to_owned();
         }
         let mut session = Session {
             client,
             tenant,
             caller,
-            trust,
-            no_entry: NO_AUTH,
-            rules: None,
+            identity,
             transaction: None,
             watched: 0,
             subscriptions: 0,
@@ -98,7 +90,7 @@ impl Session {
 
     /// The memory that its requests and replies are charged to.
     pub(crate) fn budget<'s>(&'s self, cache: &'s Cache) -> &'s MemoryBudget {
-        match self.trust {
+        match self.identity.trust {
             Trust::Known => &self.tenant.budget,
             Trust::Stranger => &cache.strangers_budget,
         }
@@ -133,15 +125,14 @@ impl Session {
         if !turn.engine.may_be_long(&self.caller, command, request.len()) {
             return request.len();
         }
-        let prefix = self.rules.as_ref().and_then(|rules| rules.prefix.as_ref());
-        match prefix.and_then(|prefix| prefix.put_on(Some(command), request)) {
+        match self.identity.put_prefix_on(Some(command), request) {
             Some(prefixed) => turn.engine.effort(&self.caller, command, &prefixed.request.borrow()),
             None => turn.engine.effort(&self.caller, command, request),
         }
     }
 
     pub(crate) fn trust(&self) -> Trust {
-        self.trust
+        self.identity.trust
     }
 
     pub(crate) fn protocol(&self) -> Protocol {
@@ -201,9 +192,6 @@ impl Session {
         if !command.takes(request.len()) {
             return Err(CommandError::Arity(command.name().into()).into());
         }
-        if self.trust == Trust::Stranger && !command.flags().is_for_strangers() {
-            return Err(Refusal::new(self.no_entry));
-        }
         if is_control(command) && (request.len() > CONTROL_ARGUMENTS_MAX || request.payload_bytes() > CONTROL_BYTES_MAX)
         {
             let name = command.name();
@@ -217,9 +205,7 @@ impl Session {
                 "ERR Can't execute '{name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
             )));
         }
-        if let Some(rules) = &self.rules {
-            rules.admit(Some(command), request, Instant::now()).map_err(Refusal::new)?;
-        }
+        self.identity.admit(Some(command), request).map_err(Refusal::new)?;
         Ok(command)
     }
 
@@ -234,15 +220,12 @@ impl Session {
         if self.transaction.is_some() && !transaction::runs_at_once(command) {
             return self.put_off(command, request, out);
         }
-        let prefix = self.rules.as_ref().and_then(|rules| rules.prefix.clone());
-        let Some((prefix, prefixed)) =
-            prefix.and_then(|prefix| prefix.put_on(Some(command), request).map(|prefixed| (prefix, prefixed)))
-        else {
+        let Some(prefixed) = self.identity.put_prefix_on(Some(command), request) else {
             return self.run_as_it_is(cache, turn, command, request, out);
         };
         let begun = out.len();
         let next = self.run_as_it_is(cache, turn, command, &prefixed.request.borrow(), out);
-        if prefixed.keys_in_reply != KeysIn::Nowhere {
+        if let Some(prefix) = self.identity.prefix().filter(|_| prefixed.keys_in_reply != KeysIn::Nowhere) {
             let reply = prefix.take_off(&prefixed.keys_in_reply, out.bytes.get(begun..).unwrap_or_default());
             out.bytes.truncate(begun);
             out.bytes.extend_from_slice(&reply);

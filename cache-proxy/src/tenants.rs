@@ -366,9 +366,9 @@ impl<'t> Turn<'t> {
 
     /// Brings to others what this turn has for them.
     pub(crate) fn deliver(&mut self) {
-        if self.engine.has_letters() {
-            let letters = self.engine.take_letters();
-            self.tenant.common.clients.deliver(letters.into_iter(), &self.tenant.budget);
+        if self.engine.has_messages() {
+            let messages = self.engine.take_messages();
+            self.tenant.common.clients.deliver(messages.into_iter(), &self.tenant.budget);
         }
     }
 }

@@ -2,15 +2,15 @@
 //!
 //! What was written may wait inside TLS: whoever has written all it has flushes.
 
-use crate::limits::{CLOSE_PATIENCE, HANDSHAKE_TIMEOUT};
+use crate::limits::{CLOSE_PATIENCE, HANDSHAKE_TIMEOUT, PEER_CHECK_INTERVAL};
 use service::tls::Tls;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, Interest, ReadBuf};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::{TlsConnector, TlsStream};
 
@@ -64,6 +64,21 @@ impl Wire {
 
     pub(crate) fn is_encrypted(&self) -> bool {
         matches!(self, Wire::Encrypted(_))
+    }
+
+    /// Returns once the peer has closed its side, but not before [`PEER_CHECK_INTERVAL`]. Reads nothing.
+    pub(crate) async fn closed_by_peer(&self) {
+        let socket = match self {
+            Wire::Clear(socket) => socket,
+            Wire::Encrypted(stream) => stream.get_ref().0,
+        };
+        loop {
+            // A socket with unread bytes is always ready, so it is polled.
+            sleep(PEER_CHECK_INTERVAL).await;
+            if !socket.ready(Interest::READABLE).await.is_ok_and(|ready| !ready.is_read_closed()) {
+                return;
+            }
+        }
     }
 
     /// Takes leave: without a word the other side would take the end of a TLS connection for an attack.

@@ -5,10 +5,10 @@ use crate::cache::Cache;
 use crate::clients::Client;
 use crate::connection::{Connection, End};
 use crate::error::CacheProxyError;
-use crate::lanes::Lanes;
 use crate::limits::{ARRIVALS_MAX, LOGIN_TIMEOUT, WORKERS_MAX};
 use crate::metrics::turn_seconds;
 use crate::relay::Relay;
+use crate::upstream::Multiplexer;
 use crate::wire::Wire;
 use service::metrics::Histogram;
 use service::tls::Tls;
@@ -71,10 +71,10 @@ async fn serve(mut arrivals: Receiver<Arrival>, cache: Arc<Cache>, registry: Reg
     // Ends with the clients: dropped, it takes the shared connections along.
     let mut shared = JoinSet::new();
     shared.spawn(watch_loop("cache", registry, Shutdown::new()));
-    let lanes = cache.backend.as_ref().map(|backend| {
-        let (lanes, births) = Lanes::new(&cache, Arc::clone(backend));
-        shared.spawn(Arc::clone(&lanes).run(births));
-        lanes
+    let multiplexer = cache.backend.as_ref().map(|backend| {
+        let (multiplexer, connections) = Multiplexer::new(Arc::clone(backend), cache.budget().clone());
+        shared.spawn(connections);
+        multiplexer
     });
     loop {
         let arrival = tokio::select! {
@@ -82,12 +82,12 @@ async fn serve(mut arrivals: Receiver<Arrival>, cache: Arc<Cache>, registry: Reg
             Some(_ended) = open.join_next(), if !open.is_empty() => continue,
         };
         let Some(arrival) = arrival else { break };
-        let (cache, lanes, seconds) = (Arc::clone(&cache), lanes.clone(), seconds.clone());
+        let (cache, multiplexer, seconds) = (Arc::clone(&cache), multiplexer.clone(), seconds.clone());
         open.spawn(async move {
             let client = Arc::clone(&arrival.client);
             // Whatever ends the connection, the engine and the list of clients forget it.
             let _end = End::of(&cache, &client);
-            let served = serve_client(arrival, Arc::clone(&cache), lanes, seconds);
+            let served = serve_client(arrival, Arc::clone(&cache), multiplexer, seconds);
             tokio::select! {
                 biased;
                 () = served => {}
@@ -101,12 +101,12 @@ async fn serve(mut arrivals: Receiver<Arrival>, cache: Arc<Cache>, registry: Reg
     while open.join_next().await.is_some() {}
 }
 
-async fn serve_client(arrival: Arrival, cache: Arc<Cache>, lanes: Option<Arc<Lanes>>, seconds: Histogram) {
+async fn serve_client(arrival: Arrival, cache: Arc<Cache>, multiplexer: Option<Arc<Multiplexer>>, seconds: Histogram) {
     let client = Arc::clone(&arrival.client);
     match adopt(arrival).await {
-        Ok(stream) => match lanes {
+        Ok(stream) => match multiplexer {
             None => Connection::new(stream, client, seconds).run(cache).await,
-            Some(lanes) => Relay::new(stream, client, cache, lanes, seconds).run().await,
+            Some(multiplexer) => Relay::new(stream, client, cache, multiplexer, seconds).run().await,
         },
         Err(error) => tracing::debug!(error = ?error, peer = %client.peer, "no connection to the cache came about"),
     }

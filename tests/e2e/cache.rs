@@ -11,6 +11,7 @@ mod neighbours;
 mod observed;
 mod prefix;
 mod process;
+mod relay;
 mod services;
 
 use process::CacheProcess;

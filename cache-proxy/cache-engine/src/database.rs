@@ -53,7 +53,7 @@ impl Entry {
             self.seen_s = world.now_s;
         }
         let above_first = u64::from(self.hits.saturating_sub(HITS_AT_FIRST));
-        if self.hits < u8::MAX && world.dice.next().is_multiple_of(above_first * 10 + 1) {
+        if self.hits < u8::MAX && world.rng.next().is_multiple_of(above_first * 10 + 1) {
             self.hits += 1;
         }
     }

@@ -16,7 +16,7 @@ use crate::database::{Database, DatabaseId};
 use crate::error::CommandError;
 use crate::limits::{DATABASES, SWEPT_KEYS};
 use crate::memory::{Share, SharedMemory};
-use crate::world::{Counts, Letter, Namespace, Waiter, World};
+use crate::world::{Counts, Namespace, PushMessage, Waiter, World};
 use basics::{ErrorClass, MemoryBudget, Timestamp};
 use resp::{Command, Cut, Protocol, Reply, Request};
 use std::time::Duration;
@@ -46,7 +46,7 @@ pub enum Ran {
     Done,
     /// It is answered with an error.
     Refused,
-    /// Its reply comes as a [`Letter`], unless the caller stops waiting after this time ([`Engine::stop_waiting`]).
+    /// Its reply comes as a [`PushMessage`], unless the caller stops waiting after this time ([`Engine::stop_waiting`]).
     Waits(Option<Duration>),
 }
 
@@ -172,9 +172,9 @@ impl Engine {
     }
 
     fn note_readings(&mut self, caller: &Caller, command: Command, request: &Request<'_>) {
-        let World { tracking, letters, hub, .. } = &mut self.world;
+        let World { tracking, outbox, hub, .. } = &mut self.world;
         for place in command.keys(request) {
-            tracking.note(caller.client, request.arg(place), hub, letters);
+            tracking.note(caller.client, request.arg(place), hub, outbox);
         }
     }
 
@@ -198,7 +198,7 @@ impl Engine {
 
     /// Answers clients that wait for what has come, and hands out what others are to hear. To be called after each command
     /// of a client, and after the last one of a transaction.
-    pub fn take_letters(&mut self) -> Vec<Letter> {
+    pub fn take_messages(&mut self) -> Vec<PushMessage> {
         while let Some((database, key)) = self.world.waiting.next_ready() {
             for client in self.world.waiting.queue(database, &key) {
                 if !self.database(database.0).is_some_and(|database| database.keys().contains(&key)) {
@@ -207,12 +207,12 @@ impl Engine {
                 self.serve_waiter(client);
             }
         }
-        self.world.letters.take()
+        self.world.outbox.take()
     }
 
-    /// Tells whether [`Engine::take_letters`] has anything to do.
-    pub fn has_letters(&self) -> bool {
-        !self.world.letters.is_empty() || self.world.waiting.is_any_ready()
+    /// Tells whether [`Engine::take_messages`] has anything to do.
+    pub fn has_messages(&self) -> bool {
+        !self.world.outbox.is_empty() || self.world.waiting.is_any_ready()
     }
 
     fn serve_waiter(&mut self, client: ClientId) {
@@ -230,11 +230,11 @@ impl Engine {
             Err(Stop::Refused(_)) => return,
         }
         self.world.waiting.end(client);
-        self.world.letters.reply(client, bytes);
+        self.world.outbox.reply(client, bytes);
     }
 
     /// Ends the wait of a client and writes what it hears when nothing came. `false` when it is not waiting: its reply is
-    /// among the letters.
+    /// among the messages.
     pub fn stop_waiting(&mut self, client: ClientId, reply: &mut Reply<'_>) -> bool {
         let Some(waiter) = self.world.waiting.end(client) else { return false };
         commands::nothing_came(waiter.command, reply);

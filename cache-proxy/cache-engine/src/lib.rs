@@ -6,7 +6,7 @@
 //!
 //! Always true:
 //! - keys take at most as much memory as was reserved for them (see [`Engine::run`]);
-//! - what others are to hear is collected as [`Letter`]s, in order, for whoever owns the connections;
+//! - what others are to hear is collected as [`PushMessage`]s, in order, for whoever owns the connections;
 //! - what a command takes while it runs, and its reply, are reserved before they are taken;
 //! - a command answers in the exact words of Redis, or says that the engine lacks it.
 //!
@@ -14,13 +14,13 @@
 
 mod commands;
 mod database;
-mod dice;
 mod dump;
 mod engine;
 mod error;
 mod glob;
 pub mod limits;
 mod memory;
+mod rng;
 mod saved;
 mod sorted_set;
 mod table;
@@ -35,4 +35,4 @@ pub use error::CommandError;
 pub use glob::{check_pattern, matches as matches_pattern};
 pub use memory::SharedMemory;
 pub use saved::{Saved, fuzz as fuzz_saved};
-pub use world::{Channel, Counts, Letter, Namespace, Subscriptions, TrackingSettings};
+pub use world::{Channel, Counts, Namespace, PushMessage, Subscriptions, TrackingSettings};

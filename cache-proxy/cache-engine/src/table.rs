@@ -7,7 +7,7 @@
 //! - an entry that is there from the beginning to the end of a scan is seen by it;
 //! - `payload_bytes` is the sum of what keys and values weigh.
 
-use crate::dice::Dice;
+use crate::rng::Rng;
 use crate::value::{Weigh, allocated};
 use hashbrown::HashTable;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -244,18 +244,18 @@ impl<V: Weigh> Table<V> {
     }
 
     /// The place of some entry.
-    pub(crate) fn random(&self, dice: &mut Dice) -> Option<u32> {
+    pub(crate) fn random(&self, rng: &mut Rng) -> Option<u32> {
         const GUESSES: usize = 32;
         if self.is_empty() {
             return None;
         }
         let places = self.slots.len();
-        let mut place = dice.below(places);
+        let mut place = rng.below(places);
         for _ in 0..GUESSES {
             if matches!(self.slots.get(place), Some(Slot::Used { .. })) {
                 return u32::try_from(place).ok();
             }
-            place = dice.below(places);
+            place = rng.below(places);
         }
         // Hardly any place is used: take the next one that is.
         let mut all = (place..places).chain(0..place);

@@ -10,10 +10,10 @@ mod watches;
 
 use crate::ClientId;
 use crate::database::{DatabaseId, Entry};
-use crate::dice::Dice;
 use crate::engine::{EngineSettings, NamespaceSettings};
 use crate::error::CommandError;
 use crate::limits::{BORROWED_BYTES_FREE, DISCARDED_BYTES_MIN, DISCARDED_ELEMENTS_MIN, REPLY_FRAME_BYTES};
+use crate::rng::Rng;
 use crate::table::Table;
 use crate::value::{Value, Weigh};
 use basics::{MemoryBudget, Reservation, Timestamp};
@@ -31,7 +31,7 @@ pub(crate) use watches::Watches;
 
 /// Something for a client that it did not ask for at this moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Letter {
+pub struct PushMessage {
     /// Whom it is for.
     pub to: ClientId,
     /// In the protocol of that client. A message to many is held once.
@@ -40,7 +40,7 @@ pub struct Letter {
     pub is_reply: bool,
 }
 
-impl Letter {
+impl PushMessage {
     /// Whether it stands for a message that did not fit into memory. Its client must be disconnected.
     pub fn is_overflow(&self) -> bool {
         self.bytes.is_empty()
@@ -61,7 +61,7 @@ pub(crate) enum Class {
 }
 
 impl Class {
-    fn letter(self) -> char {
+    fn flag(self) -> char {
         match self {
             Class::Generic => 'g',
             Class::Text => '$',
@@ -134,7 +134,7 @@ pub(crate) struct World {
     /// What the command at hand takes beside its reply, and what is reserved for that.
     borrowed: usize,
     loan: Option<Reservation>,
-    pub(crate) dice: Dice,
+    pub(crate) rng: Rng,
     pub(crate) counts: Counts,
     /// What the heaviest value has weighed since there were none.
     pub(crate) heaviest: usize,
@@ -148,7 +148,7 @@ pub(crate) struct World {
     pub(crate) touched: Vec<(DatabaseId, Box<[u8]>)>,
     /// How many changes there were.
     pub(crate) changes: u64,
-    pub(crate) letters: Outbox,
+    pub(crate) outbox: Outbox,
     pub(crate) hub: Hub,
     pub(crate) watches: Watches,
     pub(crate) tracking: Tracking,
@@ -176,7 +176,7 @@ impl World {
             memory_bytes_max: memory.bytes_max(),
             borrowed: 0,
             loan: None,
-            dice: Dice::new(*seed),
+            rng: Rng::new(*seed),
             counts: Counts::default(),
             heaviest: 0,
             longest_key: 0,
@@ -186,7 +186,7 @@ impl World {
             has_durable: namespaces.iter().any(|namespace| namespace.is_durable),
             touched: Vec::new(),
             changes: 0,
-            letters: Outbox::new(&in_flight),
+            outbox: Outbox::new(&in_flight),
             in_flight,
             hub: Hub::default(),
             watches: Watches::default(),
@@ -314,7 +314,7 @@ impl World {
         self.watches.spoil(database, key);
         self.waiting.note(database, key);
         self.leases.end(database, key);
-        self.tracking.invalidate(key, &self.hub, &mut self.letters);
+        self.tracking.invalidate(key, &self.hub, &mut self.outbox);
         if !self.notices.is_empty() {
             self.publish_event(database, key, class, event);
         }
@@ -322,18 +322,18 @@ impl World {
 
     fn publish_event(&mut self, database: DatabaseId, key: &[u8], class: Class, event: &'static str) {
         let asked = |sign: char| self.notices.contains(sign);
-        if !asked(class.letter()) && !asked('A') {
+        if !asked(class.flag()) && !asked('A') {
             return;
         }
         let (by_key, by_event) = (asked('K'), asked('E'));
         let number = database.0;
         if by_key {
             let channel = [format!("__keyspace@{number}__:").as_bytes(), key].concat();
-            self.hub.publish(&channel, event.as_bytes(), &mut self.letters);
+            self.hub.publish(&channel, event.as_bytes(), &mut self.outbox);
         }
         if by_event {
             let channel = format!("__keyevent@{number}__:{event}");
-            self.hub.publish(channel.as_bytes(), key, &mut self.letters);
+            self.hub.publish(channel.as_bytes(), key, &mut self.outbox);
         }
     }
 }

@@ -41,6 +41,9 @@ pub struct Reply<'a> {
 /// What stands around data at most: its mark, its length and two line ends.
 const FRAME_BYTES: usize = 32;
 
+/// From this length on, moving a buffer is charged to the memory budget, and is done as seldom as possible.
+const LONG_BUFFER_BYTES: usize = 1024 * 1024;
+
 impl<'a> Reply<'a> {
     /// Replies in this protocol, behind what is in the buffer.
     pub fn new(out: &'a mut Vec<u8>, protocol: Protocol) -> Reply<'a> {
@@ -50,7 +53,7 @@ impl<'a> Reply<'a> {
     /// The same, and what the buffer holds is charged to `memory` when it grows long.
     pub fn charged(out: &'a mut Vec<u8>, protocol: Protocol, memory: &'a mut Reservation) -> Reply<'a> {
         let held = usize::try_from(memory.bytes()).unwrap_or(usize::MAX);
-        let free = held.max(UNCHARGED_REPLY_BYTES);
+        let free = held.min(out.capacity()).max(UNCHARGED_REPLY_BYTES);
         Reply { out, protocol, most: usize::MAX, free, memory: Some(memory), cut: None }
     }
 
@@ -88,18 +91,23 @@ impl<'a> Reply<'a> {
             return true;
         };
         let wanted = wanted.saturating_add(FRAME_BYTES);
-        // As much again as there is, so that a long reply is not moved for each of its parts.
+        let is_moving = wanted > self.out.capacity();
+        // Reserving ahead saves calls. A long buffer needs as much anyway, because it exists twice while it moves.
         let ahead = wanted.max(length.saturating_mul(2));
-        let bytes = |size: usize| u64::try_from(size).unwrap_or(u64::MAX);
-        self.free = if memory.try_grow_to(bytes(ahead)) {
+        let needed = if is_moving && length >= LONG_BUFFER_BYTES { ahead } else { wanted };
+        let reserved = if memory.try_grow_to(ahead as u64) {
             ahead
-        } else if memory.try_grow_to(bytes(wanted)) || self.most == usize::MAX {
+        } else if memory.try_grow_to(needed as u64) || self.most == usize::MAX {
             wanted
         } else {
-            self.cut = self.cut.or(Some(Cut::NoMemory));
+            self.cut = Some(Cut::NoMemory);
             return false;
         };
-        self.out.reserve_exact(self.free - length);
+        if is_moving {
+            let capacity = if wanted < LONG_BUFFER_BYTES { reserved } else { long_capacity(length, wanted, memory) };
+            self.out.reserve_exact(capacity.min(self.most).max(wanted) - length);
+        }
+        self.free = reserved.min(self.out.capacity());
         true
     }
 
@@ -248,6 +256,15 @@ impl<'a> Reply<'a> {
         push_integer(self.out, i64::try_from(count).unwrap_or(i64::MAX));
         self.out.extend_from_slice(b"\r\n");
     }
+}
+
+/// Chooses the next capacity of a long buffer. Pages that are never written take no memory, whereas each move leaves a used block
+/// with the allocator. If the budget could not pay for another move, this one makes room for all that the budget allows.
+fn long_capacity(length: usize, wanted: usize, memory: &mut Reservation) -> usize {
+    let reserved = memory.bytes();
+    let can_move_again = memory.grow_if_free_to(length.saturating_mul(8) as u64);
+    memory.shrink_to(reserved);
+    length.saturating_mul(if can_move_again { 4 } else { 8 }).max(wanted.saturating_add(wanted / 8))
 }
 
 /// Adds a number in decimal digits. (The formatting of the standard library takes several times as long, once a reply.)

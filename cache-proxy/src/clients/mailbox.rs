@@ -5,7 +5,7 @@
 
 use crate::limits::{MAIL_BYTES_MAX, UNCHARGED_BYTES};
 use basics::{MemoryBudget, Reservation};
-use cache_engine::Letter;
+use cache_engine::PushMessage;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
@@ -52,21 +52,21 @@ impl Mailbox {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds a letter. When the client has not read too many, or there is no memory for them, its connection ends.
-    pub(crate) fn put(&self, letter: &Letter, budget: &MemoryBudget) {
+    /// Adds a message. When the client has not read too many, or there is no memory for them, its connection ends.
+    pub(crate) fn put(&self, message: &PushMessage, budget: &MemoryBudget) {
         let mut inner = self.lock();
         if inner.is_closed {
             return;
         }
-        let bytes = inner.bytes.len() + letter.bytes.len();
+        let bytes = inner.bytes.len() + message.bytes.len();
         // A reply holds an element that has left its list, however long that is.
-        if letter.is_overflow() || (bytes > MAIL_BYTES_MAX && !letter.is_reply) || !inner.has_room(bytes, budget) {
+        if message.is_overflow() || (bytes > MAIL_BYTES_MAX && !message.is_reply) || !inner.has_room(bytes, budget) {
             inner.is_closed = true;
             inner.bytes = Vec::new();
             inner.held = None;
         } else {
-            inner.bytes.extend_from_slice(&letter.bytes);
-            inner.has_reply |= letter.is_reply;
+            inner.bytes.extend_from_slice(&message.bytes);
+            inner.has_reply |= message.is_reply;
         }
         wake(inner);
     }

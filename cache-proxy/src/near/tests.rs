@@ -1,15 +1,16 @@
 use super::*;
+use crate::relay::Expected;
 use std::task::{Context, Poll, Waker};
 
-struct Reader(Arc<Book>, Instant);
+struct Reader(Arc<ReplyQueue>, Instant);
 
 impl Reader {
     fn new(now: Instant) -> Reader {
-        Reader(Arc::new(Book::new(MemoryBudget::new(1 << 20), None)), now)
+        Reader(Arc::new(ReplyQueue::new(MemoryBudget::new(1 << 20), None)), now)
     }
 
     fn waiter(&self) -> Waiter {
-        Waiter { book: Arc::clone(&self.0), number: self.0.expect(self.1, None, None, None), protocol: Protocol::Three }
+        Waiter { replies: Arc::clone(&self.0), number: self.0.expect(Expected::at(self.1)), protocol: Protocol::Three }
     }
 
     fn told(&self) -> String {

@@ -6,7 +6,7 @@ use crate::cache::Cache;
 use crate::clients::Client;
 use crate::output::Output;
 use crate::tenants::Turn;
-use cache_engine::{ClientId, Letter, TrackingSettings};
+use cache_engine::{ClientId, PushMessage, TrackingSettings};
 use resp::{Protocol, Reply, Request, parse_integer, parse_unsigned};
 use std::sync::Arc;
 
@@ -335,8 +335,8 @@ impl Session {
                 bytes.clear();
                 Reply::new(&mut bytes, protocol_of(&client)).error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
             }
-            let letter = Letter { to: client.id, bytes: bytes.into(), is_reply: true };
-            cache.clients.deliver(std::iter::once(letter), &self.tenant.budget);
+            let message = PushMessage { to: client.id, bytes: bytes.into(), is_reply: true };
+            cache.clients.deliver(std::iter::once(message), &self.tenant.budget);
         }
         reply.flag(is_waiting);
         Ok(())

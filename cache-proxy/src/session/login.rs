@@ -4,7 +4,7 @@
 
 use super::{Next, Session};
 use crate::cache::Cache;
-use crate::credentials::{NO_AUTH, WRONG_PASSWORD, by_certificate, identify, let_in, punish};
+use crate::credentials::{NO_AUTH, WRONG_PASSWORD, by_certificate, identify, punish};
 use crate::output::Output;
 use crate::tenants::Turn;
 use basics::TenantName;
@@ -141,16 +141,15 @@ impl Session {
                 let name = caller.name.to_string();
                 self.enter(cache, caller, name)
             });
-            self.no_entry = entered.err().unwrap_or(NO_AUTH);
+            self.identity.no_entry = entered.err().unwrap_or(NO_AUTH);
         }
     }
 
     fn enter(&mut self, cache: &Cache, caller: Caller, user: String) -> Result<(), &'static str> {
         let tenant = caller.tenant.clone();
-        self.rules = let_in(cache, &self.client, caller)?;
+        self.identity.enter(cache, &self.client, caller)?;
         self.become_tenant(cache, &tenant);
         self.client.note_tenant(&tenant);
-        self.trust = Trust::Known;
         self.client.facts().tenant = Some(Arc::clone(&self.tenant));
         self.client.facts().user = user;
         Ok(())
@@ -176,8 +175,8 @@ impl Session {
         self.mute = Default::default();
         self.set_protocol(Protocol::Two).await;
         if cache.auth.is_configured() {
-            self.trust = Trust::Stranger;
-            self.rules = None;
+            self.identity.trust = Trust::Stranger;
+            self.identity.rules = None;
             self.client.facts().tenant = None;
         }
         self.caller.database = 0;
@@ -233,8 +232,8 @@ impl Session {
                 return Err(format!("ERR Syntax error in HELLO option '{}'", String::from_utf8_lossy(word)));
             }
         }
-        if self.trust == Trust::Stranger {
-            let refusal = if self.no_entry == NO_AUTH { HELLO_FIRST } else { self.no_entry };
+        if self.identity.trust == Trust::Stranger {
+            let refusal = if self.identity.no_entry == NO_AUTH { HELLO_FIRST } else { self.identity.no_entry };
             return Err(refusal.to_owned());
         }
         if let Some(name) = name {

@@ -2,20 +2,24 @@
 
 use super::{Next, Session};
 use crate::cache::Cache;
-use crate::limits::{TRANSACTION_BYTES_MAX, UNCHARGED_BYTES};
+use crate::charge::Charge;
+use crate::limits::TRANSACTION_BYTES_MAX;
 use crate::output::Output;
 use crate::tenants::Turn;
-use basics::{MemoryBudget, Reservation};
 use cache_engine::{Caller, LONG_EFFORT};
-use resp::{Command, Group, OwnedRequest, Request};
+use resp::{Command, Group, OwnedRequest, Request, Span};
+
+const NO_MEMORY_FOR_REPLIES: &str =
+    "OOM the transaction was carried out, but its replies do not fit into memory (memory.budget)";
+const CLIENT_LEFT: &str = "UNAVAILABLE the writes of the transaction were carried out, but not all of its reads, because the \
+                           client had closed its side of the connection";
 
 /// Commands that wait for `EXEC`.
 #[derive(Debug, Default)]
 pub(super) struct Transaction {
     queue: Vec<(Command, OwnedRequest)>,
     bytes: usize,
-    /// Their memory, when it is much.
-    held: Option<Reservation>,
+    charge: Charge,
     /// A command was refused, so the transaction will be.
     pub(super) is_spoiled: bool,
 }
@@ -37,20 +41,6 @@ fn spoils_estimates(command: Command) -> bool {
 // These multiply the lengths of what earlier commands have written.
 || matches!(command, Lcs | Sort | SortRo | Command::Keys)
 || ["store", "scan", "randmember", "randfield"].iter().any(|end| command.name().ends_with(end))
-}
-
-impl Transaction {
-    /// Charges what the commands take.
-    fn has_room(&mut self, budget: &MemoryBudget) -> bool {
-        if self.bytes <= UNCHARGED_BYTES {
-            return true;
-        }
-        if self.held.is_none() {
-            self.held = budget.try_reserve(0);
-        }
-        let bytes = u64::try_from(self.bytes).unwrap_or(u64::MAX);
-        self.held.as_mut().is_some_and(|held| held.try_grow_to(bytes))
-    }
 }
 
 impl Session {
@@ -81,20 +71,20 @@ impl Session {
             reply.error("ERR Command not allowed inside a transaction");
             return Next::GoOn;
         }
-        let request = request.to_owned();
-        transaction.bytes += request.held_bytes() + size_of::<(Command, OwnedRequest)>() * 2;
+        transaction.bytes +=
+            request.payload_bytes() + request.len() * size_of::<Span>() + size_of::<(Command, OwnedRequest)>() * 2;
         if transaction.bytes > TRANSACTION_BYTES_MAX {
             transaction.is_spoiled = true;
             transaction.queue = Vec::new();
             reply.error("ERR the commands of a transaction may take 64 MiB together");
             return Next::GoOn;
         }
-        if !transaction.has_room(&self.tenant.budget) {
+        if !transaction.charge.grow_to(transaction.bytes, &self.tenant.budget) {
             *transaction = Transaction { is_spoiled: true, ..Transaction::default() };
             reply.error("OOM the commands of this transaction do not fit into the memory that is left (memory.budget)");
             return Next::GoOn;
         }
-        transaction.queue.push((command, request));
+        transaction.queue.push((command, request.to_owned()));
         reply.simple("QUEUED");
         Next::GoOn
     }
@@ -170,20 +160,26 @@ impl Session {
         let begun = reply.position();
         reply.array(transaction.queue.len());
         self.caller = Caller { may_wait: false, ..self.caller };
-        let (mut next, mut is_dropped) = (Next::GoOn, false);
+        let (mut next, mut refusal) = (Next::GoOn, None);
         for (command, request) in &transaction.queue {
+            if command.flags().reads() && self.client.has_left() {
+                refusal = refusal.or(Some(CLIENT_LEFT));
+            }
+            // Every change is made, whatever becomes of the replies. A read has no other effect than its reply.
+            if refusal.is_some() && command.flags().reads() {
+                continue;
+            }
             if self.run(cache, turn, *command, &request.borrow(), out) == Next::Close {
                 next = Next::Close;
             }
-            // All commands run, whatever becomes of their replies.
-            is_dropped = is_dropped || !out.charge();
-            if is_dropped {
+            if refusal.is_some() || !out.charge() {
+                refusal = refusal.or(Some(NO_MEMORY_FOR_REPLIES));
                 out.bytes.truncate(begun);
             }
         }
-        if is_dropped {
-            let text = "OOM the transaction was carried out, but its replies do not fit into memory (memory.budget)";
-            out.reply(self.caller.protocol).error(text);
+        if let Some(refusal) = refusal {
+            out.bytes.truncate(begun);
+            out.reply(self.caller.protocol).error(refusal);
         }
         self.caller = Caller { may_wait: true, ..self.caller };
         next

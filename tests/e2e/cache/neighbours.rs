@@ -44,6 +44,25 @@ fn long_commands_of_one_tenant_hold_up_neither_other_tenants_nor_requests_over_h
     assert!(large.ends_silent(), "the transaction has ended before the others were answered");
 }
 
+/// The reads would take minutes, and hold up every client of the tenant.
+#[test]
+fn a_transaction_whose_client_has_left_makes_its_changes_and_skips_its_reads() {
+    let cache = CacheProcess::start("");
+    let mut leaver = cache.open();
+    assert_eq!(leaver.say_words("sadd set", (0..50_000).map(|number| number.to_string())), "50000");
+    assert_eq!([leaver.say("multi"), leaver.say("set first 1")], ["OK", "QUEUED"]);
+    for _ in 0..20 {
+        leaver.send(&["sintercard 2 set set"; 1_000].join("\r\n"));
+        assert!((0..1_000).all(|_| leaver.hear() == "QUEUED"));
+    }
+    assert_eq!(leaver.say("set last 2"), "QUEUED");
+    leaver.send("exec");
+    let reply = leaver.hear_all();
+    assert!(reply.starts_with("-UNAVAILABLE the writes of the transaction were carried out"), "{reply}");
+    assert_eq!(cache.talk(&["get first", "get last"]), ["1", "2"]);
+    cache.stop();
+}
+
 #[test]
 fn a_pattern_that_would_be_tried_for_minutes_is_refused() {
     let cache = CacheProcess::start("");

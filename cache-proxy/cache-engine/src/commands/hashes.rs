@@ -166,9 +166,10 @@ pub(super) fn hrandfield(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     if wanted.is_some_and(|count| count < -i64::try_from(ELEMENTS_MAX / 2).unwrap_or(0)) {
         return Err(CommandError::other("ERR value is out of range").into());
     }
+    super::sets::borrow_for_picks(call, wanted, size_of::<u32>())?;
     let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
     let Some(wanted) = wanted else {
-        let place = hash.and_then(|hash| hash.random(&mut call.world.dice));
+        let place = hash.and_then(|hash| hash.random(&mut call.world.rng));
         let entry = place.and_then(|place| hash.and_then(|hash| hash.at(place)));
         call.reply.bulk_or_null(entry.map(|(field, _)| field));
         return Ok(());
@@ -177,7 +178,7 @@ pub(super) fn hrandfield(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         call.reply.array(0);
         return Ok(());
     };
-    let places = super::sets::some_places(hash, wanted, &mut call.world.dice);
+    let places = super::sets::some_places(hash, wanted, &mut call.world.rng);
     let is_in_pairs = with_values && call.reply.protocol() == Protocol::Three;
     call.reply.array(if with_values && !is_in_pairs { places.len() * 2 } else { places.len() });
     for (field, value) in places.into_iter().filter_map(|place| hash.at(place)) {

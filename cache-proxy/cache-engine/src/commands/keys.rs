@@ -58,7 +58,7 @@ pub(super) fn keys(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn randomkey(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     loop {
-        let place = call.db.keys().random(&mut call.world.dice);
+        let place = call.db.keys().random(&mut call.world.rng);
         let Some((key, _)) = place.and_then(|place| call.db.keys().at(place)) else {
             call.reply.null();
             return Ok(());

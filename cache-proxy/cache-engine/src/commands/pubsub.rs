@@ -8,14 +8,14 @@ use resp::limits::REPEATED_BYTES_MAX;
 
 pub(super) fn publish(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (name, text) = (call.arg(1), call.arg(2));
-    let sent = call.world.hub.publish(name, text, &mut call.world.letters);
+    let sent = call.world.hub.publish(name, text, &mut call.world.outbox);
     call.reply.count(sent);
     Ok(())
 }
 
 pub(super) fn spublish(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (name, text) = (call.arg(1), call.arg(2));
-    let sent = call.world.hub.publish_shard(name, text, &mut call.world.letters);
+    let sent = call.world.hub.publish_shard(name, text, &mut call.world.outbox);
     call.reply.count(sent);
     Ok(())
 }

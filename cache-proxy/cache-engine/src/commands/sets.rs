@@ -2,9 +2,9 @@
 
 use super::{Call, Stop, ranges};
 use crate::database::Missing;
-use crate::dice::Dice;
 use crate::error::CommandError;
 use crate::limits::ELEMENTS_MAX;
+use crate::rng::Rng;
 use crate::table::Table;
 use crate::value::{Set, Weigh};
 use crate::world::Class;
@@ -98,7 +98,7 @@ pub(super) fn spop(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let popped = call.db.edit::<Set, _>(call.world, key, Missing::Leave, |set, world| {
         let mut popped = Vec::new();
         while popped.len() < count.unwrap_or(1) {
-            let Some((member, ())) = set.random(&mut world.dice).and_then(|place| set.remove_at(place)) else { break };
+            let Some((member, ())) = set.random(&mut world.rng).and_then(|place| set.remove_at(place)) else { break };
             popped.push(member);
             set.pack();
         }
@@ -134,32 +134,44 @@ pub(super) fn srandmember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     if wanted.is_some_and(|count| count < -i64::try_from(ELEMENTS_MAX).unwrap_or(0)) {
         return Err(CommandError::other("ERR value is out of range").into());
     }
+    borrow_for_picks(call, wanted, size_of::<u32>())?;
     let set = call.db.read::<Set>(call.world, call.request.arg(1))?;
     let Some(wanted) = wanted else {
-        let place = set.and_then(|set| set.random(&mut call.world.dice));
+        let place = set.and_then(|set| set.random(&mut call.world.rng));
         let entry = place.and_then(|place| set.and_then(|set| set.at(place)));
         call.reply.bulk_or_null(entry.map(|(member, ())| member));
         return Ok(());
     };
-    let places = set.map(|set| some_places(set, wanted, &mut call.world.dice)).unwrap_or_default();
+    let places = set.map(|set| some_places(set, wanted, &mut call.world.rng)).unwrap_or_default();
     call.reply.array(places.len());
     let members = places.into_iter().filter_map(|place| set.and_then(|set| set.at(place)));
     members.for_each(|(member, ())| call.reply.bulk(member));
     Ok(())
 }
 
+/// Reserves `bytes` for each random element that is wanted with repetitions. The value does not bound their number.
+pub(super) fn borrow_for_picks(
+    call: &mut Call<'_, '_, '_>,
+    wanted: Option<i64>,
+    bytes: usize,
+) -> Result<(), CommandError> {
+    let count = wanted.filter(|wanted| *wanted < 0).and_then(|wanted| usize::try_from(wanted.unsigned_abs()).ok());
+    // A growing list takes up to twice its length.
+    call.world.borrow_memory(count.unwrap_or(0).saturating_mul(bytes * 2))
+}
+
 /// Places of random entries: `wanted` different ones, or below zero as many as it says, with repetitions.
-pub(super) fn some_places<V: Weigh>(table: &Table<V>, wanted: i64, dice: &mut Dice) -> Vec<u32> {
+pub(super) fn some_places<V: Weigh>(table: &Table<V>, wanted: i64, rng: &mut Rng) -> Vec<u32> {
     let count = usize::try_from(wanted.unsigned_abs()).unwrap_or(usize::MAX);
     if wanted < 0 {
-        return (0..count).map_while(|_| table.random(dice)).collect();
+        return (0..count).map_while(|_| table.random(rng)).collect();
     }
     let used = |place: &u32| table.at(*place).is_some();
     let mut places: Vec<u32> = (0..u32::try_from(table.places()).unwrap_or(u32::MAX)).filter(used).collect();
     if count < places.len() {
         // The first `count` of a shuffle.
         for place in 0..count {
-            let other = place + dice.below(places.len() - place);
+            let other = place + rng.below(places.len() - place);
             places.swap(place, other);
         }
         places.truncate(count);

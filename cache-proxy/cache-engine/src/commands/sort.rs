@@ -83,7 +83,11 @@ pub(super) fn sort(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
             call.reply.array(answer.len());
             answer.iter().for_each(|value| call.reply.bulk_or_null(value.as_deref()));
         }
-        Some(target) => store(call, target, &answer),
+        Some(target) => {
+            let bytes = answer.iter().map(|value| value.as_ref().map_or(0, Vec::len) + size_of::<Box<[u8]>>() * 2);
+            call.world.borrow_memory(bytes.sum())?;
+            store(call, target, &answer);
+        }
     }
     Ok(())
 }
@@ -98,7 +102,9 @@ fn answers(
         return Ok(elements.into_iter().map(Some).collect());
     }
     let mut left = call.world.reply_bytes_max();
-    let mut answers = Vec::new();
+    let count = elements.len().saturating_mul(query.get.len());
+    call.world.borrow_memory(count.saturating_mul(size_of::<Option<Vec<u8>>>()))?;
+    let mut answers = Vec::with_capacity(count);
     for element in &elements {
         for pattern in &query.get {
             let found = look_up(call, pattern, element);
@@ -112,7 +118,8 @@ fn answers(
 /// What is left of the memory that a command may take while it runs. Many elements may name the same long text.
 fn less(call: &mut Call<'_, '_, '_>, left: usize, text: Option<&[u8]>) -> Result<usize, CommandError> {
     let length = text.map_or(0, <[u8]>::len);
-    call.world.borrow_memory(length + size_of::<Option<Vec<u8>>>())?;
+    // The allocator rounds small blocks up.
+    call.world.borrow_memory(length.next_multiple_of(16))?;
     left.checked_sub(length).ok_or(CommandError::ReplyTooLong)
 }
 
@@ -122,6 +129,8 @@ fn in_order(
     elements: Vec<Vec<u8>>,
 ) -> Result<Vec<Vec<u8>>, CommandError> {
     let mut left = call.world.reply_bytes_max();
+    // The stable sort takes as much again at most.
+    call.world.borrow_memory(elements.len() * 2 * size_of::<(Weight, Vec<u8>)>())?;
     let mut weighted = Vec::with_capacity(elements.len());
     for element in elements {
         let text = match query.by {

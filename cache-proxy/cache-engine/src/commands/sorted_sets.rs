@@ -191,9 +191,10 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     if wanted.is_some_and(|count| count < -i64::try_from(ELEMENTS_MAX / 2).unwrap_or(0)) {
         return Err(CommandError::other("ERR value is out of range").into());
     }
+    super::sets::borrow_for_picks(call, wanted, size_of::<(u32, &[u8], f64)>())?;
     let set = call.db.read::<SortedSet>(call.world, call.request.arg(1))?.map(SortedSet::members);
     let Some(wanted) = wanted else {
-        let place = set.and_then(|set| set.random(&mut call.world.dice));
+        let place = set.and_then(|set| set.random(&mut call.world.rng));
         let entry = place.and_then(|place| set.and_then(|set| set.at(place)));
         call.reply.bulk_or_null(entry.map(|(member, _)| member));
         return Ok(());
@@ -202,7 +203,7 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         call.reply.array(0);
         return Ok(());
     };
-    let places = super::sets::some_places(set, wanted, &mut call.world.dice);
+    let places = super::sets::some_places(set, wanted, &mut call.world.rng);
     let members: Vec<(&[u8], f64)> =
         places.into_iter().filter_map(|place| set.at(place)).map(|(member, score)| (member, *score)).collect();
     write_members(call.reply, &members, with_scores);

@@ -54,7 +54,7 @@ impl Engine {
     /// Forgets which keys have changed: they are being read back from the log.
     pub fn end_restore(&mut self) {
         self.world.touched.clear();
-        self.world.letters.take();
+        self.world.outbox.take();
         self.settle();
     }
 

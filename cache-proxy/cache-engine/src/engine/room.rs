@@ -168,7 +168,7 @@ impl Engine {
             return None;
         }
         // A database is chosen as often as it has keys.
-        let mut choice = self.world.dice.below(total);
+        let mut choice = self.world.rng.below(total);
         let database = self.databases.iter().find(|database| {
             let count = database.keys().len();
             let is_it = choice < count;
@@ -177,7 +177,7 @@ impl Engine {
         })?;
         let mut least: Option<((u8, u32), u32)> = None;
         for _ in 0..EVICTION_SAMPLES {
-            let Some(place) = database.keys().random(&mut self.world.dice) else { continue };
+            let Some(place) = database.keys().random(&mut self.world.rng) else { continue };
             let Some((key, entry)) = database.keys().at(place) else { continue };
             if going(&self.world, database.id, key, entry) != wanted {
                 continue;

@@ -187,8 +187,8 @@ fn a_waiting_client_gets_what_another_one_brings_in_the_order_they_came() {
     assert_eq!(table.say(1, "blpop q 0"), "waits");
     assert_eq!(table.say(2, "brpop other q 1.5"), "waits");
     assert_eq!(table.say(3, "rpush q a b"), ":2");
-    let letters = table.engine.take_letters();
-    let told: Vec<_> = letters.iter().map(|letter| (letter.to, String::from_utf8_lossy(&letter.bytes))).collect();
+    let messages = table.engine.take_messages();
+    let told: Vec<_> = messages.iter().map(|message| (message.to, String::from_utf8_lossy(&message.bytes))).collect();
     assert_eq!(told, [(1, "*2\r\n$1\r\nq\r\n$1\r\na\r\n".into()), (2, "*2\r\n$1\r\nq\r\n$1\r\nb\r\n".into())]);
     assert_eq!(table.say(3, "exists q"), ":0");
     assert!(!table.engine.stop_waiting(1, &mut Reply::new(&mut Vec::new(), Protocol::Two)));
@@ -341,15 +341,15 @@ fn news_of_changed_keys_never_pass_for_the_reply_of_another_client() {
     let redirect = Some((2, Protocol::Two));
     table.engine.begin_tracking(&reader, TrackingSettings { redirect, is_broadcast: true, ..Default::default() });
     table.say(3, "set a 1");
-    assert_eq!(table.engine.take_letters(), [], "the other client waits for replies, and this is none");
+    assert_eq!(table.engine.take_messages(), [], "the other client waits for replies, and this is none");
     table.say(2, "subscribe __redis__:invalidate");
     table.say(3, "set a 2");
-    let told = |letters: Vec<Letter>| String::from_utf8(letters[0].bytes.to_vec()).unwrap();
-    assert!(told(table.engine.take_letters()).starts_with("*3\r\n$7\r\nmessage"));
+    let told = |messages: Vec<PushMessage>| String::from_utf8(messages[0].bytes.to_vec()).unwrap();
+    assert!(told(table.engine.take_messages()).starts_with("*3\r\n$7\r\nmessage"));
     table.engine.set_protocol(2, Protocol::Three);
     table.say(3, "set a 3");
     assert!(
-        told(table.engine.take_letters()).starts_with(">2\r\n$10\r\ninvalidate"),
+        told(table.engine.take_messages()).starts_with(">2\r\n$10\r\ninvalidate"),
         "in the protocol it speaks by now"
     );
 }
@@ -359,9 +359,9 @@ fn a_message_to_many_is_held_once() {
     let mut table = Table::new(1 << 30);
     (1..=1000).for_each(|client| assert!(table.say(client, "subscribe news").starts_with("*3")));
     assert_eq!(table.say(2000, &format!("publish news {}", "x".repeat(1 << 20))), ":1000");
-    let letters = table.engine.take_letters();
-    assert_eq!(letters.len(), 1000);
-    assert!(letters.iter().all(|letter| std::sync::Arc::ptr_eq(&letter.bytes, &letters[0].bytes)));
+    let messages = table.engine.take_messages();
+    assert_eq!(messages.len(), 1000);
+    assert!(messages.iter().all(|message| std::sync::Arc::ptr_eq(&message.bytes, &messages[0].bytes)));
 }
 
 #[test]

@@ -59,7 +59,7 @@ impl Engine {
             (self.world.heaviest, self.world.longest_key) = (0, 0);
         }
         self.world.changes += 1;
-        self.world.tracking.invalidate_all(&self.world.hub, &mut self.world.letters);
+        self.world.tracking.invalidate_all(&self.world.hub, &mut self.world.outbox);
     }
 
     fn swap(&mut self, first: usize, second: usize) {
@@ -90,7 +90,7 @@ impl Engine {
             }
         }
         // Keys are told without their database, so what clients keep of both may be wrong.
-        self.world.tracking.invalidate_all(&self.world.hub, &mut self.world.letters);
+        self.world.tracking.invalidate_all(&self.world.hub, &mut self.world.outbox);
     }
 
     fn move_key(&mut self, caller: &Caller, request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), Stop> {

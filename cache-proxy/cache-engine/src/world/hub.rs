@@ -142,28 +142,28 @@ impl Hub {
     }
 
     /// Sends a message to all who listen, and says how many they are.
-    pub(crate) fn publish(&self, name: &[u8], text: &[u8], letters: &mut Outbox) -> usize {
+    pub(crate) fn publish(&self, name: &[u8], text: &[u8], outbox: &mut Outbox) -> usize {
         if self.listeners.is_empty() {
             return 0;
         }
-        let mut sent = self.publish_to(Channel::Plain, "message", name, text, letters);
+        let mut sent = self.publish_to(Channel::Plain, "message", name, text, outbox);
         let patterns = self.listeners.range((Channel::Pattern, Box::default())..);
         let patterns = patterns.take_while(|((way, _), _)| *way == Channel::Pattern);
         for ((_, pattern), listeners) in patterns.filter(|((_, pattern), _)| glob::matches(pattern, name)) {
-            send(listeners, &[b"pmessage", pattern, name, text], letters);
+            send(listeners, &[b"pmessage", pattern, name, text], outbox);
             sent += listeners.len();
         }
         sent
     }
 
     /// Sends a message to the listeners of `SSUBSCRIBE`.
-    pub(crate) fn publish_shard(&self, name: &[u8], text: &[u8], letters: &mut Outbox) -> usize {
-        self.publish_to(Channel::Shard, "smessage", name, text, letters)
+    pub(crate) fn publish_shard(&self, name: &[u8], text: &[u8], outbox: &mut Outbox) -> usize {
+        self.publish_to(Channel::Shard, "smessage", name, text, outbox)
     }
 
-    fn publish_to(&self, channel: Channel, word: &str, name: &[u8], text: &[u8], letters: &mut Outbox) -> usize {
+    fn publish_to(&self, channel: Channel, word: &str, name: &[u8], text: &[u8], outbox: &mut Outbox) -> usize {
         let Some(listeners) = self.listeners.get(&(channel, name.into())) else { return 0 };
-        send(listeners, &[word.as_bytes(), name, text], letters);
+        send(listeners, &[word.as_bytes(), name, text], outbox);
         listeners.len()
     }
 
@@ -179,10 +179,10 @@ impl Hub {
 }
 
 /// Sends a message to many. It is written once for each protocol, however many they are.
-fn send(listeners: &[(ClientId, Protocol)], parts: &[&[u8]], letters: &mut Outbox) {
+fn send(listeners: &[(ClientId, Protocol)], parts: &[&[u8]], outbox: &mut Outbox) {
     for protocol in [Protocol::Two, Protocol::Three] {
         let receivers = listeners.iter().filter(|(_, own)| *own == protocol).map(|(to, _)| *to);
-        letters.send(receivers, protocol, parts.iter().map(|part| part.len()).sum(), |reply| {
+        outbox.send(receivers, protocol, parts.iter().map(|part| part.len()).sum(), |reply| {
             reply.push(parts.len());
             parts.iter().for_each(|part| reply.bulk(part));
         });

@@ -5,7 +5,7 @@
 //! Always true: a message is reserved before it is written. Its receivers are disconnected when it does not fit, like
 //! subscribers that read too slowly.
 
-use super::Letter;
+use super::PushMessage;
 use crate::ClientId;
 use crate::limits::BORROWED_BYTES_FREE;
 use basics::{MemoryBudget, Reservation};
@@ -18,7 +18,7 @@ const FRAME_BYTES: usize = 96;
 
 #[derive(Debug)]
 pub(crate) struct Outbox {
-    letters: Vec<Letter>,
+    messages: Vec<PushMessage>,
     bytes: usize,
     memory: Reservation,
     /// Clients that have missed a message.
@@ -28,11 +28,11 @@ pub(crate) struct Outbox {
 impl Outbox {
     pub(crate) fn new(budget: &MemoryBudget) -> Outbox {
         let memory = budget.try_reserve(0).expect("an empty reservation always succeeds");
-        Outbox { letters: Vec::new(), bytes: 0, memory, overflowed: HashSet::new() }
+        Outbox { messages: Vec::new(), bytes: 0, memory, overflowed: HashSet::new() }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.letters.is_empty()
+        self.messages.is_empty()
     }
 
     /// Writes one message for all receivers. `text_bytes` is the length of the texts in it.
@@ -47,28 +47,28 @@ impl Outbox {
         if count == 0 {
             return;
         }
-        let wanted = self.bytes + text_bytes + FRAME_BYTES + count * size_of::<Letter>();
+        let wanted = self.bytes + text_bytes + FRAME_BYTES + count * size_of::<PushMessage>();
         if wanted > BORROWED_BYTES_FREE && !self.memory.try_grow_to(u64::try_from(wanted).unwrap_or(u64::MAX)) {
             let new = receivers.filter(|to| self.overflowed.insert(*to));
-            return self.letters.extend(new.map(|to| Letter { to, bytes: Arc::default(), is_reply: false }));
+            return self.messages.extend(new.map(|to| PushMessage { to, bytes: Arc::default(), is_reply: false }));
         }
         self.bytes = wanted;
         let mut bytes = Vec::with_capacity(text_bytes + FRAME_BYTES);
         write(&mut Reply::new(&mut bytes, protocol));
         let bytes: Arc<[u8]> = bytes.into();
-        self.letters.extend(receivers.map(|to| Letter { to, bytes: Arc::clone(&bytes), is_reply: false }));
+        self.messages.extend(receivers.map(|to| PushMessage { to, bytes: Arc::clone(&bytes), is_reply: false }));
     }
 
     /// Adds the reply that a blocked client waits for.
     pub(crate) fn reply(&mut self, to: ClientId, bytes: Vec<u8>) {
-        self.letters.push(Letter { to, bytes: bytes.into(), is_reply: true });
+        self.messages.push(PushMessage { to, bytes: bytes.into(), is_reply: true });
     }
 
     /// Hands over all messages. The caller charges them to their receivers.
-    pub(crate) fn take(&mut self) -> Vec<Letter> {
+    pub(crate) fn take(&mut self) -> Vec<PushMessage> {
         self.bytes = 0;
         self.memory.shrink_to(0);
         self.overflowed.clear();
-        std::mem::take(&mut self.letters)
+        std::mem::take(&mut self.messages)
     }
 }

@@ -111,7 +111,7 @@ impl Tracking {
     }
 
     /// Notes that a client has read a key.
-    pub(crate) fn note(&mut self, client: ClientId, key: &[u8], hub: &Hub, letters: &mut Outbox) {
+    pub(crate) fn note(&mut self, client: ClientId, key: &[u8], hub: &Hub, outbox: &mut Outbox) {
         if self.trackers.get(&client).is_none_or(|tracker| tracker.settings.is_broadcast) {
             return;
         }
@@ -133,16 +133,16 @@ impl Tracking {
         {
             let Some(key) = self.order.pop_front() else { break };
             self.bytes -= bytes_of(&key);
-            self.tell_readers(&key, (hub, letters), false);
+            self.tell_readers(&key, (hub, outbox), false);
         }
     }
 
     /// Tells all who have read a key, or want to hear of all such keys, that it has changed.
-    pub(crate) fn invalidate(&mut self, key: &[u8], hub: &Hub, letters: &mut Outbox) {
+    pub(crate) fn invalidate(&mut self, key: &[u8], hub: &Hub, outbox: &mut Outbox) {
         if self.trackers.is_empty() {
             return;
         }
-        self.tell_readers(key, (hub, letters), true);
+        self.tell_readers(key, (hub, outbox), true);
         if self.broadcasts == 0 {
             return;
         }
@@ -151,34 +151,34 @@ impl Tracking {
             let is_wanted = prefixes.is_empty() || prefixes.iter().any(|prefix| key.starts_with(prefix));
             let is_own = tracker.settings.is_without_own && *client == self.author;
             if tracker.settings.is_broadcast && is_wanted && !is_own {
-                tracker.tell(*client, Some(key), hub, letters);
+                tracker.tell(*client, Some(key), hub, outbox);
             }
         }
     }
 
-    fn tell_readers(&mut self, key: &[u8], (hub, letters): (&Hub, &mut Outbox), is_change: bool) {
+    fn tell_readers(&mut self, key: &[u8], (hub, outbox): (&Hub, &mut Outbox), is_change: bool) {
         let Some(readers) = self.readers.remove(key) else { return };
         self.readings -= readers.len();
         for client in readers {
             let Some(tracker) = self.trackers.get(&client) else { continue };
             if !(is_change && tracker.settings.is_without_own && client == self.author) {
-                tracker.tell(client, Some(key), hub, letters);
+                tracker.tell(client, Some(key), hub, outbox);
             }
         }
     }
 
     /// Tells all clients that nothing they keep is right any more.
-    pub(crate) fn invalidate_all(&mut self, hub: &Hub, letters: &mut Outbox) {
+    pub(crate) fn invalidate_all(&mut self, hub: &Hub, outbox: &mut Outbox) {
         self.readers.clear();
         self.readings = 0;
-        self.trackers.iter().for_each(|(client, tracker)| tracker.tell(*client, None, hub, letters));
+        self.trackers.iter().for_each(|(client, tracker)| tracker.tell(*client, None, hub, outbox));
     }
 }
 
 impl Tracker {
     /// Sends the message about one key, or about all. A client of RESP2 hears nothing itself; whom it redirects to does, while that
     /// one listens to channels.
-    fn tell(&self, client: ClientId, key: Option<&[u8]>, hub: &Hub, letters: &mut Outbox) {
+    fn tell(&self, client: ClientId, key: Option<&[u8]>, hub: &Hub, outbox: &mut Outbox) {
         let (to, protocol) = self.settings.redirect.unwrap_or((client, self.protocol));
         let write_keys = |reply: &mut resp::Reply<'_>| match key {
             Some(key) => {
@@ -190,7 +190,7 @@ impl Tracker {
         if protocol == Protocol::Two && (to == client || !hub.is_listening(to)) {
             return;
         }
-        letters.send(std::iter::once(to), protocol, key.map_or(0, <[u8]>::len), |reply| {
+        outbox.send(std::iter::once(to), protocol, key.map_or(0, <[u8]>::len), |reply| {
             let words: &[&[u8]] = match protocol {
                 Protocol::Three => &[b"invalidate"],
                 Protocol::Two => &[b"message", b"__redis__:invalidate"],

@@ -53,3 +53,24 @@ fn memory_is_reserved_before_a_long_reply_is_written() {
     assert_eq!(reply.cut(), None);
     assert!(out.len() > 1_100_000);
 }
+
+#[test]
+fn a_long_reply_moves_seldom_and_only_when_both_copies_are_reserved() {
+    let (budget, part) = (basics::MemoryBudget::new(14 << 20), vec![b'x'; 100_000]);
+    let (mut memory, mut out, mut long_moves) = (budget.try_reserve(0).unwrap(), Vec::new(), 0);
+    loop {
+        let (length, capacity) = (out.len(), out.capacity());
+        let mut reply = Reply::charged(&mut out, Protocol::Two, &mut memory);
+        reply.limit(1 << 30);
+        reply.bulk(&part);
+        if reply.cut().is_some() {
+            break;
+        }
+        assert!(memory.bytes() >= out.len() as u64);
+        if out.capacity() != capacity && length >= LONG_BUFFER_BYTES {
+            assert!(memory.bytes() >= 2 * length as u64, "at {length}");
+            long_moves += 1;
+        }
+    }
+    assert!(long_moves <= 2 && out.len() > 13 << 20, "{long_moves} moves, {} bytes", out.len());
+}

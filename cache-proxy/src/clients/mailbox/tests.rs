@@ -1,15 +1,15 @@
 use super::*;
 
-fn letter(bytes: usize) -> Letter {
-    Letter { to: 1, bytes: vec![b'x'; bytes].into(), is_reply: false }
+fn message(bytes: usize) -> PushMessage {
+    PushMessage { to: 1, bytes: vec![b'x'; bytes].into(), is_reply: false }
 }
 
 #[test]
 fn messages_that_nobody_reads_take_no_memory_that_there_is_not() {
     let budget = MemoryBudget::new(10_000_000);
     let [first, second] = [Mailbox::default(), Mailbox::default()];
-    (0..6).for_each(|_| first.put(&letter(1_000_000), &budget));
-    (0..6).for_each(|_| second.put(&letter(1_000_000), &budget));
+    (0..6).for_each(|_| first.put(&message(1_000_000), &budget));
+    (0..6).for_each(|_| second.put(&message(1_000_000), &budget));
     let mut out = Vec::new();
     let mail = first.empty_into(&mut out);
     assert_eq!((mail.is_closed, out.len()), (false, 6_000_000));
@@ -17,6 +17,6 @@ fn messages_that_nobody_reads_take_no_memory_that_there_is_not() {
     drop(mail);
     assert!(second.empty_into(&mut Vec::new()).is_closed);
     assert_eq!(budget.used_bytes(), 0);
-    (0..100).for_each(|_| first.put(&letter(100), &budget));
+    (0..100).for_each(|_| first.put(&message(100), &budget));
     assert_eq!(budget.used_bytes(), 0, "a few need no look at the budget");
 }

@@ -54,7 +54,7 @@ fn a_job_stays_in_its_list_when_there_is_no_memory_to_send_it() {
     assert_eq!(table.say(2, "blpop jobs 0"), "waits");
     let _unread = table.engine.in_flight().try_reserve(1_500_000).unwrap();
     table.say(1, &format!("rpush jobs {}", "x".repeat(1_000_000)));
-    assert!(table.engine.take_letters()[0].bytes.starts_with(b"-OOM"));
+    assert!(table.engine.take_messages()[0].bytes.starts_with(b"-OOM"));
     assert!(table.say(1, "lpop jobs").starts_with("-OOM"));
     assert_eq!(table.say(1, "llen jobs"), ":1");
 }
@@ -64,9 +64,9 @@ fn copies_of_a_message_for_many_patterns_stay_within_the_budget() {
     let mut table = small();
     (1..200).for_each(|stars| drop(table.say(2, &format!("psubscribe {}", "*".repeat(stars)))));
     table.say(1, &format!("publish news {}", "x".repeat(100_000)));
-    let letters = table.engine.take_letters();
-    assert!(letters.iter().map(|letter| letter.bytes.len()).sum::<usize>() < 2 << 20);
-    assert!(letters.last().unwrap().is_overflow());
+    let messages = table.engine.take_messages();
+    assert!(messages.iter().map(|message| message.bytes.len()).sum::<usize>() < 2 << 20);
+    assert!(messages.last().unwrap().is_overflow());
     assert_eq!(table.engine.in_flight().used_bytes(), 0);
 }
 
@@ -140,4 +140,17 @@ fn lists_that_were_popped_long_ago_are_evicted_again() {
         assert_eq!(table.say(1, &format!("rpush {name}{user} a b")), ":2");
         table.say(1, &format!("lpop {name}{user}"));
     }
+}
+
+/// The replies would fit into memory, and the lists from which they are written would not.
+#[test]
+fn commands_that_repeat_elements_reserve_their_working_memory() {
+    let mut table = small();
+    for line in ["sadd set a", "hset hash a 1", "zadd sorted 1 a"] {
+        table.say(1, line);
+    }
+    for line in ["srandmember set -280000", "hrandfield hash -280000", "zrandmember sorted -100000"] {
+        assert!(table.say(1, line).starts_with("-OOM"), "{line}");
+    }
+    assert!(table.say(1, "zrandmember sorted -1000").starts_with("*1000 "));
 }

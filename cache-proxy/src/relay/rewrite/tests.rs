@@ -1,7 +1,7 @@
 use super::*;
 
 fn joined(how: Join, replies: &[&str]) -> String {
-    let mut after = After::join(replies.len(), how);
+    let mut after = Rewrite::join(replies.len(), how);
     let (last, others) = replies.split_last().unwrap();
     assert!(others.iter().all(|reply| after.take(reply.as_bytes()).is_none()), "all are waited for");
     String::from_utf8(after.take(last.as_bytes()).unwrap()).unwrap()
@@ -22,7 +22,7 @@ fn replies_of_all_servers_become_one() {
 fn a_scan_goes_from_server_to_server() {
     let next = |cursor: &str, place| {
         let reply = format!("*2\r\n${}\r\n{cursor}\r\n*1\r\n$1\r\na\r\n", cursor.len());
-        let told = After::Scan { place, servers: 2 }.take(reply.as_bytes()).unwrap();
+        let told = Rewrite::Scan { place, servers: 2 }.take(reply.as_bytes()).unwrap();
         match Answer::read(&told).unwrap().list() {
             [cursor, keys] if keys.list().len() == 1 => cursor_of(cursor.text().unwrap().as_bytes()).unwrap(),
             _ => panic!("{}", String::from_utf8_lossy(&told)),
@@ -36,7 +36,7 @@ fn a_scan_goes_from_server_to_server() {
 
 #[test]
 fn a_cluster_says_that_it_is_one_server() {
-    let told = |reply: &str| String::from_utf8(After::Alone.take(reply.as_bytes()).unwrap()).unwrap();
+    let told = |reply: &str| String::from_utf8(Rewrite::Alone.take(reply.as_bytes()).unwrap()).unwrap();
     assert_eq!(told("%1\r\n$4\r\nmode\r\n$7\r\ncluster\r\n"), "%1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n");
     assert_eq!(told("$18\r\nredis_mode:cluster\r\n"), "$21\r\nredis_mode:standalone\r\n");
     assert_eq!(told("-ERR no\r\n"), "-ERR no\r\n");

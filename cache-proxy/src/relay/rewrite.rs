@@ -9,7 +9,7 @@ const CURSOR_BITS: u32 = 48;
 
 /// What is done with a reply, or with those of all servers of a cluster.
 #[derive(Debug)]
-pub(crate) enum After {
+pub(crate) enum Rewrite {
     /// One reply out of those of all servers.
     Join {
         left: usize,
@@ -25,7 +25,7 @@ pub(crate) enum After {
     /// A server of a cluster says that it is one, and clients would look for the others.
     Alone,
     /// The keys in it have a prefix that their service knows nothing of.
-    Prefixed { prefix: Arc<Prefix>, keys: KeysIn, first: Option<Box<After>> },
+    Prefixed { prefix: Arc<Prefix>, keys: KeysIn, first: Option<Box<Rewrite>> },
 }
 
 /// How replies become one.
@@ -39,15 +39,15 @@ pub(crate) enum Join {
     List,
 }
 
-impl After {
-    pub(crate) fn join(left: usize, how: Join) -> After {
-        After::Join { left, how, first: None, error: None, sum: 0, items: Vec::new(), count: 0 }
+impl Rewrite {
+    pub(crate) fn join(left: usize, how: Join) -> Rewrite {
+        Rewrite::Join { left, how, first: None, error: None, sum: 0, items: Vec::new(), count: 0 }
     }
 
     /// Takes a whole reply; returns that for the client when it was the last.
     pub(crate) fn take(&mut self, reply: &[u8]) -> Option<Vec<u8>> {
         match self {
-            After::Join { left, how, first, error, sum, items, count } => {
+            Rewrite::Join { left, how, first, error, sum, items, count } => {
                 *left = left.saturating_sub(1);
                 let end = reply.iter().position(|byte| *byte == b'\n').map_or(reply.len(), |end| end + 1);
                 let (line, rest) = reply.split_at(end);
@@ -76,10 +76,10 @@ impl After {
                     (None, Join::List) => [format!("*{count}\r\n").as_bytes(), items].concat(),
                 })
             }
-            After::Scan { place, servers } => Some(scanned(reply, *place, *servers)),
-            After::Alone => Some(alone(reply)),
-            After::Prefixed { prefix, keys, first: None } => Some(prefix.take_off(keys, reply)),
-            After::Prefixed { prefix, keys, first: Some(first) } => {
+            Rewrite::Scan { place, servers } => Some(scanned(reply, *place, *servers)),
+            Rewrite::Alone => Some(alone(reply)),
+            Rewrite::Prefixed { prefix, keys, first: None } => Some(prefix.take_off(keys, reply)),
+            Rewrite::Prefixed { prefix, keys, first: Some(first) } => {
                 first.take(reply).map(|reply| prefix.take_off(keys, &reply))
             }
         }
@@ -88,9 +88,9 @@ impl After {
     /// What it keeps until the other servers have answered.
     pub(crate) fn held_bytes(&self) -> usize {
         match self {
-            After::Join { items, first, .. } => items.len() + first.as_ref().map_or(0, Vec::len),
-            After::Prefixed { first: Some(first), .. } => first.held_bytes(),
-            After::Scan { .. } | After::Alone | After::Prefixed { first: None, .. } => 0,
+            Rewrite::Join { items, first, .. } => items.len() + first.as_ref().map_or(0, Vec::len),
+            Rewrite::Prefixed { first: Some(first), .. } => first.held_bytes(),
+            Rewrite::Scan { .. } | Rewrite::Alone | Rewrite::Prefixed { first: None, .. } => 0,
         }
     }
 }

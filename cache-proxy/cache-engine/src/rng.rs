@@ -1,12 +1,12 @@
-//! Chance without secrets: which key to look at for eviction, which member `SPOP` takes. The seed is handed in.
+//! Random numbers that need not be secret: which key to sample for eviction, which member `SPOP` takes. The seed is handed in.
 
-/// Numbers that look random (xorshift64*).
+/// A pseudo-random number generator (xorshift64*).
 #[derive(Debug, Clone)]
-pub(crate) struct Dice(u64);
+pub(crate) struct Rng(u64);
 
-impl Dice {
-    pub(crate) fn new(seed: u64) -> Dice {
-        Dice(seed | 1)
+impl Rng {
+    pub(crate) fn new(seed: u64) -> Rng {
+        Rng(seed | 1)
     }
 
     pub(crate) fn next(&mut self) -> u64 {

@@ -1,0 +1,405 @@
+//! The connection that one client has to itself, for what leaves state on the server or waits there: transactions, blocking
+//! commands, tracking, subscriptions. The client's task polls it, and keeps it for the next time.
+//!
+//! Nothing is retried or redirected here, because the state would not follow. In a cluster the keys of a request choose the
+//! node, and a transaction stays on the node where it began.
+//!
+//! Start at [`Relay::send_dedicated`].
+
+use super::Relay;
+use super::client_state::{ClientState, Setting};
+use super::dispatch::{Dispatched, Next, OK, Outgoing};
+use super::reply_queue::{Expected, QueueStatus, ReplyQueue};
+use crate::backend::{Backend, Cluster, ConnectionSettings, Layout, NO_SLOT, Node, SEVERAL_SLOTS, encode};
+use crate::backend::{not_carried_out, outcome_unknown};
+use crate::charge::Charge;
+use crate::limits::{
+    ASKED_BYTES_MAX, ASKED_BYTES_PER_SENT_BYTE, DEDICATED_PIPELINE_MAX, DEDICATED_UNSENT_BYTES,
+    MULTIPLEXED_PIPELINE_MAX, RELAYED_BYTES,
+};
+use crate::near::Forget;
+use crate::prefix::KeysIn;
+use crate::upstream::{BackendConnection, Closed, ConnectionUser, InFlight, Message, Recipient, Reply};
+use basics::MemoryBudget;
+use resp::Command;
+use std::collections::VecDeque;
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+const MOVED: &[u8] = b"-TRYAGAIN the cluster has just moved this key to another server; try again\r\n";
+const APART: &[u8] =
+    b"-CROSSSLOT the keys of a transaction must lie on one server of the cluster; give them a common {tag}\r\n";
+const ABORTED: &[u8] = b"-EXECABORT Transaction discarded because of previous errors.\r\n";
+const ONLY_SUBSCRIPTIONS: &[u8] =
+    b"-ERR a client that listens to channels may say (P|S)SUBSCRIBE, (P|S)UNSUBSCRIBE, PING \
+                                    and QUIT; use another connection for the rest\r\n";
+
+/// A client's dedicated connection, and what is in progress on it.
+#[derive(Default)]
+pub(super) struct Dedicated {
+    connection: Option<Box<BackendConnection>>,
+    /// The client's requests in flight, if any, are on this connection.
+    pub(super) is_active: bool,
+    /// After `SUBSCRIBE` or `MONITOR`, replies no longer match requests one to one. From then on everything is passed on.
+    pub(super) is_subscribed: bool,
+    /// The node has refused a write as a replica.
+    is_demoted: bool,
+    /// In a cluster, `MULTI` is answered here and sent with the first key, which chooses the node.
+    deferred_multi: Option<DeferredMulti>,
+    /// Settings that apply once their request has succeeded, by the number of that request.
+    settings: VecDeque<(u64, Setting)>,
+    /// The near values that the open transaction may change.
+    changes: Option<Box<Forget>>,
+    /// The number of the latest blocking request.
+    last_blocking: Option<u64>,
+    /// Bytes of requests since nothing was last in flight.
+    burst_bytes: usize,
+    charge: Charge,
+}
+
+#[derive(Clone, Copy)]
+struct DeferredMulti {
+    /// A command of the transaction was refused.
+    is_spoiled: bool,
+}
+
+impl Dedicated {
+    pub(super) fn has_room(&self, queue: QueueStatus) -> bool {
+        queue.pending < DEDICATED_PIPELINE_MAX
+            && self.connection.as_ref().is_none_or(|connection| connection.unsent_bytes() < RELAYED_BYTES)
+    }
+
+    /// Bounds the replies that a client has asked for and not read. The server builds them at once, while its other clients wait.
+    fn may_ask_for_more(&self, outgoing: &Outgoing<'_>) -> bool {
+        let QueueStatus { pending, answered, reply_bytes, .. } = outgoing.queue;
+        // Slow start: reads are assumed to have long replies, and less so with each reply that has arrived.
+        let window = usize::try_from(answered * 4).unwrap_or(usize::MAX).saturating_add(MULTIPLEXED_PIPELINE_MAX);
+        let reply_bytes = if outgoing.is_read() { reply_bytes.max(ASKED_BYTES_MAX / window) } else { reply_bytes };
+        let allowed_bytes = ASKED_BYTES_MAX.saturating_add(self.burst_bytes.saturating_mul(ASKED_BYTES_PER_SENT_BYTE));
+        pending.saturating_mul(reply_bytes) <= allowed_bytes
+    }
+
+    /// Charges a long request until it is written. Returns `false` if the budget refuses.
+    pub(super) fn charge(&mut self, budget: &MemoryBudget) -> bool {
+        let bytes = self.connection.as_ref().map_or(0, |connection| connection.buffered_bytes());
+        self.charge.set(if bytes > RELAYED_BYTES * 2 { bytes } else { 0 }, budget)
+    }
+
+    fn push(&mut self, in_flight: Option<InFlight>, request: &[u8]) {
+        if let Some(connection) = &mut self.connection {
+            connection.push(in_flight, request);
+        }
+    }
+
+    /// Sends a request of the proxy, whose reply the client does not get.
+    fn push_hidden(&mut self, words: &[&[u8]]) {
+        self.push(Some(InFlight::new(Recipient::None, 0)), &encode(words.iter().copied()));
+    }
+}
+
+impl Relay {
+    /// Sends a request over the dedicated connection. `setting` is what it changes if it succeeds.
+    pub(super) fn send_dedicated(&mut self, outgoing: Outgoing<'_>, setting: Option<Setting>) -> Dispatched {
+        let Outgoing { command, request, raw, .. } = outgoing;
+        if outgoing.queue.pending == 0 {
+            self.dedicated.burst_bytes = 0;
+        } else if !self.dedicated.is_active || !self.dedicated.may_ask_for_more(&outgoing) {
+            return Break(Next::Wait);
+        }
+        self.dedicated.is_active = true;
+        if let Break(dispatched) = self.choose_node(&outgoing) {
+            return dispatched;
+        }
+        if command == Some(Command::Wait) {
+            // WAIT covers the writes of its own connection, and the client's may have used another. A message is replicated
+            // after all of them.
+            self.dedicated.push_hidden(&[b"PUBLISH", b"outrigger:wait", b""]);
+        }
+        self.count_key(&outgoing);
+        self.dedicated.burst_bytes += raw.len();
+        let forget = self.changes_at_reply(&outgoing);
+        let keys = self.state.keys_in_reply(command, outgoing.keys_in_reply);
+        let rewrite = self.without_prefix(&keys, None);
+        self.state.server_state.note(command, &request);
+        let (needs_whole_reply, is_read) = (rewrite.is_some(), outgoing.is_read());
+        let number = self.expect(Expected { rewrite, forget, ..Expected::at(outgoing.arrived) });
+        if let Some(setting) = setting {
+            self.dedicated.settings.push_back((number, setting));
+            self.router.forget_connections();
+        }
+        let may_block = command.is_some_and(|command| command.flags().blocks() || command == Command::Wait);
+        if may_block {
+            self.dedicated.last_blocking = Some(number);
+        }
+        let group = if is_read { self.backend.reads.group_of(request.arg(1)) } else { 0 };
+        let plain = InFlight::new(Recipient::Client(Arc::clone(&self.replies), number), 0);
+        self.dedicated.push(Some(InFlight { is_read, needs_whole_reply, may_block, group, ..plain }), raw);
+        Continue(())
+    }
+
+    /// Sends the request that makes the client a subscriber. Nothing else is in flight.
+    pub(super) fn subscribe(&mut self, outgoing: Outgoing<'_>) -> Dispatched {
+        if self.dedicated.connection.as_ref().is_some_and(|connection| !connection.is_idle()) {
+            return Break(Next::Wait);
+        }
+        let layout = Arc::clone(&self.layout);
+        // In a cluster, channels without a slot are on the first node, where messages are published too.
+        let index = match (&*layout, outgoing.slot()) {
+            (Layout::Cluster(cluster), Ok(Some(slot))) => cluster.place(slot).unwrap_or_default(),
+            _ => 0,
+        };
+        let Some(node) = layout.nodes().get(index) else { return self.without_nodes(&layout, outgoing.arrived) };
+        self.use_node(node);
+        (self.dedicated.is_active, self.dedicated.is_subscribed) = (true, true);
+        self.send_subscribed(outgoing)
+    }
+
+    /// Passes on a request of a subscriber.
+    pub(super) fn send_subscribed(&mut self, outgoing: Outgoing<'_>) -> Dispatched {
+        let identity = &self.state.identity;
+        if identity.rules.is_some() && matches!(outgoing.command, Some(Command::Auth | Command::Hello | Command::Reset))
+        {
+            return self.refuse("a login while subscribed", outgoing.arrived);
+        }
+        if identity.prefix().is_some() && !outgoing.command.is_some_and(is_for_subscribers) {
+            // Its reply could not be told from a message, so the prefix could not be removed.
+            return self.answered(ONLY_SUBSCRIPTIONS, outgoing.arrived);
+        }
+        self.dedicated.push(None, outgoing.raw);
+        Continue(())
+    }
+
+    /// Tells whether the client waits for something that may never come.
+    pub(super) fn is_blocked(&self) -> bool {
+        let is_pending = |number| !self.replies.status().is_answered(number);
+        self.dedicated.is_subscribed || self.dedicated.last_blocking.is_some_and(is_pending)
+    }
+
+    /// Makes the open transaction fail, because one of its commands was refused here.
+    pub(super) fn spoil_transaction(&mut self) {
+        match &mut self.dedicated.deferred_multi {
+            Some(multi) => multi.is_spoiled = true,
+            // The server refuses an unknown command, and its transaction with it.
+            None if self.state.server_state.in_multi => self.dedicated.push_hidden(&[b"outrigger:refused"]),
+            None => {}
+        }
+    }
+
+    /// Does the I/O of the dedicated connection. Ready after progress.
+    pub(super) fn poll_dedicated(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        let Dedicated { connection: Some(connection), settings, is_subscribed, is_demoted, .. } = &mut self.dedicated
+        else {
+            return Poll::Pending;
+        };
+        let closed = if connection.is_idle() && (*is_demoted || connection.is_outdated()) {
+            Closed::Broken("has become a replica")
+        } else {
+            let (backend, replies, state) = (&*self.backend, &*self.replies, &mut self.state);
+            let wants_replies = self.out.len() + replies.status().unsent_bytes < DEDICATED_UNSENT_BYTES;
+            let is_subscribed = *is_subscribed;
+            let mut owner = Owner { backend, replies, state, settings, is_demoted, is_subscribed, wants_replies };
+            let Err(closed) = ready!(connection.poll(context, &mut owner)) else { return Poll::Ready(()) };
+            closed
+        };
+        self.recover(&closed);
+        Poll::Ready(())
+    }
+
+    /// Answers the requests of a closed connection. A client whose state was lost with it is disconnected, or it would not know.
+    fn recover(&mut self, closed: &Closed) {
+        let Some(mut connection) = self.dedicated.connection.take() else { return };
+        let error = match closed {
+            Closed::NotConnected(error) => not_carried_out(error),
+            Closed::TimedOut | Closed::Broken(_) => outcome_unknown(closed.event()),
+        };
+        connection.unanswered().iter().for_each(|request| request.in_flight.fail(&self.backend, &error));
+        self.dedicated.settings.clear();
+        self.dedicated.is_demoted = false;
+        match closed {
+            Closed::NotConnected(_) if self.dedicated.is_subscribed => self.end_with(&format!("UNAVAILABLE {error}")),
+            // A transaction that has not begun has nothing to lose.
+            Closed::NotConnected(_) => {
+                (self.state.server_state.in_multi, self.state.server_state.is_watching) = (false, false)
+            }
+            Closed::TimedOut | Closed::Broken(_) => {
+                self.is_ending |= self.dedicated.is_subscribed || self.state.server_state.exists();
+            }
+        }
+    }
+
+    /// Returns the near values to forget before the client gets this reply. Queued commands change them only at `EXEC`.
+    fn changes_at_reply(&mut self, outgoing: &Outgoing<'_>) -> Option<Box<Forget>> {
+        let near = self.backend.near.as_ref()?;
+        if matches!(outgoing.command, Some(Command::Exec | Command::Discard)) {
+            return self.dedicated.changes.take();
+        }
+        let forget = Box::new(Forget::of(near, outgoing.command, &outgoing.request)?);
+        if !self.state.server_state.in_multi {
+            return Some(forget);
+        }
+        // If the server has refused MULTI, the command runs at once.
+        self.dedicated.changes.get_or_insert_with(|| Box::new(Forget::nothing(near))).add(&forget);
+        Some(forget)
+    }
+
+    /// Points the connection at the node for a request. `Break` has the result of a request that is not sent now.
+    fn choose_node(&mut self, outgoing: &Outgoing<'_>) -> ControlFlow<Dispatched> {
+        let layout = Arc::clone(&self.layout);
+        match &*layout {
+            Layout::Unknown | Layout::Away(_) => Break(self.without_nodes(&layout, outgoing.arrived)),
+            Layout::One(node) => {
+                self.use_node(node);
+                Continue(())
+            }
+            Layout::Cluster(cluster) => self.choose_cluster_node(cluster, outgoing),
+        }
+    }
+
+    fn choose_cluster_node(&mut self, cluster: &Cluster, outgoing: &Outgoing<'_>) -> ControlFlow<Dispatched> {
+        let (now, in_transaction) = (outgoing.arrived, self.state.server_state.in_transaction());
+        if holds_for_one_node(outgoing) {
+            let name = String::from_utf8_lossy(outgoing.request.arg(0)).to_ascii_uppercase();
+            let error = format!("ERR {name} is not passed on to a cluster: it would hold for one of its servers only");
+            return Break(self.refuse(&error, now));
+        }
+        let slot = match outgoing.slot() {
+            Err(_) if !in_transaction => return Break(self.refuse(SEVERAL_SLOTS, now)),
+            slot => slot.unwrap_or_default(),
+        };
+        if let Some(reply) = self.defer_transaction(outgoing) {
+            self.state.keys_in_reply(outgoing.command, &KeysIn::Nowhere);
+            self.state.server_state.note(outgoing.command, &outgoing.request);
+            return Break(self.answered(reply, now));
+        }
+        let current = self.dedicated.connection.as_ref();
+        // The node of a transaction refuses keys that it does not have.
+        let stays = (in_transaction && self.dedicated.deferred_multi.is_none()) || slot.is_none();
+        if current.is_none() || !stays {
+            let Some(node) =
+                slot.map_or(Some(0), |slot| cluster.place(slot)).and_then(|index| cluster.nodes().get(index))
+            else {
+                return Break(self.refuse(NO_SLOT, now));
+            };
+            if current.is_some_and(|connection| connection.node.address != node.address && !connection.is_idle()) {
+                return Break(Break(Next::Wait));
+            }
+            self.use_node(node);
+        }
+        if let Some(multi) = self.dedicated.deferred_multi.take() {
+            self.dedicated.push_hidden(&[b"MULTI"]);
+            if multi.is_spoiled {
+                self.spoil_transaction();
+            }
+        }
+        Continue(())
+    }
+
+    /// Returns the reply to a `MULTI` that has no node yet, or to the end of such a transaction.
+    fn defer_transaction(&mut self, outgoing: &Outgoing<'_>) -> Option<&'static [u8]> {
+        match outgoing.command? {
+            Command::Multi if !self.state.server_state.in_transaction() => {
+                self.dedicated.deferred_multi = Some(DeferredMulti { is_spoiled: false });
+                Some(OK)
+            }
+            Command::Exec => Some(if self.dedicated.deferred_multi.take()?.is_spoiled { ABORTED } else { b"*0\r\n" }),
+            Command::Discard => self.dedicated.deferred_multi.take().map(|_| OK),
+            _ => None,
+        }
+    }
+
+    fn use_node(&mut self, node: &Arc<Node>) {
+        if self.dedicated.connection.as_ref().is_none_or(|connection| connection.node.address != node.address) {
+            let connection = BackendConnection::new(Arc::clone(&self.backend), Arc::clone(node), self.budget.clone());
+            self.dedicated.connection = Some(Box::new(connection));
+        }
+    }
+}
+
+/// The client as the user of its connection, for one poll.
+struct Owner<'o> {
+    backend: &'o Backend,
+    replies: &'o ReplyQueue,
+    state: &'o mut ClientState,
+    settings: &'o mut VecDeque<(u64, Setting)>,
+    is_demoted: &'o mut bool,
+    is_subscribed: bool,
+    wants_replies: bool,
+}
+
+impl ConnectionUser for Owner<'_> {
+    const KEEPS_REQUESTS: bool = false;
+
+    fn settings(&self) -> &ConnectionSettings {
+        &self.state.settings
+    }
+
+    fn timeout(&self) -> Duration {
+        self.state.timeout(self.backend.timeout)
+    }
+
+    fn wants_replies(&self) -> bool {
+        self.wants_replies
+    }
+
+    fn is_subscribed(&self) -> bool {
+        self.is_subscribed
+    }
+
+    /// Other clients get answers of the proxy too, which must not land inside a message.
+    fn streams_messages(&self) -> bool {
+        self.is_subscribed && self.state.identity.prefix().is_none()
+    }
+
+    fn on_message(&mut self, message: Message<'_>) -> Result<(), Closed> {
+        match (message, self.state.identity.prefix()) {
+            (Message::Piece { bytes, is_last }, _) => self.replies.push_message(bytes, is_last),
+            (Message::Whole(bytes), None) => self.replies.push_message(bytes, true),
+            (Message::Whole(bytes), Some(prefix)) => {
+                self.replies.push_message(&prefix.take_off(&KeysIn::Message, bytes), true)
+            }
+            (Message::Dropped, _) => {
+                return Err(Closed::Broken(
+                    "sent a message that does not fit into the memory that is left (memory.budget)",
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn on_reply(&mut self, in_flight: InFlight, _request: &[u8], reply: Reply<'_>) {
+        if let Recipient::Client(_, number) = in_flight.recipient
+            && let Some((_, setting)) = self.settings.pop_front_if(|(pending, _)| *pending == number)
+            && !reply.is_error
+        {
+            setting.apply(&mut self.state.settings);
+        }
+        let mut bytes = reply.bytes;
+        if reply.is_error {
+            *self.is_demoted |= bytes.starts_with(b"-READONLY") && self.backend.may_fail_over();
+            if bytes.starts_with(b"-MOVED ") || bytes.starts_with(b"-ASK ") {
+                self.backend.doubt_layout();
+                bytes = if self.state.server_state.in_transaction() { APART } else { MOVED };
+            }
+        }
+        in_flight.complete(self.backend, bytes, reply.received);
+    }
+}
+
+/// Tells whether a command would leave on one node what its client expects of all: a login, tracking, or replicated writes.
+fn holds_for_one_node(outgoing: &Outgoing<'_>) -> bool {
+    let is_word = |index: usize, word: &str| outgoing.request.arg(index).eq_ignore_ascii_case(word.as_bytes());
+    match outgoing.command {
+        Some(Command::Wait | Command::Auth) => true,
+        Some(Command::Hello) => outgoing.request.from(2).any(|word| word.eq_ignore_ascii_case(b"auth")),
+        Some(Command::Client) => is_word(1, "tracking") && !is_word(2, "off"),
+        _ => false,
+    }
+}
+
+fn is_for_subscribers(command: Command) -> bool {
+    matches!(command, Command::Ping | Command::Quit)
+        || matches!(command, Command::Subscribe | Command::Psubscribe | Command::Ssubscribe)
+        || matches!(command, Command::Unsubscribe | Command::Punsubscribe | Command::Sunsubscribe)
+}

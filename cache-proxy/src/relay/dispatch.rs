@@ -1,0 +1,260 @@
+//! The one path of a request: admit, prefix, plan, and then answer it here or choose its connection.
+//!
+//! A client uses either multiplexed connections or its dedicated one, and changes only while it has no request in flight.
+//!
+//! Start at [`Relay::take_requests`].
+
+use super::Relay;
+use super::client_state::{Plan, Setting};
+use super::reply_queue::{Expected, QueueStatus};
+use super::rewrite::Rewrite;
+use crate::backend::{Layout, encode, not_carried_out};
+use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES};
+use crate::observed::{Asked, first_key, pause};
+use crate::prefix::KeysIn;
+use crate::request_reader::{Incoming, Peeked, RequestReader};
+use resp::{Command, OwnedRequest, Request, SeveralSlots};
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use tokio::time::Instant;
+
+pub(super) const OK: &[u8] = b"+OK\r\n";
+
+/// What has to happen before more requests can be dispatched.
+pub(super) enum Next {
+    /// The client has to send more of a request of at least this length.
+    Read {
+        at_least: usize,
+    },
+    /// Earlier requests have to be sent or answered, or their replies read.
+    Wait,
+    LearnLayout,
+    /// A wrong password is answered only after a delay.
+    Punish(&'static str),
+    /// This request goes over a new connection, and is answered before the next one is looked at.
+    CallUrgently(OwnedRequest),
+}
+
+/// `Continue` if the request is dealt with. After `Break` it is dispatched again.
+pub(super) type Dispatched = ControlFlow<Next>;
+
+/// A request as the backend will see it.
+#[derive(Clone, Copy)]
+pub(super) struct Outgoing<'r> {
+    pub(super) command: Option<Command>,
+    pub(super) request: Request<'r>,
+    pub(super) raw: &'r [u8],
+    /// What the client has sent behind it.
+    pub(super) rest: &'r [u8],
+    /// Where the reply names keys, whose prefix must be removed.
+    pub(super) keys_in_reply: &'r KeysIn,
+    pub(super) arrived: Instant,
+    /// The client's reply queue just before this request.
+    pub(super) queue: QueueStatus,
+}
+
+impl Outgoing<'_> {
+    /// Returns the slot of the request; `None` if any node will do.
+    pub(super) fn slot(&self) -> Result<Option<u16>, SeveralSlots> {
+        match self.command {
+            Some(command) => command.slot(&self.request),
+            // Commands of modules have their key first.
+            None => Ok(self.request.get(1).map(resp::slot_of)),
+        }
+    }
+
+    pub(super) fn is_read(&self) -> bool {
+        self.command.is_some_and(|command| command.flags().reads())
+    }
+}
+
+impl Relay {
+    /// Dispatches the buffered requests, as far as possible.
+    pub(super) fn take_requests(&mut self, reader: &mut RequestReader) -> Next {
+        if !self.refresh_layout() {
+            return Next::Wait;
+        }
+        let now = Instant::now();
+        let next = loop {
+            if self.is_ending {
+                break Next::Wait;
+            }
+            match reader.peek(self.state.identity.trust) {
+                Peeked::Incomplete { at_least } => break Next::Read { at_least },
+                Peeked::Invalid(error) => self.end_with(&format!("ERR {error}")),
+                Peeked::Request(incoming) => {
+                    let dispatched = if incoming.request.is_empty() { Continue(()) } else { self.admit(incoming, now) };
+                    if matches!(dispatched, Continue(()) | Break(Next::CallUrgently(_))) {
+                        self.is_admitted = false;
+                        reader.advance();
+                    }
+                    if let Some(next) = dispatched.break_value().or(self.state.failed_login.take().map(Next::Punish)) {
+                        break next;
+                    }
+                }
+            }
+        };
+        reader.compact();
+        next
+    }
+
+    /// Adopts a new layout while nothing is in flight, so no request overtakes one that went to another node. Returns `false`
+    /// if requests have to wait for that.
+    fn refresh_layout(&mut self) -> bool {
+        if !self.layouts.has_changed().unwrap_or(false) || self.state.server_state.in_transaction() {
+            return true;
+        }
+        if self.replies.status().pending > 0 {
+            return self.dedicated.is_active;
+        }
+        self.layout = self.layouts.borrow_and_update().clone();
+        self.router.forget_connections();
+        true
+    }
+
+    fn admit(&mut self, incoming: Incoming<'_>, now: Instant) -> Dispatched {
+        let Incoming { command, request, raw, rest } = incoming;
+        let queue = self.replies.status();
+        let has_room =
+            if self.dedicated.is_active { self.dedicated.has_room(queue) } else { self.may_multiplex(queue) };
+        if !has_room || self.out.len() + queue.unsent_bytes >= RELAYED_BYTES {
+            return Break(Next::Wait);
+        }
+        self.current = Some(Asked::of(command, &request, now));
+        if !std::mem::replace(&mut self.is_admitted, true)
+            && let Err(refusal) = self.state.identity.admit(command, &request)
+        {
+            return self.refuse(&refusal, now);
+        }
+        let outgoing = Outgoing { command, request, raw, rest, keys_in_reply: &KeysIn::Nowhere, arrived: now, queue };
+        let Some(prefixed) = self.state.identity.put_prefix_on(command, &request) else { return self.plan(outgoing) };
+        let (request, keys_in_reply) = (prefixed.request.borrow(), &prefixed.keys_in_reply);
+        self.plan(Outgoing { request, raw: &encode(request.from(0)), keys_in_reply, ..outgoing })
+    }
+
+    fn plan(&mut self, outgoing: Outgoing<'_>) -> Dispatched {
+        if self.dedicated.is_subscribed {
+            return self.send_subscribed(outgoing);
+        }
+        let (now, is_quiet) = (outgoing.arrived, outgoing.queue.pending == 0);
+        let is_dedicated = self.dedicated.is_active || self.state.server_state.exists();
+        match self.state.plan(outgoing.command, &outgoing.request) {
+            Plan::Stateless if self.prefers_dedicated(&outgoing) => self.send_dedicated(outgoing, None),
+            Plan::Stateless => self.send_multiplexed(outgoing),
+            Plan::Stateful(Some(Setting::Database(database))) if !is_dedicated && self.is_selected(&database) => {
+                self.answered(OK, now)
+            }
+            Plan::Stateful(setting) => self.send_dedicated(outgoing, setting),
+            Plan::Hello { version, request } if is_dedicated => {
+                self.send_dedicated(Outgoing { raw: &request, ..outgoing }, version.map(Setting::Protocol))
+            }
+            Plan::SetName(name) if is_dedicated => self.send_dedicated(outgoing, Some(Setting::Name(name))),
+            Plan::Urgent if self.state.server_state.in_multi => self.send_dedicated(outgoing, None),
+            // The requests after these use other connections.
+            Plan::Hello { .. } | Plan::SetName(_) | Plan::Reset | Plan::Urgent | Plan::Subscribe if !is_quiet => {
+                Break(Next::Wait)
+            }
+            Plan::Hello { version, request } => {
+                if let Some(version) = version {
+                    self.change_settings(Setting::Protocol(version));
+                }
+                self.send_multiplexed(Outgoing { raw: &request, ..outgoing })
+            }
+            Plan::SetName(name) => {
+                self.change_settings(Setting::Name(name));
+                self.answered(OK, now)
+            }
+            Plan::Reset => {
+                self.state.reset();
+                self.router.reset();
+                self.dedicated = Default::default();
+                self.answered(b"+RESET\r\n", now)
+            }
+            Plan::Urgent => Break(Next::CallUrgently(outgoing.request.to_owned())),
+            Plan::Subscribe => self.subscribe(outgoing),
+            Plan::Answer(reply) => self.answered(&reply, now),
+            Plan::Silence => Continue(()),
+            Plan::End(reply) => {
+                self.is_ending = true;
+                self.answered(reply, now)
+            }
+        }
+    }
+
+    /// Changes a setting while nothing is in flight. The connections that were used so far have the old one.
+    fn change_settings(&mut self, setting: Setting) {
+        setting.apply(&mut self.state.settings);
+        self.router.forget_connections();
+        self.dedicated = Default::default();
+    }
+
+    fn is_selected(&self, database: &[u8]) -> bool {
+        match &self.state.settings.database {
+            Some(selected) => selected == database,
+            None => self.backend.url.database.to_string().as_bytes() == database,
+        }
+    }
+
+    /// Answers the current request without the backend.
+    pub(super) fn answer(&mut self, reply: &[u8], now: Instant) {
+        if self.state.take_mute() {
+            self.replies.observe(self.current.as_ref(), reply, now);
+        } else {
+            self.replies.answer(now, reply, self.current.as_ref());
+        }
+    }
+
+    pub(super) fn answered(&mut self, reply: &[u8], now: Instant) -> Dispatched {
+        self.answer(reply, now);
+        Continue(())
+    }
+
+    /// Answers the current request with an error, which also fails the transaction that it is part of.
+    pub(super) fn refuse(&mut self, error: &str, now: Instant) -> Dispatched {
+        if self.dedicated.is_subscribed {
+            tracing::warn!(peer = %self.client.peer, refusal = error, "connection to the cache closed");
+            self.is_ending = true;
+            return Continue(());
+        }
+        self.spoil_transaction();
+        self.answered(format!("-{error}\r\n").as_bytes(), now)
+    }
+
+    /// Deals with a request while the layout has no nodes.
+    pub(super) fn without_nodes(&mut self, layout: &Layout, now: Instant) -> Dispatched {
+        let Layout::Away(reason) = layout else { return Break(Next::LearnLayout) };
+        self.backend.failed.fetch_add(1, Ordering::Relaxed);
+        self.refuse(&format!("UNAVAILABLE {}", not_carried_out(reason)), now)
+    }
+
+    /// Adds a slot for the reply to the current request, and returns its number.
+    pub(super) fn expect(&mut self, expected: Expected) -> u64 {
+        self.replies.expect(Expected { asked: self.current, is_muted: self.state.take_mute(), ..expected })
+    }
+
+    /// Extends a rewrite by the removal of the service's prefix from the keys in the reply.
+    pub(super) fn without_prefix(&self, keys: &KeysIn, first: Option<Box<Rewrite>>) -> Option<Box<Rewrite>> {
+        match self.state.identity.prefix() {
+            Some(prefix) if *keys != KeysIn::Nowhere => {
+                Some(Box::new(Rewrite::Prefixed { prefix: Arc::clone(prefix), keys: keys.clone(), first }))
+            }
+            _ => first,
+        }
+    }
+
+    /// Counts a sample of the keys. Other databases than the default one are left out, because hot keys are shown without one.
+    pub(super) fn count_key(&mut self, outgoing: &Outgoing<'_>) {
+        if self.until_counted > 0 {
+            self.until_counted -= 1;
+            return;
+        }
+        self.counted = self.counted.wrapping_add(1);
+        self.until_counted = pause(self.counted, HOT_KEYS_SAMPLED);
+        if self.state.settings.database.is_none()
+            && let Some(key) = first_key(outgoing.command, &outgoing.request)
+        {
+            self.cache.observed.hot.count(key, outgoing.arrived);
+        }
+    }
+}

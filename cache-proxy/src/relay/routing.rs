@@ -1,0 +1,342 @@
+//! Sends stateless requests over multiplexed connections: chooses the node and the class of connection, or the near cache.
+//!
+//! A client that could hold up others on such a connection is moved to a dedicated one: after a long request or reply, and for
+//! a deep pipeline. There the backend is read no faster than the client reads.
+//!
+//! Start at [`Relay::send_multiplexed`].
+
+use super::Relay;
+use super::dispatch::{Dispatched, Next, Outgoing};
+use super::reply_queue::{Expected, QueueStatus};
+use super::rewrite::{Join, Rewrite, cursor_of};
+use crate::backend::{Cluster, ConnectionSettings, Layout, NO_SLOT, SEVERAL_SLOTS, encode};
+use crate::limits::{
+    CLUSTER_PIPELINE_MAX, FIRST_READS_MAX, MULTIPLEXED_PIPELINE_MAX, MULTIPLEXED_REQUEST_BYTES_MAX, NEAR_GRACE,
+    SINGLE_REQUESTS,
+};
+use crate::near::{Forget, Near, Waiter, asked, is_kept};
+use crate::upstream::{Class, InFlight, MultiplexedConnection, Multiplexer, Recipient};
+use resp::{Command, Parsed, Parser, Protocol, Trust};
+use std::ops::ControlFlow::{Break, Continue};
+use std::sync::Arc;
+
+const TOO_MANY_CONNECTIONS: &str = "too many connections to the backend begin at once; the command was not carried out";
+
+/// What one client has learned about its use of multiplexed connections.
+pub(super) struct Router {
+    multiplexer: Arc<Multiplexer>,
+    /// The connections that it has used, by node index and class.
+    connections: Vec<[Option<Arc<MultiplexedConnection>>; 3]>,
+    /// The class and number of its latest request.
+    last_sent: Option<(Class, u64)>,
+    /// The highest class that it has pipelined behind a lower one.
+    mixed_class: Class,
+    /// Parses the requests behind the current one.
+    lookahead: Parser,
+    /// Its latest request that may change a near value, and its latest that waits for one.
+    last_change: Option<u64>,
+    last_near: Option<u64>,
+    /// After a deep pipeline: the requests that it must send one at a time before it is multiplexed again.
+    singles_left: u32,
+    has_long_replies: bool,
+}
+
+/// Where a request goes.
+enum Route {
+    /// To the node at this index.
+    Node(usize),
+    /// To every primary of a cluster.
+    All(Join),
+    /// To the node that a scan of a cluster has reached, with that node's cursor.
+    Scan(usize, u64),
+    Refused(&'static str),
+}
+
+impl Router {
+    pub(super) fn new(multiplexer: Arc<Multiplexer>) -> Router {
+        Router {
+            multiplexer,
+            connections: Vec::new(),
+            last_sent: None,
+            mixed_class: Class::Read,
+            lookahead: Parser::default(),
+            last_change: None,
+            last_near: None,
+            singles_left: 0,
+            has_long_replies: false,
+        }
+    }
+
+    /// Must be called when the layout or the client's settings change.
+    pub(super) fn forget_connections(&mut self) {
+        self.connections.clear();
+    }
+
+    pub(super) fn reset(&mut self) {
+        self.forget_connections();
+        self.singles_left = 0;
+    }
+
+    /// Chooses the class of connection for a request; `None` if it must wait.
+    ///
+    /// Requests in flight together use one class, so they run in order. A client that had to wait because it mixes classes has
+    /// its later pipelines scanned, and each is sent whole in the highest class that it needs.
+    fn choose_class(&mut self, needed: Class, rest: &[u8], queue: QueueStatus) -> Option<Class> {
+        match self.last_sent.filter(|(_, number)| !queue.is_answered(*number)) {
+            Some((class, _)) if class >= needed => Some(class),
+            Some(_) => {
+                self.mixed_class = self.mixed_class.max(needed);
+                None
+            }
+            None => {
+                let (mut class, mixed_class) = (needed, self.mixed_class);
+                let mut following = self.following(rest).take(CLUSTER_PIPELINE_MAX);
+                while class < mixed_class
+                    && let Some(command) = following.next()
+                {
+                    class = class.max(Class::of(command));
+                }
+                Some(class)
+            }
+        }
+    }
+
+    /// Lists the commands of the complete requests in `rest`.
+    fn following<'r>(&'r mut self, mut rest: &'r [u8]) -> impl Iterator<Item = Option<Command>> {
+        std::iter::from_fn(move || {
+            // A long request ends the pipeline on a multiplexed connection anyway.
+            let bytes = rest.get(..MULTIPLEXED_REQUEST_BYTES_MAX).unwrap_or(rest);
+            match self.lookahead.parse(bytes, Trust::Known) {
+                Ok(Parsed::Complete { length }) => {
+                    rest = &rest[length..];
+                    return Some(Command::find(self.lookahead.request(bytes).arg(0)));
+                }
+                _ if bytes.is_empty() => {}
+                _ => self.lookahead = Parser::default(),
+            }
+            None
+        })
+    }
+
+    /// Tells whether a request begins a pipeline that is too deep. The lengths rule that out without parsing in most cases.
+    fn begins_deep_pipeline(&mut self, outgoing: &Outgoing<'_>) -> bool {
+        outgoing.queue.pending == 0
+            && outgoing.rest.len() >= outgoing.raw.len() * MULTIPLEXED_PIPELINE_MAX
+            && self.following(outgoing.rest).nth(MULTIPLEXED_PIPELINE_MAX - 1).is_some()
+    }
+
+    fn connection(
+        &mut self,
+        layout: &Layout,
+        settings: &ConnectionSettings,
+        (index, class): (usize, Class),
+    ) -> Option<&MultiplexedConnection> {
+        if self.connections.len() <= index {
+            self.connections.resize(index + 1, Default::default());
+        }
+        let known = &mut self.connections[index][class as usize];
+        if known.is_none() {
+            *known = self.multiplexer.connection(layout.nodes().get(index)?, settings, class);
+        }
+        known.as_deref()
+    }
+}
+
+impl Relay {
+    /// Tells whether the client may have one more multiplexed request in flight.
+    pub(super) fn may_multiplex(&mut self, queue: QueueStatus) -> bool {
+        self.router.has_long_replies |= queue.has_long_replies;
+        let limit = if self.is_cluster() { CLUSTER_PIPELINE_MAX } else { MULTIPLEXED_PIPELINE_MAX };
+        if queue.pending >= limit && self.may_dedicate_pipelines() {
+            self.router.singles_left = SINGLE_REQUESTS;
+        }
+        queue.pending < limit
+    }
+
+    /// Tells whether a stateless request goes over the client's dedicated connection.
+    pub(super) fn prefers_dedicated(&mut self, outgoing: &Outgoing<'_>) -> bool {
+        let is_pipelined = outgoing.queue.pending > 0;
+        if self.router.singles_left > 0 {
+            self.router.singles_left = if is_pipelined { SINGLE_REQUESTS } else { self.router.singles_left - 1 };
+        } else if self.may_dedicate_pipelines() && self.router.begins_deep_pipeline(outgoing) {
+            self.router.singles_left = SINGLE_REQUESTS;
+        }
+        if self.router.singles_left > 0 || self.state.server_state.exists() {
+            return true;
+        }
+        if self.router.has_long_replies || outgoing.raw.len() > MULTIPLEXED_REQUEST_BYTES_MAX {
+            // A request without a slot may be for all nodes of a cluster, which one connection does not reach.
+            return !self.is_cluster() || matches!(outgoing.slot(), Ok(Some(_)));
+        }
+        // Following the requests in flight saves a round trip.
+        self.dedicated.is_active && is_pipelined && !self.is_cluster()
+    }
+
+    pub(super) fn send_multiplexed(&mut self, outgoing: Outgoing<'_>) -> Dispatched {
+        let Outgoing { command, request, queue, arrived, .. } = outgoing;
+        if self.dedicated.is_active {
+            if queue.pending > 0 {
+                return Break(Next::Wait);
+            }
+            self.dedicated.is_active = false;
+            self.replies.forget_long_replies();
+        }
+        let forget = self.backend.near.as_ref().and_then(|near| Forget::of(near, command, &request)).map(Box::new);
+        if forget.is_some() && self.router.last_near.is_some_and(|number| !queue.is_answered(number)) {
+            // An earlier read of this client is in flight on the near cache's connection.
+            return Break(Next::Wait);
+        }
+        self.burst_since.get_or_insert(arrived);
+        let route = match &*self.layout {
+            Layout::Unknown | Layout::Away(_) => return self.without_nodes(&Arc::clone(&self.layout), arrived),
+            Layout::One(_) => Route::Node(0),
+            Layout::Cluster(cluster) => match route_in(cluster, &outgoing) {
+                refused @ Route::Refused(_) => refused,
+                // On a single server it would run after all earlier requests: a message, say, after the change that it announces.
+                _ if queue.pending > 0 && !matches!(outgoing.slot(), Ok(Some(_))) => return Break(Next::Wait),
+                route => route,
+            },
+        };
+        let nodes = self.layout.nodes().len();
+        match route {
+            Route::Refused(error) => self.refuse(error, arrived),
+            Route::Node(index) => {
+                if let Some(near) = self.near_for(&outgoing) {
+                    return self.send_near(&near, index, &outgoing);
+                }
+                let is_about_server = self.is_cluster() && matches!(command, Some(Command::Hello | Command::Info));
+                self.send(index..index + 1, outgoing, is_about_server.then(|| Box::new(Rewrite::Alone)), forget)
+            }
+            Route::Scan(index, cursor) => {
+                let cursor = cursor.to_string();
+                let words: Vec<&[u8]> =
+                    [request.arg(0), cursor.as_bytes()].into_iter().chain(request.from(2)).collect();
+                let rewrite = Box::new(Rewrite::Scan { place: index, servers: nodes });
+                self.send(index..index + 1, Outgoing { raw: &encode(words), ..outgoing }, Some(rewrite), forget)
+            }
+            Route::All(join) => self.send(0..nodes, outgoing, Some(Box::new(Rewrite::join(nodes, join))), forget),
+        }
+    }
+
+    fn is_cluster(&self) -> bool {
+        matches!(*self.layout, Layout::Cluster(_))
+    }
+
+    /// One connection does not reach all nodes of a cluster, and does not use the near cache.
+    fn may_dedicate_pipelines(&self) -> bool {
+        matches!(*self.layout, Layout::One(_)) && self.backend.near.is_none()
+    }
+
+    /// Sends a request to the nodes at these indexes.
+    fn send(
+        &mut self,
+        nodes: std::ops::Range<usize>,
+        outgoing: Outgoing<'_>,
+        rewrite: Option<Box<Rewrite>>,
+        forget: Option<Box<Forget>>,
+    ) -> Dispatched {
+        let Outgoing { command, request, raw, queue, .. } = outgoing;
+        let (needed, is_read) = (Class::of(command), outgoing.is_read());
+        // Slow start: a new client has few reads in flight until its replies have turned out to be short.
+        if is_read && queue.pending as u64 >= FIRST_READS_MAX + queue.answered {
+            return Break(Next::Wait);
+        }
+        let Some(class) = self.router.choose_class(needed, outgoing.rest, queue) else { return Break(Next::Wait) };
+        if queue.pending > 0 {
+            let connection = self.router.connection(&self.layout, &self.state.settings, (nodes.start, class));
+            if connection.is_some_and(MultiplexedConnection::is_congested) {
+                return Break(Next::Wait);
+            }
+        }
+        self.count_key(&outgoing);
+        let rewrite = self.without_prefix(outgoing.keys_in_reply, rewrite);
+        let (needs_whole_reply, is_change) = (rewrite.is_some(), forget.is_some());
+        let number = self.expect(Expected { rewrite, forget, ..Expected::at(outgoing.arrived) });
+        self.router.last_sent = Some((class, number));
+        if is_change {
+            self.router.last_change = Some(number);
+        }
+        let group = if is_read { self.backend.reads.group_of(request.arg(1)) } else { 0 };
+        for index in nodes {
+            let recipient = Recipient::Client(Arc::clone(&self.replies), number);
+            let in_flight = InFlight { is_read, needs_whole_reply, group, ..InFlight::new(recipient, raw.len()) };
+            match self.router.connection(&self.layout, &self.state.settings, (index, class)) {
+                Some(connection) => connection.send([in_flight], raw),
+                None => in_flight.fail(&self.backend, TOO_MANY_CONNECTIONS),
+            }
+        }
+        Continue(())
+    }
+
+    /// Returns the near cache if it may answer this request. It may not while the client has a change in flight, which it must
+    /// see, and not for other databases than the default one, because invalidations do not name a database.
+    fn near_for(&self, outgoing: &Outgoing<'_>) -> Option<Arc<Near>> {
+        let near = self.backend.near.as_ref()?;
+        let may_answer = outgoing.command.is_some_and(is_kept)
+            && near.keeps(outgoing.request.arg(1))
+            && self.state.settings.database.is_none()
+            && self.router.last_change.is_none_or(|number| outgoing.queue.is_answered(number));
+        may_answer.then(|| Arc::clone(near))
+    }
+
+    /// Answers from the near cache, or waits for the one fetch that serves all clients that miss this value.
+    fn send_near(&mut self, near: &Near, index: usize, outgoing: &Outgoing<'_>) -> Dispatched {
+        let Outgoing { command, request, raw, arrived, .. } = *outgoing;
+        let (key, asked) = (request.arg(1), asked(command, raw));
+        let protocol = if self.state.settings.hello.as_deref() == Some(b"3") { Protocol::Three } else { Protocol::Two };
+        self.count_key(outgoing);
+        if let Some(reply) = near.get(key, asked, protocol, arrived) {
+            self.replies.answer_near(arrived, &reply, self.current.as_ref());
+            return Continue(());
+        }
+        let tracking = ConnectionSettings { hello: Some(b"3".to_vec()), is_tracking: true, ..Default::default() };
+        let node = self.layout.nodes().get(index);
+        let Some(connection) = node.and_then(|node| self.router.multiplexer.connection(node, &tracking, Class::Read))
+        else {
+            return self.refuse(&format!("UNAVAILABLE {TOO_MANY_CONNECTIONS}"), arrived);
+        };
+        let number = self.expect(Expected::at(arrived + NEAR_GRACE));
+        self.router.last_near = Some(number);
+        if let Some(fetch) =
+            near.wait(key, asked, arrived, Waiter { replies: Arc::clone(&self.replies), number, protocol })
+        {
+            let pttl = encode([b"PTTL".as_slice(), key]);
+            let in_flight = [(fetch.clone(), raw.len()), (fetch.time(), pttl.len())].map(|(fetch, bytes)| InFlight {
+                is_read: true,
+                needs_whole_reply: true,
+                ..InFlight::new(Recipient::Near(fetch), bytes)
+            });
+            connection.send(in_flight, &[raw, &pttl].concat());
+        }
+        Continue(())
+    }
+}
+
+/// Decides where a request goes in a cluster.
+fn route_in(cluster: &Cluster, outgoing: &Outgoing<'_>) -> Route {
+    let is_word = |word: &str| outgoing.request.arg(1).eq_ignore_ascii_case(word.as_bytes());
+    match outgoing.command {
+        Some(Command::Dbsize) => Route::All(Join::Sum),
+        Some(Command::Keys) => Route::All(Join::List),
+        Some(Command::Flushall | Command::Flushdb) => Route::All(Join::Any),
+        Some(Command::Script) if is_word("load") || is_word("flush") => Route::All(Join::Any),
+        Some(Command::Function) if ["load", "delete", "flush", "restore"].into_iter().any(is_word) => {
+            Route::All(Join::Any)
+        }
+        Some(Command::Scan) => match cursor_of(outgoing.request.arg(1)) {
+            Some((index, cursor)) if index < cluster.nodes().len() => Route::Scan(index, cursor),
+            _ => Route::Refused("ERR invalid cursor"),
+        },
+        Some(Command::Cluster | Command::Readonly | Command::Readwrite | Command::Asking) => {
+            Route::Refused("ERR This instance has cluster support disabled")
+        }
+        _ => match outgoing.slot() {
+            Err(_) => Route::Refused(SEVERAL_SLOTS),
+            Ok(None) => Route::Node(0),
+            Ok(Some(slot)) => cluster.place(slot).map_or(Route::Refused(NO_SLOT), Route::Node),
+        },
+    }
+}
+
+#[cfg(test)]
+mod tests;

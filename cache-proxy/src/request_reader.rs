@@ -1,0 +1,119 @@
+//! Buffers and parses the requests of one Redis client, for the embedded engine and for a backend alike.
+//!
+//! Always true: the buffer is charged to the memory budget before it grows, and an announced length reserves nothing.
+//!
+//! Start at [`RequestReader::peek`].
+
+use crate::charge::Charge;
+use crate::limits::{READ_BYTES, UNCHARGED_BYTES};
+use basics::MemoryBudget;
+use resp::{Command, Parsed, Parser, ProtocolError, Request, Trust};
+
+/// The error for a request that [`RequestReader::make_room`] has no memory for.
+pub(crate) const NO_MEMORY_FOR_REQUEST: &str =
+    "OOM the request does not fit into the memory that is left (memory.budget); try again later";
+
+#[derive(Default)]
+pub(crate) struct RequestReader {
+    parser: Parser,
+    input: Vec<u8>,
+    /// Where the first unanswered request begins.
+    begin: usize,
+    /// Its length, once it is parsed. A request that has to wait is not parsed again.
+    length: Option<usize>,
+    charge: Charge,
+}
+
+/// A complete request. It has no arguments if the client sent an empty line.
+#[derive(Clone, Copy)]
+pub(crate) struct Incoming<'r> {
+    /// `None` for names that are not in the list of commands.
+    pub(crate) command: Option<Command>,
+    pub(crate) request: Request<'r>,
+    /// The request as it is on the wire.
+    pub(crate) raw: &'r [u8],
+    /// What the client has sent behind it.
+    pub(crate) rest: &'r [u8],
+}
+
+/// What is at the front of the buffer.
+pub(crate) enum Peeked<'r> {
+    Request(Incoming<'r>),
+    /// The beginning of a request of at least this many bytes.
+    Incomplete {
+        at_least: usize,
+    },
+    /// The client is told this error and disconnected.
+    Invalid(ProtocolError),
+}
+
+impl RequestReader {
+    /// Returns the first request. It stays the first until [`RequestReader::advance`].
+    pub(crate) fn peek(&mut self, trust: Trust) -> Peeked<'_> {
+        let bytes = &self.input[self.begin..];
+        let length = match self.length {
+            Some(length) => length,
+            None => match self.parser.parse(bytes, trust) {
+                Ok(Parsed::Complete { length }) => *self.length.insert(length),
+                Ok(Parsed::Incomplete { at_least }) => return Peeked::Incomplete { at_least },
+                Err(error) => return Peeked::Invalid(error),
+            },
+        };
+        let (request, (raw, rest)) = (self.parser.request(bytes), bytes.split_at(length));
+        Peeked::Request(Incoming { command: Command::find(request.arg(0)), request, raw, rest })
+    }
+
+    /// Moves on to the next request.
+    pub(crate) fn advance(&mut self) {
+        self.begin += self.length.take().unwrap_or_default();
+    }
+
+    /// Drops the requests that were passed, and frees memory that only a long one needed.
+    pub(crate) fn compact(&mut self) {
+        let begin = std::mem::take(&mut self.begin);
+        if begin == 0 {
+            return;
+        }
+        let is_rest_short = self.input.len() - begin <= READ_BYTES;
+        if is_rest_short && self.input.capacity() > UNCHARGED_BYTES {
+            self.input = self.input[begin..].to_vec();
+        } else {
+            self.input.drain(..begin);
+        }
+        if is_rest_short && self.length.is_none() {
+            self.parser.shrink();
+            self.release();
+        }
+    }
+
+    /// Makes room for a request of `at_least` bytes, but at most doubles the buffer, because an announced length may be false.
+    /// Returns `false` if the budget refuses.
+    pub(crate) fn make_room(&mut self, at_least: usize, budget: &MemoryBudget) -> bool {
+        let (length, capacity) = (self.input.len(), self.input.capacity());
+        let wanted = at_least.min(length * 2 + READ_BYTES).max(length + READ_BYTES / 4).max(READ_BYTES);
+        // A long request of short arguments announces little, and must not be moved at each read.
+        let wanted = if wanted <= capacity { capacity } else { wanted.max(length + length / 8) };
+        if !self.charge.set(wanted + self.parser.held_bytes(), budget) {
+            return false;
+        }
+        self.input.reserve_exact(wanted - length);
+        true
+    }
+
+    /// Releases the charge until the next [`RequestReader::make_room`], which may name another budget.
+    pub(crate) fn release(&mut self) {
+        self.charge = Charge::default();
+    }
+
+    /// Returns the buffer, to read into its spare capacity.
+    pub(crate) fn buffer(&mut self) -> &mut Vec<u8> {
+        &mut self.input
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.input.len()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,223 @@
+//! A connection that the clients of one worker share, run by a task of its own.
+//!
+//! Requests are kept until they are answered: a cluster may redirect them, and a read is sent again if the connection breaks.
+//!
+//! Start at [`MultiplexedConnection::run`].
+
+use super::connection::Unanswered;
+use super::{BackendConnection, Class, Closed, ConnectionUser, InFlight, Message, Multiplexer, Recipient, Reply};
+use crate::backend::{ConnectionSettings, Node, TOO_MANY_REDIRECTS, is_primary_role, not_carried_out, outcome_unknown};
+use crate::limits::{BACKLOG_BYTES, REDIRECTS_MAX};
+use resp::{Command, Group, Parsed, Parser, Trust};
+use std::collections::HashSet;
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+use tokio::time::Instant;
+
+const ROLE: &[u8] = b"*1\r\n$4\r\nROLE\r\n";
+const ASKING: &[u8] = b"*1\r\n$6\r\nASKING\r\n";
+
+/// The clients' handle on a multiplexed connection.
+#[derive(Debug)]
+pub(crate) struct MultiplexedConnection {
+    node: Arc<Node>,
+    settings: ConnectionSettings,
+    class: Class,
+    inbox: Mutex<Inbox>,
+}
+
+/// Requests that the task has not taken yet.
+#[derive(Debug, Default)]
+struct Inbox {
+    bytes: Vec<u8>,
+    in_flight: Vec<InFlight>,
+    /// Bytes that the task has taken and could not write.
+    backlog_bytes: usize,
+    waker: Option<Waker>,
+}
+
+impl MultiplexedConnection {
+    pub(super) fn new(node: Arc<Node>, settings: ConnectionSettings, class: Class) -> MultiplexedConnection {
+        MultiplexedConnection { node, settings, class, inbox: Mutex::default() }
+    }
+
+    /// Queues requests that stay together.
+    pub(crate) fn send(&self, in_flight: impl IntoIterator<Item = InFlight>, requests: &[u8]) {
+        let mut inbox = self.lock();
+        inbox.bytes.extend_from_slice(requests);
+        inbox.in_flight.extend(in_flight);
+        let waker = inbox.waker.take();
+        drop(inbox);
+        if let Some(waker) = waker {
+            waker.wake();
+        }
+    }
+
+    /// Tells whether so much is waiting that each client may have only one request in flight.
+    pub(crate) fn is_congested(&self) -> bool {
+        let inbox = self.lock();
+        inbox.bytes.len() + inbox.backlog_bytes > BACKLOG_BYTES
+    }
+
+    /// Relays requests over one connection after the other. Never returns.
+    pub(super) async fn run(self: Arc<Self>, multiplexer: Arc<Multiplexer>) {
+        let Multiplexer { backend, budget, .. } = &*multiplexer;
+        let open = || BackendConnection::new(Arc::clone(backend), Arc::clone(&self.node), budget.clone());
+        let mut connection = open();
+        loop {
+            let mut task = Task { handle: &self, multiplexer: &multiplexer, is_checking_role: false };
+            let closed = poll_fn(|context| task.poll(&mut connection, context)).await;
+            let mut old = std::mem::replace(&mut connection, open());
+            task.recover(&closed, old.unanswered(), &mut connection);
+        }
+    }
+
+    fn empty_inbox_into(&self, connection: &mut BackendConnection, context: &mut Context<'_>) {
+        let inbox = &mut *self.lock();
+        inbox.backlog_bytes = connection.unsent_bytes();
+        connection.push(inbox.in_flight.drain(..), &inbox.bytes);
+        inbox.bytes.clear();
+        inbox.bytes.shrink_to(BACKLOG_BYTES);
+        if inbox.waker.is_none() {
+            inbox.waker = Some(context.waker().clone());
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Inbox> {
+        self.inbox.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The task of a multiplexed connection, for the lifetime of one socket.
+struct Task<'t> {
+    handle: &'t MultiplexedConnection,
+    multiplexer: &'t Multiplexer,
+    is_checking_role: bool,
+}
+
+impl Task<'_> {
+    fn poll(&mut self, connection: &mut BackendConnection, context: &mut Context<'_>) -> Poll<Closed> {
+        loop {
+            if !connection.is_outdated() {
+                self.handle.empty_inbox_into(connection, context);
+            } else if connection.is_idle() {
+                return Poll::Ready(Closed::Broken("has become a replica"));
+            }
+            if let Err(closed) = std::task::ready!(connection.poll(context, self)) {
+                return Poll::Ready(closed);
+            }
+        }
+    }
+
+    /// Answers the requests of a closed connection. Reads move to the `next` one, once, while the retry budget lasts.
+    fn recover(&self, closed: &Closed, unanswered: Vec<Unanswered<'_>>, next: &mut BackendConnection) {
+        let backend = &*self.multiplexer.backend;
+        if let Closed::NotConnected(error) = closed {
+            let text = not_carried_out(error);
+            return unanswered.iter().for_each(|request| request.in_flight.fail(backend, &text));
+        }
+        // A healthy server may hold back writes and scripts.
+        if matches!(closed, Closed::TimedOut) && self.handle.class == Class::Read {
+            self.handle.node.breaker.doubt(Instant::now());
+        }
+        if let Some(near) = backend.near.as_ref().filter(|_| self.handle.settings.is_tracking) {
+            near.note_lost(Instant::now());
+        }
+        backend.doubt_layout();
+        let event = closed.event();
+        let sent = outcome_unknown(event);
+        let unsent = format!(
+            "the backend of the cache {event} before the command was sent to it; the command was not carried out"
+        );
+        // A read must not be repeated after a later write of its client, so the requests are visited from the last.
+        let (mut failed_clients, mut retried) = (HashSet::new(), Vec::new());
+        for Unanswered { in_flight, request, is_sent, is_begun } in unanswered.into_iter().rev() {
+            let client = match &in_flight.recipient {
+                Recipient::Client(replies, _) => Some(Arc::as_ptr(replies)),
+                Recipient::Near(_) | Recipient::RoleCheck | Recipient::None => None,
+            };
+            let is_overtaken = client.is_some_and(|client| failed_clients.contains(&client));
+            if in_flight.is_read && in_flight.resends == 0 && !is_begun && !is_overtaken && backend.take_retry() {
+                retried.push((InFlight { resends: 1, ..in_flight }, request));
+            } else {
+                failed_clients.extend(client);
+                in_flight.fail(backend, if is_sent { &sent } else { &unsent });
+            }
+        }
+        retried.into_iter().rev().for_each(|(in_flight, request)| next.push([in_flight], request));
+    }
+
+    /// Follows a redirect of the cluster. Returns `false` if the error is none.
+    fn redirect(&self, in_flight: &InFlight, request: &[u8], error: &[u8]) -> bool {
+        let (backend, handle) = (&self.multiplexer.backend, self.handle);
+        let Some(redirect) = backend.redirect(&handle.node, &error[1..], || !may_forge_errors(request)) else {
+            return false;
+        };
+        let target = redirect.ok().filter(|_| in_flight.resends < REDIRECTS_MAX).and_then(|redirect| {
+            Some((self.multiplexer.connection(&redirect.node, &handle.settings, handle.class)?, redirect.is_ask))
+        });
+        let again = InFlight { resends: in_flight.resends + 1, ..in_flight.clone() };
+        match target {
+            None => in_flight.fail(backend, TOO_MANY_REDIRECTS),
+            Some((target, false)) => target.send([again], request),
+            Some((target, true)) => {
+                target.send([InFlight::new(Recipient::None, ASKING.len()), again], &[ASKING, request].concat());
+            }
+        }
+        true
+    }
+}
+
+impl ConnectionUser for Task<'_> {
+    const KEEPS_REQUESTS: bool = true;
+
+    fn settings(&self) -> &ConnectionSettings {
+        &self.handle.settings
+    }
+
+    fn timeout(&self) -> Duration {
+        self.multiplexer.backend.timeout
+    }
+
+    fn on_message(&mut self, message: Message<'_>) -> Result<(), Closed> {
+        match (&self.multiplexer.backend.near, message) {
+            (Some(near), Message::Whole(message)) => near.hear(message),
+            // The keys that it named are not known.
+            (Some(near), Message::Dropped | Message::Piece { .. }) => near.forget_all(),
+            (None, _) => {}
+        }
+        Ok(())
+    }
+
+    fn on_reply(&mut self, in_flight: InFlight, request: &[u8], reply: Reply<'_>) {
+        let backend = &self.multiplexer.backend;
+        if matches!(in_flight.recipient, Recipient::RoleCheck) {
+            self.is_checking_role = false;
+            if !is_primary_role(reply.bytes) {
+                backend.note_failover();
+            }
+            return;
+        }
+        if reply.is_error {
+            // The node is asked, because a script can return the same error.
+            if reply.bytes.starts_with(b"-READONLY") && backend.may_fail_over() && !self.is_checking_role {
+                self.is_checking_role = true;
+                let check = InFlight { needs_whole_reply: true, ..InFlight::new(Recipient::RoleCheck, ROLE.len()) };
+                self.handle.send([check], ROLE);
+            }
+            if self.redirect(&in_flight, request, reply.bytes) {
+                return;
+            }
+        }
+        in_flight.complete(backend, reply.bytes, reply.received);
+    }
+}
+
+/// Tells whether the client can choose the text of an error reply to this request, as it can with scripts and modules.
+fn may_forge_errors(request: &[u8]) -> bool {
+    let mut parser = Parser::default();
+    let Ok(Parsed::Complete { .. }) = parser.parse(request, Trust::Known) else { return true };
+    Command::find(parser.request(request).arg(0)).is_none_or(|command| command.group() == Group::Scripts)
+}

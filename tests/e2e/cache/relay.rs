@@ -1,0 +1,220 @@
+//! A client of a backend uses several connections to it. It must see one connection, and must not wait for other clients.
+
+use super::ask;
+use super::backend::RedisServer;
+use super::process::{CacheProcess, Typist};
+use crate::endings::PATIENCE;
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::time::{Duration, Instant};
+use tempfile::TempDir;
+use testkit::outrigger_process::free_address;
+
+/// A proxy in front of a server, and a direct connection to that server.
+struct Setup {
+    cache: CacheProcess,
+    direct: Typist,
+    _server: RedisServer,
+    _dir: TempDir,
+}
+
+impl Setup {
+    fn start() -> Setup {
+        Setup::start_behind(|server| server)
+    }
+
+    /// `link` returns the address at which the proxy reaches the server.
+    fn start_behind(link: fn(SocketAddr) -> SocketAddr) -> Setup {
+        let (address, dir) = (free_address().unwrap(), tempfile::tempdir().unwrap());
+        let server = RedisServer::with(address, &["--busy-reply-threshold", "100"]);
+        let cache =
+            CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{}\" }}", link(address)), "");
+        Setup { cache, direct: Typist::to(address), _server: server, _dir: dir }
+    }
+
+    /// Waits until the server's reply to a command contains a text.
+    fn wait_for(&mut self, line: &str, wanted: &str) {
+        let begun = Instant::now();
+        while !self.direct.say(line).contains(wanted) {
+            assert!(begun.elapsed() < PATIENCE, "{line}: no {wanted}");
+            std::thread::sleep(Duration::from_millis(5));
+        }
+    }
+}
+
+/// Sends commands in one write. Commands and replies are separated by `|`; an array is its length and then its elements.
+#[track_caller]
+fn check(client: &mut Typist, commands: &str, replies: &str) {
+    client.send(&commands.replace('|', "\r\n"));
+    let heard: Vec<String> = replies.split('|').map(|_| client.hear()).collect();
+    assert_eq!(heard.join("|"), replies, "{commands}");
+}
+
+#[test]
+fn a_pipeline_runs_and_is_answered_in_order_whichever_connections_it_needs() {
+    let setup = Setup::start();
+    let script = "eval \"return redis.call('incr', 'n')\" 0";
+    for _ in 0..20 {
+        let client = &mut setup.cache.open();
+        assert_eq!(setup.cache.say("flushall"), "OK");
+        check(client, &format!("get n|incr n|get n|{script}|get n|incr n|ping"), "|1|1|2|2|3|PONG");
+        check(client, "get n|get n|get n|get n|get n|incr n|get n", "3|3|3|3|3|4|4");
+        check(client, "incr n|client setinfo a b|multi|incr n|get n|exec|get n", "5|OK|OK|QUEUED|QUEUED|2|6|6|6");
+        check(client, "rpush list a|blpop list 1|llen list|select 1|get n|select 0|get n", "1|2|list|a|0|OK||OK|6");
+        check(client, "client reply skip|incr n|get n|client reply off|incr n|client reply on|get n", "7|OK|8");
+        let counts: Vec<String> = (9..109).map(|count| format!("{count}|{count}")).collect();
+        check(client, &["incr n|get n"; 100].join("|"), &counts.join("|"));
+        check(client, "select 1|reset|get n|quit", "OK|RESET|108|OK");
+        assert_eq!(client.hear_to_end(), "");
+    }
+    setup.cache.stop();
+}
+
+#[test]
+fn a_transaction_and_its_watch_stay_on_one_connection() {
+    let setup = Setup::start();
+    let (client, other) = (&mut setup.cache.open(), &mut setup.cache.open());
+    check(client, "watch a|get a", "OK|");
+    check(other, "set a 1", "OK");
+    check(client, "multi|set a 2|exec|get a", "OK|QUEUED|-1|1");
+    for (line, reply) in [("multi", "OK"), ("unwatch", "QUEUED"), ("set a 3", "QUEUED")] {
+        check(client, line, reply);
+        check(other, "get a", "1");
+    }
+    check(client, "exec|get a", "2|OK|OK|3");
+    setup.cache.stop();
+}
+
+#[test]
+fn a_blocked_client_waits_alone_and_takes_no_job_after_it_has_left() {
+    let mut setup = Setup::start();
+    let (mut worker, mut leaver) = (setup.cache.open(), setup.cache.open());
+    leaver.send("blpop jobs 0\r\nsubscribe later");
+    setup.wait_for("info clients", "blocked_clients:1");
+    drop(leaver);
+    setup.wait_for("info clients", "blocked_clients:0");
+    worker.send("blpop jobs 0\r\nllen jobs");
+    setup.wait_for("info clients", "blocked_clients:1");
+    assert_eq!(setup.cache.say("rpush jobs a b"), "2");
+    assert_eq!([(); 4].map(|()| worker.hear()), ["2", "jobs", "a", "1"]);
+    setup.cache.stop();
+}
+
+#[test]
+fn a_subscriber_gets_messages_of_any_length_until_the_server_closes_its_connection() {
+    let mut setup = Setup::start();
+    let subscriber = &mut setup.cache.open();
+    check(subscriber, "set a 1|subscribe x y|ping", "OK|3|subscribe|x|1|3|subscribe|y|2|2|pong|");
+    let long = "m".repeat(3_000_000);
+    assert_eq!(setup.cache.open().say_words("publish y", [long.clone()].into_iter()), "1");
+    assert!([(); 4].map(|()| subscriber.hear()) == ["3", "message", "y", &long]);
+    check(subscriber, "unsubscribe x y|get a|subscribe z", "3|unsubscribe|x|1|3|unsubscribe|y|0|1|3|subscribe|z|1");
+    assert_eq!(setup.direct.say("client kill type pubsub"), "1");
+    assert_eq!(subscriber.hear_to_end(), "");
+    setup.cache.stop();
+}
+
+#[test]
+fn a_client_that_closes_its_sending_side_still_gets_its_replies() {
+    let setup = Setup::start();
+    let mut client = setup.cache.open();
+    client.send("get a\r\nset a 1\r\nget a");
+    assert_eq!(client.hear_all(), "$-1\r\n+OK\r\n$1\r\n1\r\n");
+    setup.cache.stop();
+}
+
+#[test]
+fn a_read_does_not_wait_behind_a_write_that_the_server_has_paused() {
+    let mut setup = Setup::start();
+    let (bystander, mut writer) = (&mut setup.cache.open(), setup.cache.open());
+    check(bystander, "set a 1", "OK");
+    assert_eq!(setup.direct.say("client pause 60000 write"), "OK");
+    writer.send("set b 2");
+    let mut http_writer = TcpStream::connect(setup.cache.http).unwrap();
+    http_writer.write_all(b"PUT /v1/cache/b/1 HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n2").unwrap();
+    setup.wait_for("info clients", "blocked_clients:2");
+    check(bystander, "get a", "1");
+    check(bystander, "ping|get a|get b", "PONG|1|");
+    assert_eq!(ask(&setup.cache, "GET", "/v1/cache/b/1", &[], "").0, 404);
+    assert_eq!(setup.direct.say("client unpause"), "OK");
+    assert_eq!(writer.hear(), "OK", "the reads were answered before the write timed out");
+    setup.cache.stop();
+}
+
+#[test]
+fn reads_and_writes_hear_busy_from_the_server_while_the_script_of_another_client_runs() {
+    let mut setup = Setup::start();
+    let (mut bystander, mut runaway) = (setup.cache.open(), setup.cache.open());
+    assert_eq!([bystander.say("set a 1"), bystander.say("get a")], ["OK", "1"]);
+    runaway.send("eval \"while true do end\" 0");
+    setup.wait_for("get a", "BUSY");
+    for line in ["get a", "set a 2"] {
+        let reply = bystander.say(line);
+        assert!(reply.starts_with("BUSY"), "{line}: {reply}");
+    }
+    assert_eq!(bystander.say("script kill"), "OK");
+    assert!(runaway.hear().contains("killed"), "the script ended before it timed out");
+    assert_eq!(bystander.say("get a"), "1");
+    setup.cache.stop();
+}
+
+#[test]
+fn a_client_that_does_not_read_asks_the_server_for_a_bounded_amount_and_one_that_reads_late_gets_everything() {
+    let mut setup = Setup::start();
+    assert_eq!(setup.cache.say("setrange big 499999 x"), "500000");
+    let mut deaf = setup.cache.open();
+    deaf.send(&["get big"; 500].join("\r\n"));
+    setup.wait_for("info commandstats", "cmdstat_get:");
+    std::thread::sleep(Duration::from_millis(500));
+    let stats = setup.direct.say("info commandstats");
+    let calls = stats.split("cmdstat_get:calls=").nth(1).and_then(|rest| rest.split(',').next()).unwrap();
+    assert!(calls.parse::<u32>().unwrap() < 100, "{calls}");
+    assert!((0..500).all(|_| deaf.hear().len() == 500_000));
+    // Like redis-py, this client writes its whole pipeline first, which is more than the sockets hold.
+    let (mut late, value) = (setup.cache.open(), "v".repeat(50_000));
+    late.send(&vec![format!("set a {value}\r\nget a"); 600].join("\r\n"));
+    assert!((0..600).all(|_| late.hear() == "OK" && late.hear() == value));
+    setup.cache.stop();
+}
+
+/// Forwards connections to a server, whose replies pass at 4 MB a second on each.
+fn slow_link(server: SocketAddr) -> SocketAddr {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    std::thread::spawn(move || {
+        for mut proxy in listener.incoming().flatten() {
+            let Ok(mut server) = TcpStream::connect(server) else { return };
+            let (mut from_proxy, mut to_server) = (proxy.try_clone().unwrap(), server.try_clone().unwrap());
+            std::thread::spawn(move || io::copy(&mut from_proxy, &mut to_server));
+            std::thread::spawn(move || {
+                let mut buffer = vec![0; 64 * 1024];
+                while let Ok(count @ 1..) = server.read(&mut buffer)
+                    && proxy.write_all(&buffer[..count]).is_ok()
+                {
+                    std::thread::sleep(Duration::from_micros(count as u64 / 4));
+                }
+            });
+        }
+    });
+    address
+}
+
+/// On the slow link, a read that is queued behind 20 MB of replies for other clients times out.
+#[test]
+fn a_read_does_not_wait_behind_the_long_replies_of_clients_that_pipeline_and_do_not_read() {
+    let setup = Setup::start_behind(slow_link);
+    let bystander = &mut setup.cache.open();
+    check(bystander, "setrange big 499999 x|get a", "500000|");
+    let mut deaf_clients = Vec::new();
+    for (depth, warm_up) in [(300, 20), (300, 20), (300, 20), (300, 0), (16, 0), (16, 0), (16, 0), (16, 0)] {
+        let mut deaf = setup.cache.open();
+        (0..warm_up).for_each(|_| assert_eq!(deaf.say("strlen big"), "500000"));
+        deaf_clients.push((deaf, vec!["get big"; depth].join("\r\n")));
+    }
+    deaf_clients.iter_mut().for_each(|(deaf, pipeline)| deaf.send(pipeline));
+    for _ in 0..20 {
+        check(bystander, "get a", "");
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    setup.cache.stop();
+}
