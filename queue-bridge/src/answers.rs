@@ -1,4 +1,4 @@
-//! Answers that may be long: encoded where that holds up nobody, and charged to the memory budget until the socket has taken
+//! Answers that may be long: encoded off the event loop, and charged to the memory budget until the socket has taken
 //! them.
 //!
 //! Always true: the memory of an answer is reserved before it is encoded, and a reader that does not read holds what was reserved
@@ -28,7 +28,7 @@ impl io::Write for Counter {
     }
 }
 
-/// Does something that takes time in proportion to `bytes`: at once when they are few, else on a thread where it holds up nobody.
+/// Does something that takes time in proportion to `bytes`: inline when they are few, otherwise on a blocking thread.
 pub(crate) async fn off_loop<T: Send + 'static>(
     bytes: u64,
     work: impl FnOnce() -> T + Send + 'static,

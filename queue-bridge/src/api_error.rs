@@ -1,4 +1,4 @@
-//! What the API answers when it does not do what was asked, and the one table from reasons to statuses.
+//! Errors of the API: their body, and the status of each reason.
 
 use crate::limits::ERROR_BYTES_MAX;
 use axum::Json;
@@ -6,14 +6,16 @@ use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
 use http::{HeaderValue, StatusCode, header};
 use queue_engine::QueueError;
+use schemars::JsonSchema;
 use serde::Serialize;
 use service::CollectError;
 
 /// What callers hear when the disk fails.
 const DISK_FAILED: &str = "the queue cannot use its disk at the moment";
 
-/// `{"error": {"class": …, "code": …, "message": …}}`.
-#[derive(Debug, Serialize)]
+/// The body of every error response.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Error")]
 pub(crate) struct ApiError {
     #[serde(skip)]
     status: StatusCode,
@@ -22,11 +24,13 @@ pub(crate) struct ApiError {
     error: Reason,
 }
 
-/// Why, for programs and for people.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub(crate) struct Reason {
+    /// The kind of error, such as `invalid`, `not_found` or `overloaded`.
     class: &'static str,
+    /// The exact reason, as one word for programs.
     code: &'static str,
+    /// The reason, for people.
     message: String,
 }
 
@@ -97,7 +101,7 @@ impl From<QueueError> for ApiError {
         let class = error.class();
         // Paths are for the operator.
         let message = match class {
-            // A state that lasts is told when it begins and when it ends, by whoever looks after the files.
+            // The maintenance thread logs a lasting state when it begins and when it ends.
             ErrorClass::Unavailable if matches!(error, QueueError::DiskFull | QueueError::OutcomeUnknown(_)) => {
                 error.to_string()
             }

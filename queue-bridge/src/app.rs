@@ -1,4 +1,4 @@
-//! The HTTP face as the process kit serves it.
+//! The HTTP service: the API, health and metrics.
 
 use crate::routes::Api;
 use http::{Method, Request, Response};
@@ -10,7 +10,7 @@ use std::task::{Context, Poll};
 use std::time::Instant;
 use tower_service::Service;
 
-/// What each path asks of its caller. Whoever may use queues hears where there is nothing; to others every path is closed.
+/// Returns the access that a path needs. Only callers with the scope `queue` learn that a path does not exist.
 pub(crate) fn access(_method: &Method, path: &str) -> Access {
     match path {
         "/healthz" | "/readyz" | "/api/v1/openapi.json" => Access::Open,

@@ -42,7 +42,7 @@ pub enum Manner {
     Itself(&'static str),
     /// Outrigger, in this way.
     Emulated(&'static str),
-    /// Nobody; this instead.
+    /// Not supported; the text names the alternative.
     Refused(&'static str),
 }
 

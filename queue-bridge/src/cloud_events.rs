@@ -1,7 +1,7 @@
 //! CloudEvents 1.0 over HTTP: in binary and structured form, in and out.
 //!
 //! A stored message is always in binary form: attributes are headers with the prefix `ce-`, the data is the payload. So
-//! whoever reads messages without knowing of CloudEvents loses nothing, and every message can be shown as an event.
+//! a consumer that does not know CloudEvents loses nothing, and every message can be shown as an event.
 
 use crate::api_error::ApiError;
 use crate::bounded_json::Object;
@@ -106,7 +106,7 @@ fn check(attributes: &BTreeMap<String, String>) -> Result<(), ApiError> {
     let is_fine = |name: &&String| name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
     match attributes.keys().find(|name| !is_fine(name)) {
         Some(name) => {
-            Err(ApiError::invalid(format!("{name:?} is no name of an attribute: lower-case letters and digits")))
+            Err(ApiError::invalid(format!("{name:?} is not an attribute name; allowed: lower-case letters and digits")))
         }
         None => Ok(()),
     }

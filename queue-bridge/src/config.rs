@@ -15,16 +15,16 @@ pub(crate) const HTTP_KEY: &str = "queue.http.listen";
 pub struct QueueBridgeConfig {
     /// HTTP: the API, health and metrics.
     pub http: HttpConfig,
-    /// Disk space that the messages of all topics may take. Settled ones that are kept for a replay go first; then publishes
-    /// are refused.
+    /// Disk space that the messages of all topics may take. Settled messages that are kept for replay are deleted first;
+    /// then publishes are refused.
     #[schemars(extend("x-least" = "64MiB"))]
     pub storage: ConfigSize,
-    /// Memory that recent messages may take until they are on disk a second time. Never above a quarter of the memory budget.
+    /// Memory that recent messages may take until they are moved from the write-ahead log to parts. Never above a quarter of the memory budget.
     #[schemars(extend("x-least" = "16MiB"))]
     pub memory: ConfigSize,
-    /// The write-ahead log: a message is in it, durable, before its publisher hears yes.
+    /// The write-ahead log: a message is durable in it before its publish is acknowledged.
     pub wal: WalConfig,
-    /// Messages that are pushed to the services that take them.
+    /// Webhooks, to which subscriptions push messages.
     pub webhooks: WebhooksConfig,
     /// RabbitMQ, when a team runs it: its queues and exchanges, connected to topics.
     pub rabbitmq: RabbitMqConfig,
@@ -34,11 +34,11 @@ pub struct QueueBridgeConfig {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RabbitMqConfig {
-    /// Where it is, such as amqp://user:${env:PASSWORD}@rabbitmq.example:5672/%2f or amqps://... Needed for routes.
+    /// The broker's URL, such as amqp://user:${env:PASSWORD}@rabbitmq.example:5672/%2f or amqps://... Needed for routes.
     pub url: String,
-    /// Queues whose messages go into topics. A queue that is missing is made.
+    /// Queues whose messages go into topics. A missing queue is created.
     pub consume: Vec<ConsumeConfig>,
-    /// Topics whose messages go to RabbitMQ. While it is away they wait in the topic.
+    /// Topics whose messages go to RabbitMQ. While it is unreachable they wait in the topic.
     pub publish: Vec<PublishConfig>,
 }
 
@@ -46,13 +46,13 @@ pub struct RabbitMqConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ConsumeConfig {
-    /// The queue. What can never be taken from it is kept in the queue of this name with `.refused` behind it.
+    /// The queue. Messages that can never be accepted are parked in the queue NAME.refused.
     #[schemars(length(min = 1, max = 247))]
     pub queue: String,
     /// The topic.
     #[schemars(length(min = 1))]
     pub topic: String,
-    /// Whose topic.
+    /// The tenant of the topic.
     #[serde(default = "default_tenant")]
     pub tenant: String,
 }
@@ -64,7 +64,7 @@ pub struct PublishConfig {
     /// The topic.
     #[schemars(length(min = 1))]
     pub topic: String,
-    /// Whose topic.
+    /// The tenant of the topic.
     #[serde(default = "default_tenant")]
     pub tenant: String,
     /// The exchange; empty for the default one, which leads to the queue that the routing key names.
@@ -86,12 +86,12 @@ fn default_subscription() -> String {
     "rabbitmq".to_owned()
 }
 
-/// Messages that are pushed to the services that take them.
+/// Webhooks, to which subscriptions push messages.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct WebhooksConfig {
-    /// True lets subscriptions push to private networks and to this machine. Whoever may set a subscription can then reach what
-    /// this process can reach there.
+    /// True lets subscriptions push to private networks and to this machine. Any caller that can set a subscription can then
+    /// reach whatever this process can.
     pub allow_private: bool,
 }
 
@@ -107,16 +107,16 @@ pub struct HttpConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct WalConfig {
-    /// Space on disk. Publishes are refused with a retry hint when three quarters are used; who settles has the rest.
+    /// Space on disk. Publishes are refused with a retry hint when three quarters are used; the rest is reserved for settling.
     #[schemars(extend("x-least" = "256MiB"))]
     pub budget: ConfigSize,
 }
 
-/// Longest name of a queue that is read: AMQP has room for 255 bytes, and the queue beside it for eight more.
+/// Longest name of a queue that is read: AMQP allows 255 bytes, and the name of its `.refused` queue takes eight more.
 const QUEUE_NAME_MAX: usize = 247;
 
 /// Length of a segment of the log. Two are kept ready, so short ones make a light start.
-const SEGMENT_BYTES: u64 = 16 * MIB;
+const SEGMENT_BYTES: u64 = 8 * MIB;
 
 impl Default for QueueBridgeConfig {
     fn default() -> Self {
@@ -151,10 +151,10 @@ impl QueueBridgeConfig {
         let is_unused = routes.url.is_empty() && routes.consume.is_empty() && routes.publish.is_empty();
         if !is_amqp && !is_unused {
             let allowed = "amqp://USER:PASSWORD@HOST:5672/%2f or amqps://...";
-            check.refuse(&["queue.rabbitmq.url"], "routes to RabbitMQ need to know where it is", allowed);
+            check.refuse(&["queue.rabbitmq.url"], "routes to RabbitMQ need its URL", allowed);
         }
         if routes.consume.iter().any(|route| !(1..=QUEUE_NAME_MAX).contains(&route.queue.len())) {
-            let allowed = "names of 1 to 247 bytes, so that there is room for the queue of what was refused";
+            let allowed = "names of 1 to 247 bytes, so that .refused can be appended";
             check.refuse(&["queue.rabbitmq.consume"], "the name of a queue is empty or too long", allowed);
         }
         let consume = routes.consume.iter().map(|route| ("consume", &route.topic, &route.tenant, None));

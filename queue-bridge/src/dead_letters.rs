@@ -5,31 +5,39 @@ use crate::api_error::ApiError;
 use crate::body;
 use crate::durable::{blocking, durable_off_loop};
 use crate::limits::PAGE_BYTES_MAX;
-use crate::message_json::MessageBody;
-use crate::routes::{ApiState, Target};
+use crate::message_json::{MessageBody, MessageSchema};
+use crate::routes::{ApiState, READ_ERRORS, Routes, Target, WRITE_ERRORS, on_subscription};
 use crate::topics::{PageParams, Params};
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::response::Response;
+use http::Method;
 use queue_engine::{DeadLetter, DeadReason, PageSize, Redriven, Selected};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 
 /// A page of dead letters.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct DeadLetters {
+    #[schemars(with = "Vec<DeadLetterBody<'static>>")]
     #[serde(serialize_with = "show_all")]
     dead_letters: Vec<DeadLetter>,
-    /// Where the next page begins; missing at the end.
+    /// `from` of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
     next: Option<u64>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "DeadLetter")]
 struct DeadLetterBody<'l> {
+    #[schemars(extend("enum" = DeadReason::ALL.map(DeadReason::name)))]
     reason: &'static str,
+    /// What the last consumer reported.
     error: &'l str,
     attempts: u32,
+    #[schemars(extend("format" = "date-time"))]
     dead_since: String,
+    #[schemars(with = "MessageSchema")]
     #[serde(flatten)]
     message: MessageBody<'l>,
 }
@@ -44,8 +52,28 @@ fn show_all<S: Serializer>(letters: &[DeadLetter], serializer: S) -> Result<S::O
     }))
 }
 
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = on_subscription(Method::GET, "/dead-letters", "Lists dead letters")
+        .query::<PageParams>()
+        .json::<DeadLetters>(200, "The dead letters, by sequence.");
+    routes.add(operation.errors(READ_ERRORS), list);
+
+    let operation = on_subscription(Method::POST, "/dead-letters/redrive", "Delivers dead letters again")
+        .description("Their attempts start again from 1, and they no longer expire.")
+        .body::<SelectedBody>()
+        .body_example(r#"{"sequences": [2]}"#)
+        .json::<Changed>(200, "They are back in the subscription.");
+    routes.add(operation.errors(WRITE_ERRORS), redrive);
+
+    let operation = on_subscription(Method::POST, "/dead-letters/delete", "Deletes dead letters")
+        .body::<SelectedBody>()
+        .body_example(r#"{"all": true}"#)
+        .json::<Changed>(200, "They are deleted.");
+    routes.add(operation.errors(WRITE_ERRORS), delete);
+}
+
 /// `GET …/dead-letters`.
-pub(crate) async fn list(State(state): State<ApiState>, target: Target, params: Params) -> Result<Response, ApiError> {
+async fn list(State(state): State<ApiState>, target: Target, params: Params) -> Result<Response, ApiError> {
     let (from, limit) = PageParams::read(params)?;
     let engine = state.engine.clone();
     let most = PageSize { messages: limit, bytes: PAGE_BYTES_MAX };
@@ -58,11 +86,12 @@ pub(crate) async fn list(State(state): State<ApiState>, target: Target, params: 
     answer
 }
 
-/// Which dead letters; one of these has to be said, so that an empty body does nothing.
-#[derive(Debug, Default, Deserialize)]
+/// Selects dead letters. Exactly one field is required, so an empty body changes nothing.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 struct SelectedBody {
     all: bool,
+    /// All dead letters with this reason.
     reason: Option<String>,
     sequences: Option<Vec<u64>>,
 }
@@ -84,11 +113,11 @@ impl SelectedBody {
     }
 }
 
-/// How many were meant.
-#[derive(Debug, Serialize)]
-pub(crate) struct Changed {
+/// How many dead letters were selected.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Changed {
     count: usize,
-    /// Of these, how many had a time to live, which counts no more.
+    /// For a redrive: how many of them had a time to live, which no longer applies.
     #[serde(skip_serializing_if = "Option::is_none")]
     ttl_removed: Option<usize>,
 }
@@ -99,11 +128,7 @@ async fn selected(state: &ApiState, request: Request) -> Result<Selected, ApiErr
 }
 
 /// `POST …/dead-letters/redrive`.
-pub(crate) async fn redrive(
-    State(state): State<ApiState>,
-    target: Target,
-    request: Request,
-) -> Result<Json<Changed>, ApiError> {
+async fn redrive(State(state): State<ApiState>, target: Target, request: Request) -> Result<Json<Changed>, ApiError> {
     let (which, engine) = (selected(&state, request).await?, state.engine.clone());
     let redriven = durable_off_loop(move |done| engine.redrive(target.subscription(), &which, done)).await?;
     let Redriven { count, without_ttl } = redriven;
@@ -111,11 +136,7 @@ pub(crate) async fn redrive(
 }
 
 /// `POST …/dead-letters/delete`.
-pub(crate) async fn delete(
-    State(state): State<ApiState>,
-    target: Target,
-    request: Request,
-) -> Result<Json<Changed>, ApiError> {
+async fn delete(State(state): State<ApiState>, target: Target, request: Request) -> Result<Json<Changed>, ApiError> {
     let (which, engine) = (selected(&state, request).await?, state.engine.clone());
     let count = durable_off_loop(move |done| engine.delete_dead(target.subscription(), &which, done)).await?;
     Ok(Json(Changed { count, ttl_removed: None }))

@@ -10,20 +10,20 @@ use tokio::sync::oneshot;
 pub(crate) async fn durable<T>(operation: impl FnOnce(WhenDurable) -> Result<T, QueueError>) -> Result<T, ApiError> {
     let (sender, receiver) = oneshot::channel();
     let done = move |outcome| {
-        carry_on(sender.send(outcome).map_err(|_| "gone"), "whoever asked has gone, and what was done stays done");
+        carry_on(sender.send(outcome).map_err(|_| "gone"), "the caller has gone; the change is kept");
     };
     let value = operation(Box::new(done))?;
     wait_for(receiver).await?;
     Ok(value)
 }
 
-/// The same for operations that may change thousands of messages: on a thread where that holds up nobody.
+/// Like [`durable`], but on a blocking thread, for operations that may change thousands of messages.
 pub(crate) async fn durable_off_loop<T: Send + 'static>(
     operation: impl FnOnce(WhenDurable) -> Result<T, QueueError> + Send + 'static,
 ) -> Result<T, ApiError> {
     let (sender, receiver) = oneshot::channel();
     let done = move |outcome| {
-        carry_on(sender.send(outcome).map_err(|_| "gone"), "whoever asked has gone, and what was done stays done");
+        carry_on(sender.send(outcome).map_err(|_| "gone"), "the caller has gone; the change is kept");
     };
     let value = blocking(move || operation(Box::new(done))).await?;
     wait_for(receiver).await?;
@@ -43,7 +43,7 @@ pub(crate) async fn wait_for<T>(receiver: oneshot::Receiver<Result<T, QueueError
     }
 }
 
-/// Runs what may wait for the disk on a thread where that holds nobody up.
+/// Runs what may wait for the disk on a blocking thread.
 pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, QueueError> + Send + 'static,
 ) -> Result<T, ApiError> {

@@ -1,8 +1,8 @@
-//! The front door of the queue house: one address for the messages of every service.
+//! The queue-bridge: one address for the messages of every service.
 //!
 //! The queue itself is `queue-engine`. Here are its HTTP API, the threads it needs, and what operators see of it.
 //!
-//! Start at [`QueueBridge::prepare`] for the house, at `routes` for the API.
+//! Start at [`QueueBridge::prepare`] for start-up, at `routes` for the API.
 
 mod answers;
 mod api_error;
@@ -16,11 +16,10 @@ mod config;
 mod dead_letters;
 mod durable;
 mod error;
-mod front_door;
+mod lifecycle;
 mod limits;
 mod message_json;
 mod metrics;
-mod openapi;
 mod publish;
 mod pull;
 mod push;
@@ -40,8 +39,9 @@ mod webhook_clients;
 
 pub use config::QueueBridgeConfig;
 pub use error::QueueBridgeError;
-pub use front_door::{Addresses, Prepared, QueueBridge};
+pub use lifecycle::{Addresses, Prepared, QueueBridge};
 pub use metrics::Metric;
+pub use routes::openapi_document;
 
 #[cfg(test)]
 mod tests;

@@ -9,6 +9,7 @@ use base64::Engine as _;
 use base64::display::Base64Display;
 use base64::engine::general_purpose::STANDARD;
 use queue_engine::{HeaderValue, Message};
+use schemars::JsonSchema;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
@@ -16,6 +17,34 @@ use serde_json::{Map, Value, json};
 /// A message to show.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MessageBody<'m>(pub(crate) &'m Message);
+
+/// A message of a topic.
+#[derive(JsonSchema)]
+#[schemars(rename = "Message")]
+#[expect(dead_code, reason = "describes what `MessageBody` writes")]
+pub(crate) struct MessageSchema {
+    /// The publisher's idempotency key or CloudEvent id, or else a UUID.
+    id: String,
+    /// Its position in the topic.
+    sequence: u64,
+    #[schemars(extend("format" = "date-time"))]
+    published_at: String,
+    /// The media type of the payload.
+    content_type: String,
+    /// Messages with the same key are in flight one at a time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ordering_key: Option<String>,
+    /// `traceparent`, CloudEvents attributes as `ce-…`, and the publisher's own headers. An AMQP value that is not text is an
+    /// object with `amqp_type`, `base64` and, if JSON can express it, `value`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    headers: Option<Map<String, Value>>,
+    /// The payload: JSON as it was sent, or text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    data: Option<Value>,
+    /// The payload, if it is neither JSON nor text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    data_base64: Option<String>,
+}
 
 /// Writes a payload as one of the two fields that CloudEvents knows too.
 pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Result<(), M::Error> {

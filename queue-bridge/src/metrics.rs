@@ -1,6 +1,6 @@
 //! What the queue-bridge shows at `/metrics`, in one list. docs/operations/metrics.md is written from it.
 //!
-//! The engine counts anyway; it is read when somebody asks.
+//! The engine counts anyway; its counts are read on each scrape.
 
 use crate::waiters::Waiters;
 use basics::{Clock, Timestamp};
@@ -16,7 +16,7 @@ pub enum Metric {
     PublishedMessages,
     /// Topic: messages that were there already.
     DuplicateMessages,
-    /// Topic: publishes refused for want of room.
+    /// Topic: publishes refused for lack of space.
     RefusedPublishes,
     /// Topic: messages dropped to make room.
     DroppedMessages,

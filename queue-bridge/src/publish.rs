@@ -8,7 +8,7 @@ use crate::cloud_events::{self, BinaryEvent, PREFIX};
 use crate::durable::wait_for;
 use crate::limits::BODY_BYTES_MAX;
 use crate::message_json::is_json;
-use crate::routes::{ApiState, Target};
+use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_topic};
 use crate::trace_headers::{TRACE_HEADERS, trace_name};
 use axum::Json;
 use axum::extract::{Request, State};
@@ -17,13 +17,16 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use basics::{TenantName, Timestamp, carry_on};
 use bytes::Bytes;
-use http::{HeaderMap, StatusCode, header};
+use http::{HeaderMap, Method, StatusCode, header};
 use queue_engine::limits::{HEADERS_MAX, PUBLISH_MESSAGES_MAX};
 use queue_engine::{HeaderValue, Name, NewMessage, Published, Verdicts, When};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use serde_json::{Map, Value};
 use service::clock::random_u64;
 use service::config::ConfigDuration;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -36,28 +39,39 @@ const MESSAGE_BYTES: usize = 256;
 /// The same of a header.
 const HEADER_BYTES: usize = 64;
 
-/// What became of a message.
-#[derive(Debug, Serialize)]
-#[serde(untagged)]
-enum Outcome {
-    Stored {
-        id: String,
-        sequence: u64,
-        duplicate: bool,
-        /// The broker that it is to be forwarded to is away: it waits here.
-        #[serde(skip_serializing_if = "std::ops::Not::not")]
-        spooled: bool,
-    },
-    Refused {
-        id: String,
-        error: Reason,
-    },
+/// A message that was stored.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Stored {
+    id: String,
+    /// Its position in the topic.
+    sequence: u64,
+    /// It was stored before, under the same idempotency key.
+    duplicate: bool,
+    /// It waits here because RabbitMQ is unreachable; absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    spooled: bool,
 }
 
-/// What became of many.
-#[derive(Debug, Serialize)]
+/// The result for one message of a batch.
+#[derive(Debug, Serialize, JsonSchema)]
+#[serde(untagged)]
+enum Outcome {
+    Stored(Stored),
+    Refused { id: String, error: Reason },
+}
+
+/// One result for each message, in order.
+#[derive(Debug, Serialize, JsonSchema)]
 struct Outcomes {
     results: Vec<Outcome>,
+}
+
+#[derive(JsonSchema)]
+#[schemars(untagged, inline)]
+#[expect(dead_code, reason = "describes the two answers of `one` with status 200")]
+enum RepeatedOrBatch {
+    Repeated(Stored),
+    Batch(Outcomes),
 }
 
 /// What a request with one message, or with a batch of events, is to publish.
@@ -66,8 +80,34 @@ enum Asked {
     Many(Vec<NewMessage>),
 }
 
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = on_topic(Method::POST, "/messages", "Publishes a message")
+        .description("The body is the payload. With `ce-…` headers it is a CloudEvent in binary form.")
+        .header("idempotency-key", "A second message with this key within ten minutes is a duplicate.")
+        .header("outrigger-ordering-key", "Messages with the same key are in flight one at a time.")
+        .header("outrigger-delay", "Delays its delivery, such as `30s`.")
+        .header("outrigger-deliver-at", "It is not delivered before this RFC 3339 time.")
+        .header("outrigger-ttl", "How long it can be delivered once it is due, such as `1h`.")
+        .header("outrigger-header-NAME", "Travels with the message as the header NAME.")
+        .header("traceparent", "Travels with the message, like `tracestate` and `baggage`.")
+        .body_as::<Value>("*/*")
+        .body_as::<Map<String, Value>>("application/cloudevents+json")
+        .body_as::<Vec<Map<String, Value>>>("application/cloudevents-batch+json")
+        .body_example(r#"{"order": 1017}"#)
+        .json::<Stored>(201, "It is on disk.")
+        .json::<Stored>(202, "It is on disk, and waits for RabbitMQ, which is unreachable.")
+        .json::<RepeatedOrBatch>(200, "It was stored before; or the results for a batch of CloudEvents.");
+    routes.add(operation.errors(WRITE_ERRORS).errors(&[409]), one);
+
+    let operation = on_topic(Method::POST, "/messages/batch", "Publishes many messages at once")
+        .body::<Batch<'_>>()
+        .body_example(r#"{"messages": [{"data": {"order": 1018}}, {"data": "plain", "content_type": "text/plain"}]}"#)
+        .json::<Outcomes>(200, "Each message is stored or refused on its own.");
+    routes.add(operation.errors(WRITE_ERRORS), batch);
+}
+
 /// `POST …/messages`.
-pub(crate) async fn one(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
+async fn one(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
     let (parts, incoming) = request.into_parts();
     let mut whole = body::read_long(incoming, &state.shares.of(&target.tenant).memory, BODY_BYTES_MAX).await?;
     let (now, work) = (state.clock.now(), parsing_work(&parts.headers, &whole));
@@ -86,7 +126,7 @@ pub(crate) async fn one(State(state): State<ApiState>, target: Target, request: 
         (false, true) => StatusCode::ACCEPTED,
         (false, false) => StatusCode::CREATED,
     };
-    Ok((status, Json(Outcome::Stored { id, sequence, duplicate: is_duplicate, spooled })).into_response())
+    Ok((status, Json(Stored { id, sequence, duplicate: is_duplicate, spooled })).into_response())
 }
 
 /// Estimates the bytes that parsing touches. Each message of a batch may get a copy of the request's headers.
@@ -243,38 +283,44 @@ pub(crate) fn new_id(now: Timestamp) -> String {
     format!("{time_high:08x}-{time_low:04x}-{version:04x}-{variant:04x}-{:012x}", low & 0xffff_ffff_ffff)
 }
 
-/// Many messages. Their payloads stay where the request has them.
-#[derive(Debug, Deserialize)]
+// The payloads borrow from the request.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Batch<'b> {
+    #[schemars(with = "Vec<BatchMessage<'b>>", length(max = PUBLISH_MESSAGES_MAX))]
     #[serde(borrow)]
     messages: List<BatchMessage<'b>, PUBLISH_MESSAGES_MAX>,
 }
 
-/// One of them.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 struct BatchMessage<'b> {
+    /// A second message with this key within ten minutes is a duplicate.
     idempotency_key: Option<String>,
+    /// Messages with the same key are in flight one at a time.
     ordering_key: Option<String>,
+    /// The media type of the payload.
     content_type: Option<String>,
-    /// Parsed when the messages before it have been charged.
+    // Parsed after the messages before it have been charged.
+    #[schemars(with = "Option<BTreeMap<String, String>>")]
     #[serde(borrow)]
     headers: Option<&'b RawValue>,
+    /// The payload: JSON, or a string if `content_type` is not JSON.
+    #[schemars(with = "Option<Value>")]
     #[serde(borrow)]
     data: Option<&'b RawValue>,
+    /// The payload, if it is neither JSON nor text.
     data_base64: Option<String>,
+    /// Delays its delivery.
     delay_ms: Option<u64>,
+    /// It is not delivered before this RFC 3339 time.
     deliver_at: Option<String>,
+    /// How long it can be delivered once it is due.
     ttl_ms: Option<u64>,
 }
 
 /// `POST …/messages/batch`.
-pub(crate) async fn batch(
-    State(state): State<ApiState>,
-    target: Target,
-    request: Request,
-) -> Result<Response, ApiError> {
+async fn batch(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
     let (parts, incoming) = request.into_parts();
     let mut whole = body::read_long(incoming, &state.shares.of(&target.tenant).memory, BODY_BYTES_MAX).await?;
     let (now, bytes, work) = (state.clock.now(), whole.bytes.clone(), parsing_work(&parts.headers, &whole));
@@ -354,7 +400,9 @@ async fn publish_many(
     let verdicts = publish_durably(state, &target.tenant, &target.topic, Arc::new(messages)).await?;
     let spooled = state.broker_routes.is_spooling(&target.tenant, &target.topic);
     let results = ids.into_iter().zip(verdicts).map(|(id, verdict)| match verdict {
-        Ok(Published { sequence, is_duplicate }) => Outcome::Stored { id, sequence, duplicate: is_duplicate, spooled },
+        Ok(Published { sequence, is_duplicate }) => {
+            Outcome::Stored(Stored { id, sequence, duplicate: is_duplicate, spooled })
+        }
         Err(error) => Outcome::Refused { id, error: ApiError::from(error).into_reason() },
     });
     whole.answer(Outcomes { results: results.collect() }).await

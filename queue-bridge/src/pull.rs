@@ -6,42 +6,50 @@ use crate::body;
 use crate::cloud_events::{StructuredEvent, to_structured};
 use crate::durable::blocking;
 use crate::limits::{DURABLE_DEADLINE, PULL_BYTES_MAX, PULL_MESSAGES, WAIT_MAX};
-use crate::message_json::MessageBody;
-use crate::routes::{ApiState, Target};
+use crate::message_json::{MessageBody, MessageSchema};
+use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_subscription};
 use axum::extract::{Request, State};
 use axum::response::Response;
 use basics::{ErrorClass, TenantName, carry_on};
+use http::Method;
 use queue_engine::{Action, Delivery, PullRequest, Pulled, SubscriptionNumber};
+use schemars::JsonSchema;
 use serde::ser::SerializeSeq;
 use serde::{Deserialize, Serialize, Serializer};
+use serde_json::{Map, Value};
 use service::BodyLimits;
 use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 /// What a consumer asks for.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 struct Asked {
+    /// Most messages, up to 1,000.
+    #[schemars(extend("default" = PULL_MESSAGES))]
     max_messages: Option<usize>,
+    /// How long to wait if there is no message; 30 seconds at most.
     wait_ms: u64,
+    /// How long the messages are leased; the subscription's `lease_ms` when absent.
     lease_ms: Option<u64>,
     format: Format,
 }
 
-/// How messages are shown.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Deserialize)]
+/// The form of the messages in the answer.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum Format {
     #[default]
     Plain,
-    /// As CloudEvents in structured form.
+    /// Each message as `event`, a CloudEvent in structured form.
     CloudEvents,
 }
 
 /// What a consumer gets.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct Deliveries {
+    #[schemars(with = "Vec<DeliveryBody<'static>>")]
     messages: Shown,
 }
 
@@ -52,13 +60,22 @@ struct Shown {
     topic: String,
 }
 
-#[derive(Serialize)]
+/// A leased message. It has the fields of a message, or with `format: cloudevents` the field `event`.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Delivery")]
 struct DeliveryBody<'d> {
+    /// Settles the message.
     receipt: String,
+    /// Counts from 1.
     attempt: u32,
+    /// No other consumer gets the message before this time.
+    #[schemars(extend("format" = "date-time"))]
     lease_until: String,
+    #[schemars(with = "Option<MessageSchema>")]
     #[serde(flatten)]
     message: Option<MessageBody<'d>>,
+    /// A CloudEvent in structured form.
+    #[schemars(with = "Option<Map<String, Value>>")]
     #[serde(skip_serializing_if = "Option::is_none")]
     event: Option<StructuredEvent<'d>>,
 }
@@ -80,12 +97,17 @@ impl Serialize for Shown {
     }
 }
 
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = on_subscription(Method::POST, "/pull", "Leases messages to the caller")
+        .body::<Asked>()
+        .body_is_optional()
+        .body_example(r#"{"max_messages": 2, "wait_ms": 1000}"#)
+        .json::<Deliveries>(200, "The messages. They are the caller's until they are settled or their lease ends.");
+    routes.add(operation.errors(WRITE_ERRORS), pull);
+}
+
 /// `POST …/pull`.
-pub(crate) async fn pull(
-    State(state): State<ApiState>,
-    target: Target,
-    request: Request,
-) -> Result<Response, ApiError> {
+async fn pull(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
     let asked: Asked = body::json(&whole.bytes)?;
     drop(whole);
@@ -105,7 +127,7 @@ pub(crate) async fn pull(
     let shown = Shown { deliveries, format: asked.format, topic: target.topic.to_string() };
     let answer = answers::json(&share.answers, bytes, Deliveries { messages: shown }).await;
     if answer.is_err() {
-        // Nobody was shown them: the next pull gets them, and it counts as no attempt.
+        // They were never delivered, so the next pull gets them and no attempt is counted.
         let released = state.engine.settle(target.subscription(), receipts, Box::new(|_| ()));
         carry_on(released, "they come back when their lease ends");
     }
@@ -130,7 +152,7 @@ async fn messages_for_caller(
     found
 }
 
-/// Messages of a subscription; waits for some when there are none. The house's own consumers come here directly: they are as
+/// Messages of a subscription; waits for some when there are none. Internal consumers come here directly: they are as
 /// many as there are subscriptions, and need no place.
 pub(crate) async fn next_messages(
     state: &ApiState,
@@ -179,7 +201,7 @@ pub(crate) async fn pull_now(
     subscription: SubscriptionNumber,
     request: PullRequest,
 ) -> Result<Looked, ApiError> {
-    // Whoever has to pass over many messages does so on a thread where that holds up nobody.
+    // Skipping many messages moves to a blocking thread.
     let mut is_long = false;
     // Covers what was read from the disk until the lease is durable.
     let mut read = None;

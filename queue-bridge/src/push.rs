@@ -42,7 +42,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 /// Pause when an endpoint says that it is gone for good.
 const GONE_PAUSE: Duration = Duration::from_secs(300);
-/// How long requests may go on after the house was told to stop.
+/// How long requests may go on after shutdown begins.
 const STOP_GRACE: Duration = Duration::from_secs(1);
 /// Beginning of an answer that is kept as the reason of a failure.
 const ANSWER_BYTES_MAX: usize = 200;
@@ -79,7 +79,7 @@ impl Pusher {
         Pusher { state, client, counts }
     }
 
-    /// Keeps one task for each subscription with a webhook, until the house stops.
+    /// Keeps one task for each subscription with a webhook, until shutdown.
     pub(crate) async fn run(self) {
         let stop = self.state.waiters.stop.clone();
         let mut tasks = JoinSet::new();
@@ -145,7 +145,7 @@ enum Outcome {
 }
 
 impl Push {
-    /// Runs until the house stops, or the subscription has changed.
+    /// Runs until shutdown, or the subscription has changed.
     async fn run(self: Arc<Self>, own_stop: Shutdown) {
         let stop = self.state.waiters.stop.clone();
         let mut sending = JoinSet::new();
@@ -244,7 +244,7 @@ impl Push {
             settle(self.target.as_ref())
         });
         if settled.await.is_err() {
-            tracing::debug!("the outcome of a push could not be noted; the message is handed out again");
+            tracing::debug!("the outcome of a push could not be recorded; the message will be delivered again");
         }
     }
 

@@ -31,7 +31,7 @@ use basics::{ErrorClass, TenantName};
 use lapin::{Connection, ConnectionProperties};
 use queue_engine::Name;
 use service::Shutdown;
-use status::{Teller, consume_name, publish_name};
+use status::{RouteReporter, consume_name, publish_name};
 use std::future::Future;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
@@ -48,7 +48,7 @@ const CONNECT_DEADLINE: Duration = Duration::from_secs(10);
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a connection may take to end in order.
 const CLOSE_DEADLINE: Duration = Duration::from_millis(500);
-/// How long a route may go on after the house was told to stop.
+/// How long a route may go on after shutdown begins.
 const STOP_GRACE: Duration = Duration::from_secs(1);
 
 /// Why a route has to begin anew.
@@ -73,7 +73,7 @@ pub(crate) enum RouteError {
     #[error("the broker ended the consumer; is the queue still there?")]
     Cancelled,
     /// A message found no queue where there had been one.
-    #[error("the queue {0:?} is gone; it is made anew")]
+    #[error("the queue {0:?} is gone; it will be created again")]
     QueueGone(String),
     /// The search for messages that the library cannot parse failed.
     #[error("cannot park messages with unreadable properties: {0}")]
@@ -91,7 +91,7 @@ async fn within<T>(what: &'static str, work: impl Future<Output = lapin::Result<
     }
 }
 
-/// Waits for an answer to what was published. While the broker blocks publishers it answers nobody: a publisher that lost patience
+/// Waits for an answer to what was published. While the broker blocks publishers it sends no answers: a publisher that lost patience
 /// would leave behind what it has sent, which the broker takes later, and send it again.
 async fn within_unless_blocked<T>(
     what: &'static str,
@@ -127,7 +127,7 @@ async fn connect(url: &str, name: &str) -> Result<Connection, RouteError> {
     Ok(connecting.await.map_err(|_| RouteError::Late { what: "accept a connection" })??)
 }
 
-/// Waits until the house has stopped for a while.
+/// Waits until some time after shutdown begins.
 async fn overdue(stop: &Shutdown) {
     stop.requested().await;
     tokio::time::sleep(STOP_GRACE).await;
@@ -145,7 +145,7 @@ struct Route {
     tenant: TenantName,
     topic: Name,
     way: Way,
-    teller: Teller,
+    reporter: RouteReporter,
     /// The first messages of the topic that are sent one at a time, since the last connection may have broken of one of them.
     suspects: AtomicUsize,
     /// The last connection ended at a message that the library cannot parse.
@@ -161,7 +161,7 @@ enum Way {
 }
 
 impl RabbitMq {
-    /// Runs until the house stops.
+    /// Runs until shutdown.
     pub(crate) async fn run(self) {
         let config = &self.state.broker_routes.config;
         let inbound = config
@@ -177,7 +177,7 @@ impl RabbitMq {
             // Both were checked with the configuration.
             let (Ok(tenant), Ok(topic)) = (tenant.parse(), topic.parse()) else { continue };
             let (state, routes, counts) = (self.state.clone(), self.state.broker_routes.clone(), self.counts.clone());
-            let teller = Teller { routes, index, counts, name };
+            let reporter = RouteReporter { routes, index, counts, name };
             let (suspects, has_unreadable) = (AtomicUsize::new(0), AtomicBool::new(false));
             running.spawn(
                 Route {
@@ -185,7 +185,7 @@ impl RabbitMq {
                     tenant,
                     topic,
                     way,
-                    teller,
+                    reporter,
                     suspects,
                     has_unreadable,
                     failed_searches: AtomicUsize::new(0),
@@ -197,10 +197,10 @@ impl RabbitMq {
     }
 }
 
-/// Hands messages of a queue that could not be taken to their topic once more; returns how many. The cause should be mended before.
+/// Hands messages of a queue that could not be taken to their topic once more; returns how many. The cause should be fixed first.
 pub(crate) async fn retake(state: &ApiState, queue: &str) -> Result<u64, ApiError> {
     let failed = |error: RouteError| {
-        ApiError::new(ErrorClass::Unavailable, "broker_failed", format!("RabbitMQ did not do it: {error}"))
+        ApiError::new(ErrorClass::Unavailable, "broker_failed", format!("the request to RabbitMQ failed: {error}"))
     };
     parking::retake(&state.broker_routes, queue).await.map_err(failed)
 }
@@ -210,7 +210,7 @@ impl Route {
     async fn supervise(self) {
         let stop = self.state.waiters.stop.clone();
         let mut pause = PAUSE_MIN;
-        self.teller.open(false);
+        self.reporter.open(false);
         while !stop.is_requested() {
             let begun = tokio::time::Instant::now();
             let outcome = tokio::select! {
@@ -218,7 +218,7 @@ impl Route {
                 // What is on its way is moved again by the next start.
                 () = overdue(&stop) => return,
             };
-            self.teller.open(false);
+            self.reporter.open(false);
             let Err(error) = outcome else { continue };
             if begun.elapsed() > 2 * CONNECT_DEADLINE {
                 pause = PAUSE_MIN;
@@ -226,10 +226,10 @@ impl Route {
             // Routes that lost one broker together come back one by one.
             let this_pause = pause.mul_f32(1.0 - fastrand::f32() / 2.0);
             let (route, pause_ms) =
-                (self.teller.name.as_str(), u64::try_from(this_pause.as_millis()).unwrap_or(u64::MAX));
+                (self.reporter.name.as_str(), u64::try_from(this_pause.as_millis()).unwrap_or(u64::MAX));
             let error = error.to_string();
             tracing::warn!(route, error = error.as_str(), pause_ms, "route to RabbitMQ interrupted");
-            self.teller.waiting_for(Some(error));
+            self.reporter.waiting_for(Some(error));
             tokio::select! {
                 () = tokio::time::sleep(this_pause) => {}
                 () = stop.requested() => {}
@@ -238,11 +238,11 @@ impl Route {
         }
     }
 
-    /// One life of the connection. Ends with `Ok` when the house stops.
+    /// One life of the connection. Ends with `Ok` at shutdown.
     async fn live(&self) -> Result<(), RouteError> {
         let connection =
-            connect(&self.state.broker_routes.config.url, &format!("outrigger {}", self.teller.name)).await?;
-        tracing::info!(route = self.teller.name.as_str(), "connected to RabbitMQ");
+            connect(&self.state.broker_routes.config.url, &format!("outrigger {}", self.reporter.name)).await?;
+        tracing::info!(route = self.reporter.name.as_str(), "connected to RabbitMQ");
         let outcome = match &self.way {
             Way::In(route) => inbound::run(self, route, &connection).await,
             Way::Out(route) => outbound::run(self, route, &connection).await,

@@ -1,4 +1,5 @@
-//! Which path is answered by what.
+//! The route table of the API. Each file declares its operations beside its handlers; the router and the OpenAPI document both
+//! come from these declarations.
 //!
 //! Names are those of the field: a topic keeps messages, consumers of one subscription share them, a message is leased until
 //! it is settled.
@@ -8,21 +9,32 @@ use crate::rabbitmq::status::BrokerRoutes;
 use crate::tenant_shares::TenantShares;
 use crate::traces::Traces;
 use crate::waiters::Waiters;
-use crate::{broker_routes, dead_letters, openapi, publish, pull, settle, subscriptions, topics};
+use crate::{broker_routes, dead_letters, publish, pull, settle, subscriptions, topics};
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, FromRequestParts, Path};
 use axum::http::request::Parts;
-use axum::routing::{get, post};
 use basics::{Clock, ErrorClass, MemoryBudget, TenantName};
-use http::{Request, Response};
+use http::{Method, Request, Response};
 use http_body_util::BodyExt;
 use queue_engine::{Engine, Name, SubscriptionRef};
-use service::{Body, BoxError, Caller, ResponseBody};
+use serde_json::Value;
+use service::openapi::{Document, Operation};
+use service::{Body, BoxError, Caller, ResponseBody, Scope};
 use std::collections::HashMap;
 use std::sync::Arc;
 use tower_service::Service;
 
-/// What the routes stand on.
+pub(crate) type Routes = service::openapi::Routes<ApiState>;
+
+/// The error statuses of an operation that reads a topic or a subscription.
+pub(crate) const READ_ERRORS: &[u16] = &[400, 404, 500, 503];
+/// The error statuses of an operation that changes one.
+pub(crate) const WRITE_ERRORS: &[u16] = &[400, 404, 413, 429, 500, 503, 504, 507];
+
+/// Describes the names of topics and subscriptions.
+const NAME_RULE: &str = "1 to 128 letters, digits, `.`, `_` and `-`.";
+
+/// The state of the handlers.
 #[derive(Clone)]
 pub(crate) struct ApiState {
     pub(crate) engine: Engine,
@@ -44,7 +56,9 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(state: ApiState) -> Api {
-        Api { router: routes(state) }
+        let router = table().into_parts().0.fallback(not_found).method_not_allowed_fallback(wrong_method);
+        // The handlers limit bodies themselves, and answer in the form of this API.
+        Api { router: router.layer(DefaultBodyLimit::disable()).with_state(state) }
     }
 
     /// Answers one request; never fails, since every failure has an answer.
@@ -56,31 +70,38 @@ impl Api {
     }
 }
 
-fn routes(state: ApiState) -> Router {
-    let topic = "/api/v1/queue/topics/{topic}";
-    let subscription = "/api/v1/queue/topics/{topic}/subscriptions/{subscription}";
-    let of_topic = |rest: &str| format!("{topic}{rest}");
-    let of_subscription = |rest: &str| format!("{subscription}{rest}");
-    Router::new()
-        .route("/api/v1/queue/topics", get(topics::list))
-        .route(topic, get(topics::show).put(topics::set).delete(topics::delete))
-        .route(&of_topic("/messages"), post(publish::one).get(topics::browse))
-        .route(&of_topic("/messages/batch"), post(publish::batch))
-        .route(subscription, get(subscriptions::show).put(subscriptions::set).delete(subscriptions::delete))
-        .route(&of_subscription("/pull"), post(pull::pull))
-        .route(&of_subscription("/settle"), post(settle::settle))
-        .route(&of_subscription("/seek"), post(subscriptions::seek))
-        .route(&of_subscription("/dead-letters"), get(dead_letters::list))
-        .route(&of_subscription("/dead-letters/redrive"), post(dead_letters::redrive))
-        .route(&of_subscription("/dead-letters/delete"), post(dead_letters::delete))
-        .route("/api/v1/queue/routes", get(broker_routes::list))
-        .route("/api/v1/queue/routes/retake", post(broker_routes::retake))
-        .route("/api/v1/openapi.json", get(openapi::show))
-        .fallback(not_found)
-        .method_not_allowed_fallback(wrong_method)
-        // Bodies have a ceiling of ours, which is told in our words.
-        .layer(DefaultBodyLimit::disable())
-        .with_state(state)
+/// Generates the document that the queue-bridge serves at `/api/v1/openapi.json`.
+pub fn openapi_document() -> Value {
+    let document = Document {
+        title: "Outrigger queue-bridge",
+        description: "One address for the messages of every service.",
+        error_description: "Why the request failed. 429, 503, 504 and 507 carry `Retry-After`. After 504 the change may have been stored.",
+    };
+    document.generate::<ApiError>(&table().into_parts().1)
+}
+
+fn table() -> Routes {
+    let mut routes = Routes::new(Scope::Queue);
+    topics::declare(&mut routes);
+    publish::declare(&mut routes);
+    subscriptions::declare(&mut routes);
+    pull::declare(&mut routes);
+    settle::declare(&mut routes);
+    dead_letters::declare(&mut routes);
+    broker_routes::declare(&mut routes);
+    routes.add_document("/api/v1/openapi.json", openapi_document);
+    routes
+}
+
+/// Declares an operation whose path is that of a topic, followed by `rest`.
+pub(crate) fn on_topic(method: Method, rest: &str, summary: &'static str) -> Operation {
+    Operation::new(method, &format!("/api/v1/queue/topics/{{topic}}{rest}"), summary).path_parameter("topic", NAME_RULE)
+}
+
+/// Declares an operation whose path is that of a subscription, followed by `rest`.
+pub(crate) fn on_subscription(method: Method, rest: &str, summary: &'static str) -> Operation {
+    on_topic(method, &format!("/subscriptions/{{subscription}}{rest}"), summary)
+        .path_parameter("subscription", NAME_RULE)
 }
 
 async fn not_found() -> ApiError {

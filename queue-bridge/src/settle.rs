@@ -6,44 +6,59 @@ use crate::body;
 use crate::bounded_json::List;
 use crate::durable::{durable, durable_off_loop};
 use crate::limits::{INLINE_BYTES_MAX, INLINE_RECEIPTS_MAX, RECEIPTS_MAX, SETTLE_BYTES_MAX};
-use crate::routes::{ApiState, Target};
+use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_subscription};
 use axum::extract::{Request, State};
 use axum::response::Response;
+use http::Method;
 use queue_engine::{Action, DeadReason, Receipt, Settled, WhenDurable};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// One receipt, and what is to become of its message.
-#[derive(Debug, Deserialize)]
+/// A receipt, and what to do with its message.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Asked {
+    /// From the pull.
     receipt: String,
     action: ActionName,
+    /// For `nack`: the pause, instead of the subscription's backoff.
     delay_ms: Option<u64>,
+    /// For `extend`: the new lease, from now.
     lease_ms: Option<u64>,
+    /// For `nack` and `reject`: what went wrong. 256 bytes are kept.
     #[serde(default)]
     error: String,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum ActionName {
+    /// Processed.
     Ack,
+    /// Failed; deliver it again later.
     Nack,
+    /// Not attempted; deliver it again at once.
     Release,
+    /// Needs more time.
     Extend,
+    /// No attempt can succeed; make it a dead letter.
     Reject,
 }
 
-/// What became of each receipt, in order.
-#[derive(Debug, Serialize)]
+/// One result for each receipt, in order.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Settled")]
 struct Results {
     results: Vec<ResultBody>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "SettledReceipt")]
 struct ResultBody {
     receipt: String,
+    /// `lease_lost`: the message was already settled or delivered again, and nothing changed.
+    #[schemars(extend("enum" = ["done", "lease_lost"]))]
     result: &'static str,
 }
 
@@ -77,12 +92,18 @@ impl Asked {
     }
 }
 
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = on_subscription(Method::POST, "/settle", "Acknowledges, retries, extends or rejects leased messages")
+        .body::<Vec<Asked>>()
+        .body_example(
+            r#"[{"receipt": "1-1-1", "action": "ack"}, {"receipt": "1-2-1", "action": "reject", "error": "no such address"}]"#,
+        )
+        .json::<Results>(200, "The results.");
+    routes.add(operation.errors(WRITE_ERRORS), settle);
+}
+
 /// `POST …/settle`.
-pub(crate) async fn settle(
-    State(state): State<ApiState>,
-    target: Target,
-    request: Request,
-) -> Result<Response, ApiError> {
+async fn settle(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
     // Outside the tenant's share when it is short: a queue that is flooded must be able to drain.
     let is_short = http_body::Body::size_hint(request.body()).exact().is_some_and(|bytes| bytes <= INLINE_BYTES_MAX);
     let budget = if is_short { state.budget.clone() } else { state.shares.of(&target.tenant).memory.clone() };

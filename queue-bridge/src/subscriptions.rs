@@ -3,71 +3,92 @@
 use crate::api_error::ApiError;
 use crate::body;
 use crate::durable::{blocking, durable};
-use crate::routes::{ApiState, Target};
+use crate::routes::{ApiState, READ_ERRORS, Routes, Target, WRITE_ERRORS, on_subscription};
 use crate::topics::named;
 use crate::webhook::Webhook;
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, Request, State};
 use basics::{ErrorClass, Timestamp};
-use http::StatusCode;
+use http::{Method, StatusCode};
 use queue_engine::{Filter, Place, QueueError, SubscriptionSettings, SubscriptionView};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A subscription.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Subscription")]
 pub(crate) struct SubscriptionBody {
     name: String,
+    #[schemars(extend("format" = "date-time"))]
     created_at: String,
+    /// Messages that are neither settled nor dead letters; with a filter, an upper bound.
     depth: u64,
+    /// Messages that are leased to consumers.
     in_flight: u64,
     dead_letters: u64,
+    /// The age of the oldest message counted in `depth`.
     #[serde(skip_serializing_if = "Option::is_none")]
     oldest_age_ms: Option<u64>,
+    /// The first message that has not been examined.
     next_sequence: u64,
     #[serde(flatten)]
     settings: SettingsBody,
 }
 
-/// What is set of a subscription.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct SettingsBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     filter: Option<FilterBody>,
+    /// How often a message is tried before it becomes a dead letter.
     max_attempts: u32,
+    /// The lease of a pull that names none.
     lease_ms: u64,
+    /// The pause after the first failure, which doubles with each further one.
     backoff_min_ms: u64,
+    /// The longest pause.
     backoff_max_ms: u64,
+    /// How long dead letters are kept before they are dropped and counted.
     dead_letter_retention_ms: u64,
+    /// The size above which the oldest dead letters are dropped and counted.
     dead_letter_max_bytes: u64,
-    /// Where its messages are pushed to; without it consumers pull.
+    /// Without it, consumers pull.
     #[serde(skip_serializing_if = "Option::is_none")]
     push: Option<Webhook>,
 }
 
-/// What is to be changed of it. What is not named stays as it is.
-#[derive(Debug, Default, Deserialize)]
+/// Changes to the settings of a subscription. An omitted setting keeps its value; `null` removes `filter` or `push`.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 struct ChangesBody {
+    #[schemars(with = "Option<FilterBody>")]
     #[serde(deserialize_with = "named")]
     filter: Option<Option<FilterBody>>,
+    /// How often a message is tried before it becomes a dead letter; initially 10.
     max_attempts: Option<u32>,
+    /// The lease of a pull that names none; initially 30 seconds.
     lease_ms: Option<u64>,
+    /// The pause after the first failure, which doubles with each further one; initially 1 second.
     backoff_min_ms: Option<u64>,
+    /// The longest pause; initially 10 minutes.
     backoff_max_ms: Option<u64>,
+    /// How long dead letters are kept before they are dropped and counted; initially 30 days.
     dead_letter_retention_ms: Option<u64>,
+    /// The size above which the oldest dead letters are dropped and counted; initially 1 GiB.
     dead_letter_max_bytes: Option<u64>,
+    #[schemars(with = "Option<Webhook>")]
     #[serde(deserialize_with = "named")]
     push: Option<Option<Webhook>>,
-    /// Where a new subscription begins.
+    /// Where a new subscription starts: `earliest` (the default), `latest`, a sequence, or an RFC 3339 time.
     start: Option<PlaceBody>,
 }
 
-/// A filter as the CloudEvents Subscriptions API writes it.
-#[derive(Debug, Serialize, Deserialize)]
+/// A condition of the CloudEvents Subscriptions API. `exact`, `prefix` and `suffix` map attributes to texts.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[schemars(rename = "Filter")]
 enum FilterBody {
     Exact(BTreeMap<String, String>),
     Prefix(BTreeMap<String, String>),
@@ -77,8 +98,8 @@ enum FilterBody {
     Not(Box<FilterBody>),
 }
 
-/// A place in a topic: `earliest`, `latest`, a sequence, or a time.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+/// A position in a topic: `earliest`, `latest`, a sequence, or an RFC 3339 time.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(untagged)]
 enum PlaceBody {
     Sequence(u64),
@@ -166,7 +187,7 @@ impl PlaceBody {
             PlaceBody::Named(name) if name == "latest" => Ok(Place::Latest),
             PlaceBody::Named(text) => Timestamp::parse_rfc3339(&text).map(Place::Time).ok_or_else(|| {
                 ApiError::invalid(
-                    "a place in a topic is earliest, latest, a sequence, or a time such as 2026-12-24T18:00:00Z",
+                    "a position in a topic is earliest, latest, a sequence, or a time such as 2026-12-24T18:00:00Z",
                 )
             }),
         }
@@ -188,14 +209,41 @@ impl SubscriptionBody {
     }
 }
 
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation =
+        on_subscription(Method::GET, "", "One subscription").json::<SubscriptionBody>(200, "The subscription.");
+    routes.add(operation.errors(READ_ERRORS), show);
+
+    let operation = on_subscription(Method::PUT, "", "Creates a subscription and its topic, or changes its settings")
+        .description("The first pull also creates both.")
+        .body::<ChangesBody>()
+        .body_is_optional()
+        .body_example(r#"{"max_attempts": 3, "start": "earliest"}"#)
+        .json::<SubscriptionBody>(200, "The subscription with its new settings.");
+    routes.add(operation.errors(WRITE_ERRORS), set);
+
+    let operation = on_subscription(Method::DELETE, "", "Deletes a subscription")
+        .description("A subscription with dead letters is refused with 409, unless `dead_letters=delete` is given.")
+        .query::<DeleteParams>()
+        .empty(204, "Deleted.");
+    routes.add(operation.errors(WRITE_ERRORS).errors(&[409]), delete);
+
+    let operation = on_subscription(Method::POST, "/seek", "Moves a subscription, to replay or skip messages")
+        .description("Dead letters are kept.")
+        .body::<SeekBody>()
+        .body_example(r#"{"to": "earliest"}"#)
+        .json::<SubscriptionBody>(200, "The subscription at its new position.");
+    routes.add(operation.errors(WRITE_ERRORS), seek);
+}
+
 /// `GET …/subscriptions/{subscription}`.
-pub(crate) async fn show(State(state): State<ApiState>, target: Target) -> Result<Json<SubscriptionBody>, ApiError> {
+async fn show(State(state): State<ApiState>, target: Target) -> Result<Json<SubscriptionBody>, ApiError> {
     let view = state.engine.subscription(target.subscription())?;
     Ok(Json(SubscriptionBody::new(&view, state.clock.now())))
 }
 
 /// `PUT …/subscriptions/{subscription}`.
-pub(crate) async fn set(
+async fn set(
     State(state): State<ApiState>,
     target: Target,
     request: Request,
@@ -218,20 +266,21 @@ pub(crate) async fn set(
 }
 
 /// What is to become of the dead letters of a subscription that is deleted.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct DeleteParams {
+    /// `delete` confirms that its dead letters are deleted too.
     dead_letters: Option<DeadLettersToo>,
 }
 
-#[derive(Debug, Clone, Copy, Deserialize)]
+#[derive(Debug, Clone, Copy, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum DeadLettersToo {
     Delete,
 }
 
 /// `DELETE …/subscriptions/{subscription}`.
-pub(crate) async fn delete(
+async fn delete(
     State(state): State<ApiState>,
     target: Target,
     params: Result<Query<DeleteParams>, QueryRejection>,
@@ -251,15 +300,14 @@ pub(crate) async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Where to go on.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct SeekBody {
     to: PlaceBody,
 }
 
 /// `POST …/seek`.
-pub(crate) async fn seek(
+async fn seek(
     State(state): State<ApiState>,
     target: Target,
     request: Request,

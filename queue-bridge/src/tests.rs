@@ -1,11 +1,11 @@
-//! The house with its socket, spoken to as any client does.
+//! The bridge with its socket, spoken to as any client does.
 
 #![allow(clippy::unwrap_used)]
 
 mod api;
 mod ceilings;
 mod cloud_events;
-mod house;
+mod harness;
 mod openapi;
 mod push;
 mod rabbitmq;

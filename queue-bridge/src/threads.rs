@@ -1,4 +1,4 @@
-//! The threads of the house: writer and preparer of the log, and the one that looks after the files.
+//! The threads of the queue: the write-ahead log's writer and segment preparer, and maintenance.
 //!
 //! A panic in any of them ends the process with 70: what was acknowledged is in the log and is there after the next start.
 
@@ -20,7 +20,7 @@ const LOG_FAILS: &str = "its write-ahead log cannot be written";
 pub(crate) struct Threads {
     engine: Engine,
     log: Tasks,
-    upkeep: Tasks,
+    maintenance: Tasks,
     /// Its end is the sign to stop.
     stop: SyncSender<()>,
 }
@@ -32,19 +32,19 @@ impl Threads {
         segment_preparer: SegmentPreparer,
         health: Health,
     ) -> Result<Threads, QueueBridgeError> {
-        let (log, upkeep) = (Tasks::new(), Tasks::new());
+        let (log, maintenance) = (Tasks::new(), Tasks::new());
         let (stop, stopped) = sync_channel(1);
-        let keeper = engine.clone();
+        let maintained = engine.clone();
         writer(&log, "queue wal writer", move || wal_writer.run())?;
         writer(&log, "queue wal spares", move || segment_preparer.run())?;
-        writer(&upkeep, "queue upkeep", move || look_after(&keeper, &health, &stopped))?;
-        Ok(Threads { engine, log, upkeep, stop })
+        writer(&maintenance, "queue maintenance", move || maintain(&maintained, &health, &stopped))?;
+        Ok(Threads { engine, log, maintenance, stop })
     }
 
     /// Lets a checkpoint that runs end, writes what waits, and ends the threads; returns what was late.
     pub(crate) async fn stop(self, within: Duration) -> Vec<&'static str> {
         drop(self.stop);
-        let mut late = self.upkeep.join(within / 2).await;
+        let mut late = self.maintenance.join(within / 2).await;
         self.engine.close();
         late.extend(self.log.join(within / 2).await);
         late
@@ -55,7 +55,7 @@ fn writer(tasks: &Tasks, name: &'static str, work: impl FnOnce() + Send + 'stati
     tasks.thread(name, ThreadKind::Writer, work).map_err(|source| QueueBridgeError::Thread { name, source })
 }
 
-fn look_after(engine: &Engine, health: &Health, stopped: &Receiver<()>) {
+fn maintain(engine: &Engine, health: &Health, stopped: &Receiver<()>) {
     let mut told = None;
     while stopped.recv_timeout(LOOK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
         if let Err(error) = engine.keep_house() {
@@ -80,7 +80,7 @@ fn look_after(engine: &Engine, health: &Health, stopped: &Receiver<()>) {
 fn tell_change(told: &mut Option<&'static str>, refuses_for: Option<&'static str>) {
     match (std::mem::replace(told, refuses_for), refuses_for) {
         (before, Some(reason)) if before != refuses_for => {
-            tracing::warn!(reason, "the queue refuses publishes until this has changed; consumers go on");
+            tracing::warn!(reason, "the queue refuses publishes until this changes; consumers can continue");
         }
         (Some(reason), None) => tracing::info!(reason, "the queue takes publishes again"),
         (_, _) => {}

@@ -5,64 +5,76 @@ use crate::api_error::ApiError;
 use crate::body;
 use crate::durable::{blocking, durable};
 use crate::limits::{PAGE_BYTES_MAX, PAGE_MESSAGES, PAGE_MESSAGES_MAX};
-use crate::message_json::MessageBody;
-use crate::routes::{ApiState, Target, Tenant};
+use crate::message_json::{MessageBody, MessageSchema};
+use crate::routes::{ApiState, READ_ERRORS, Routes, Target, Tenant, WRITE_ERRORS, on_topic};
 use crate::subscriptions::SubscriptionBody;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, Request, State};
 use axum::response::Response;
 use basics::Timestamp;
-use http::StatusCode;
+use http::{Method, StatusCode};
 use queue_engine::limits::DEFINITION_BYTES;
 use queue_engine::{Message, Overflow, Page, PageSize, TopicSettings, TopicView};
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use service::openapi::Operation;
 use std::time::Duration;
 
-/// Topics.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct Topics {
     topics: Vec<TopicBody>,
 }
 
 /// A topic.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Topic")]
 pub(crate) struct TopicBody {
     name: String,
+    #[schemars(extend("format" = "date-time"))]
     created_at: String,
+    /// Messages that are kept, including settled ones.
     messages: u64,
+    /// Their size.
     bytes: u64,
+    /// The sequence of the next message.
     next_sequence: u64,
     #[serde(flatten)]
     settings: SettingsBody,
     subscriptions: Vec<SubscriptionBody>,
 }
 
-/// What is set of a topic.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct SettingsBody {
+    /// How long messages that every subscription has settled are kept for replay.
     retention_ms: u64,
+    /// The disk space that the topic may use; without it, only `queue.storage` limits it.
     #[serde(skip_serializing_if = "Option::is_none")]
     max_bytes: Option<u64>,
     overflow: OverflowName,
 }
 
-/// What is to be changed of it. What is not named stays as it is.
-#[derive(Debug, Default, Deserialize)]
+/// Changes to the settings of a topic. An omitted setting keeps its value.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 struct ChangesBody {
+    /// How long messages that every subscription has settled are kept for replay; one hour for a new topic.
     retention_ms: Option<u64>,
+    /// The disk space that the topic may use. `null` removes the limit.
+    #[schemars(with = "Option<u64>")]
     #[serde(deserialize_with = "named")]
     max_bytes: Option<Option<u64>>,
     overflow: Option<OverflowName>,
 }
 
-/// A setting that may be `null`, which takes it away, where one that is not named stays as it is.
+/// Reads a setting that `null` removes, as opposed to an omitted one.
 pub(crate) fn named<'de, T: Deserialize<'de>, D: Deserializer<'de>>(value: D) -> Result<Option<Option<T>>, D::Error> {
     Option::deserialize(value).map(Some)
 }
 
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+/// What happens at `max_bytes`; a new topic refuses.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
+#[schemars(rename = "Overflow")]
 enum OverflowName {
     Refuse,
     DropOldest,
@@ -112,8 +124,34 @@ impl TopicBody {
     }
 }
 
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/queue/topics", "All topics, with their subscriptions")
+        .json::<Topics>(200, "The topics.");
+    routes.add(operation.errors(&[503]), list);
+
+    let operation = on_topic(Method::GET, "", "One topic").json::<TopicBody>(200, "The topic.");
+    routes.add(operation.errors(READ_ERRORS), show);
+
+    let operation = on_topic(Method::PUT, "", "Creates a topic, or changes its settings")
+        .description("The first publish or pull also creates a topic.")
+        .body::<ChangesBody>()
+        .body_is_optional()
+        .body_example(r#"{"retention_ms": 600000}"#)
+        .json::<TopicBody>(200, "The topic with its new settings.");
+    routes.add(operation.errors(WRITE_ERRORS), set);
+
+    let operation =
+        on_topic(Method::DELETE, "", "Deletes a topic with its messages and subscriptions").empty(204, "Deleted.");
+    routes.add(operation.errors(WRITE_ERRORS), delete);
+
+    let operation = on_topic(Method::GET, "/messages", "Lists messages without consuming them")
+        .query::<PageParams>()
+        .json::<Messages>(200, "The messages, oldest first.");
+    routes.add(operation.errors(READ_ERRORS), browse);
+}
+
 /// `GET …/topics`.
-pub(crate) async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) -> Result<Response, ApiError> {
+async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) -> Result<Response, ApiError> {
     let (now, engine, share) = (state.clock.now(), state.engine.clone(), state.shares.of(&tenant));
     let _turn = share.page_turn().await;
     let topics = blocking(move || {
@@ -125,7 +163,7 @@ pub(crate) async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) 
 }
 
 /// `GET …/topics/{topic}`.
-pub(crate) async fn show(State(state): State<ApiState>, target: Target) -> Result<Response, ApiError> {
+async fn show(State(state): State<ApiState>, target: Target) -> Result<Response, ApiError> {
     let share = state.shares.of(&target.tenant);
     let _turn = share.page_turn().await;
     let topic = TopicBody::new(&state.engine.topic(&target.tenant, &target.topic)?, state.clock.now());
@@ -133,7 +171,7 @@ pub(crate) async fn show(State(state): State<ApiState>, target: Target) -> Resul
 }
 
 /// `PUT …/topics/{topic}`.
-pub(crate) async fn set(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
+async fn set(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
     let changes: ChangesBody = body::json(&whole.bytes)?;
     durable(|done| state.engine.change_topic(&target.tenant, &target.topic, |of| changes.apply(of), done)).await?;
@@ -141,17 +179,20 @@ pub(crate) async fn set(State(state): State<ApiState>, target: Target, request: 
 }
 
 /// `DELETE …/topics/{topic}`.
-pub(crate) async fn delete(State(state): State<ApiState>, target: Target) -> Result<StatusCode, ApiError> {
+async fn delete(State(state): State<ApiState>, target: Target) -> Result<StatusCode, ApiError> {
     durable(|done| state.engine.delete_topic(&target.tenant, &target.topic, done)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// A page of messages.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PageParams {
+    /// The first sequence.
     #[serde(default)]
     pub(crate) from: u64,
+    /// Most entries in the page.
+    #[schemars(range(min = 1, max = PAGE_MESSAGES_MAX), extend("default" = PAGE_MESSAGES))]
     pub(crate) limit: Option<usize>,
 }
 
@@ -170,12 +211,13 @@ impl PageParams {
     }
 }
 
-/// Messages as they lie in the topic.
-#[derive(Serialize)]
+/// A page of the messages in a topic.
+#[derive(Serialize, JsonSchema)]
 struct Messages {
+    #[schemars(with = "Vec<MessageSchema>")]
     #[serde(serialize_with = "show_all")]
     messages: Vec<Message>,
-    /// Where the next page begins; missing at the end.
+    /// `from` of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
     next: Option<u64>,
 }
@@ -185,11 +227,7 @@ fn show_all<S: Serializer>(messages: &[Message], serializer: S) -> Result<S::Ok,
 }
 
 /// `GET …/messages`.
-pub(crate) async fn browse(
-    State(state): State<ApiState>,
-    target: Target,
-    params: Params,
-) -> Result<Response, ApiError> {
+async fn browse(State(state): State<ApiState>, target: Target, params: Params) -> Result<Response, ApiError> {
     let (from, limit) = PageParams::read(params)?;
     let engine = state.engine.clone();
     let most = PageSize { messages: limit, bytes: PAGE_BYTES_MAX };

@@ -1,6 +1,6 @@
 //! Pulls that wait for messages.
 //!
-//! A publish wakes one of them. Whoever gets messages wakes the next one, until one finds nothing: so a thousand idle
+//! A publish wakes one of them. A pull that gets messages wakes the next one, until one finds nothing: so a thousand idle
 //! consumers cost a publish no more than one does.
 
 use crate::limits::WAITING_PULLS_MAX;
@@ -16,7 +16,7 @@ const IDLE_ENTRIES_MAX: usize = 1_024;
 pub(crate) struct Waiters {
     by_subscription: Mutex<HashMap<u32, Arc<Notify>>>,
     pub(crate) places: Semaphore,
-    /// Ends all waiting when the house stops.
+    /// Ends all waiting at shutdown.
     pub(crate) stop: Shutdown,
 }
 

@@ -3,6 +3,7 @@
 use crate::api_error::ApiError;
 use crate::webhook_address::{REFUSED, is_allowed};
 use http::{HeaderValue, Uri};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 use std::time::Duration;
@@ -12,27 +13,32 @@ const CONCURRENCY_MAX: usize = 100;
 /// Longest time for an answer.
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 
-/// Where messages are pushed to, and how.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// Pushes messages to a webhook as CloudEvents. 2xx acknowledges a message, 415 makes it a dead letter, and any other status is a
+/// failed attempt. An unreachable endpoint uses no attempts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Webhook {
+    /// Where messages are posted. Addresses in private networks need `queue.webhooks.allow_private`.
     pub(crate) url: String,
     #[serde(default)]
     pub(crate) format: WebhookFormat,
+    /// Most requests at once.
+    #[schemars(range(min = 1, max = CONCURRENCY_MAX))]
     #[serde(default = "default_concurrency")]
     pub(crate) concurrency: usize,
+    /// How long to wait for an answer.
     #[serde(default = "default_timeout_ms")]
     pub(crate) timeout_ms: u64,
-    /// Sent as the header `authorization`; never shown.
+    /// Sent as the header `authorization`, and never shown. It is kept as long as `url` stays the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) authorization: Option<String>,
 }
 
 /// The form of the CloudEvents that are sent.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum WebhookFormat {
-    /// Attributes as headers, the payload as it was published.
+    /// Attributes as `ce-…` headers, and the payload as it was published.
     #[default]
     Binary,
     /// One JSON object.
@@ -66,7 +72,7 @@ impl Webhook {
         if self.authorization.as_ref().is_none_or(is_fine) {
             return Ok(());
         }
-        Err(ApiError::invalid("push.authorization cannot stand in a header"))
+        Err(ApiError::invalid("push.authorization is not a valid header value"))
     }
 
     pub(crate) fn timeout(&self) -> Duration {

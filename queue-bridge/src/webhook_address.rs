@@ -1,6 +1,6 @@
 //! Which addresses a webhook may lead to.
 //!
-//! Whoever may set a subscription makes this process send requests. So names are resolved here, and connections go only to
+//! Any caller that can set a subscription can make this process send requests. So names are resolved here, and connections go only to
 //! addresses that are allowed; where a name points to is judged at each connection, not when the subscription is set.
 
 use crate::limits::LOOKUPS_AT_ONCE;

@@ -38,7 +38,7 @@ impl WebhookClients {
         http.enforce_http(false);
         http.set_connect_timeout(Some(Duration::from_secs(10)));
         let tls = client_config(&ClientTlsFiles::default()).unwrap_or_else(|error| {
-            // Nobody may have a webhook; whoever has one by https hears of it from each attempt.
+            // There may be no webhooks at all; one that uses https reports this on each attempt.
             tracing::debug!(error = error_chain(&error).as_str(), "webhooks by https will fail");
             rustls::ClientConfig::builder().with_root_certificates(rustls::RootCertStore::empty()).with_no_client_auth()
         });

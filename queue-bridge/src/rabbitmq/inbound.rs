@@ -74,7 +74,7 @@ struct Inbound<'c> {
 
 pub(super) async fn run(route: &Route, config: &ConsumeConfig, connection: &Connection) -> Result<(), RouteError> {
     ensure_queue(connection, &config.queue).await?;
-    let parking = Parking::new(connection, &route.teller, &config.queue);
+    let parking = Parking::new(connection, &route.reporter, &config.queue);
     parking.count().await?;
     if route.has_unreadable.load(Ordering::Relaxed) {
         // Each search counts against the delivery limit of the healthy messages that it passes, so the pause doubles, up to nine hours.
@@ -110,14 +110,14 @@ fn prefetch_for(largest: usize) -> u16 {
 }
 
 impl Inbound<'_> {
-    /// Moves messages until another prefetch is better, which is returned; `None` when the house stops.
+    /// Moves messages until another prefetch is better, which is returned; `None` at shutdown.
     async fn consume(&mut self, queue: &str, prefetch: u16) -> Result<Option<u16>, RouteError> {
         let channel = within("open a channel", self.connection.create_channel()).await?;
         within("take the prefetch", channel.basic_qos(prefetch, BasicQosOptions::default())).await?;
         let (options, arguments) = (BasicConsumeOptions::default(), FieldTable::default());
         let consume = channel.basic_consume(queue.into(), CONSUMER.into(), options, arguments);
         let mut consumer = within("begin to deliver", consume).await?;
-        self.route.teller.open(true);
+        self.route.reporter.open(true);
         let stop = self.route.state.waiters.stop.clone();
         let mut better = None;
         let mut count_at = Instant::now() + COUNT_INTERVAL;
@@ -138,7 +138,7 @@ impl Inbound<'_> {
             for tag in tags {
                 within("take an acknowledgement", channel.basic_ack(tag, BasicAckOptions::default())).await?;
             }
-            self.route.teller.moved(moved);
+            self.route.reporter.moved(moved);
             if has_ended {
                 // When it was ended by us, all that it had handed over has been stored, and the order stays.
                 let closed = within("close a channel", channel.close(200, "OK".into())).await;
@@ -154,7 +154,7 @@ impl Inbound<'_> {
         }
     }
 
-    /// Stores messages, waiting for room when there is none; `None` when the house stops meanwhile. Returns how many
+    /// Stores messages, waiting for room when there is none; `None` if shutdown begins meanwhile. Returns how many
     /// were stored; the others are parked.
     async fn store(&mut self, mut batch: Vec<Delivery>) -> Result<Option<u64>, RouteError> {
         let messages = batch.iter_mut().map(|delivery| message_of(self.route, delivery)).collect();
@@ -214,16 +214,16 @@ impl Inbound<'_> {
             match publish_durably(&route.state, &route.tenant, &route.topic, messages.clone()).await {
                 Ok(verdicts) => {
                     if has_waited {
-                        route.teller.waiting_for(None);
+                        route.reporter.waiting_for(None);
                     }
                     return Ok(Some((verdicts, is_repeated)));
                 }
                 Err(error) if error.class().is_retryable() => {
                     is_repeated |= error.code() == "outcome_unknown";
                     if !std::mem::replace(&mut has_waited, true) {
-                        let (name, why) = (route.teller.name.as_str(), error.message());
-                        tracing::warn!(route = name, why, "messages of RabbitMQ wait there until they can be stored");
-                        route.teller.waiting_for(Some(why.to_owned()));
+                        let (name, why) = (route.reporter.name.as_str(), error.message());
+                        tracing::warn!(route = name, why, "messages stay in RabbitMQ until they can be stored");
+                        route.reporter.waiting_for(Some(why.to_owned()));
                     }
                 }
                 Err(error) if error.class() == ErrorClass::TooLarge => {

@@ -49,7 +49,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
     let subscription = engine.subscribe(of).map_err(|error| refused(error.into()))?;
     // What was on its way when the process or the connection died comes first, so that messages keep their order.
     durable(|done| engine.take_back(of, done)).await.map_err(refused)?;
-    route.teller.open(true);
+    route.reporter.open(true);
     let (mut ahead, mut pause) = (Vec::new(), None::<Duration>);
     while !route.state.waiters.stop.is_requested() {
         // A connection that broke while nothing was to be sent is noticed here, before messages are taken.
@@ -105,12 +105,12 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         for (delivery, action) in deliveries.iter().zip(&actions) {
             if let Action::Reject { error, reason: DeadReason::Refused } = action {
                 let kept = format!("a dead letter of the subscription {name}");
-                route.teller.refused(delivery.message.id(), error, &kept);
+                route.reporter.refused(delivery.message.id(), error, &kept);
             }
         }
         let done = actions.iter().filter(|action| **action == Action::Ack).count();
         let settled = deliveries.iter().map(|delivery| delivery.receipt).zip(actions).collect();
-        route.teller.moved(done as u64);
+        route.reporter.moved(done as u64);
         if failure.is_some() || not_stored > 0 {
             // What was fetched ahead goes back behind it, so that the order stays.
             durable(|done| engine.settle(of, settled, done)).await.map_err(refused)?;
@@ -128,14 +128,14 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         }
         if not_stored == 0 {
             if pause.take().is_some() {
-                route.teller.waiting_for(None);
+                route.reporter.waiting_for(None);
             }
             continue;
         }
         // No message's fault, and none is given up for it: most likely the queue is full.
         let this_pause = pause.filter(|_| done == 0).map_or(PAUSE_MIN, |pause| (pause * 2).min(PAUSE_MAX));
         pause = Some(this_pause);
-        route.teller.waiting_for(Some("the broker does not store every message; is the queue full?".to_owned()));
+        route.reporter.waiting_for(Some("the broker does not store every message; is the queue full?".to_owned()));
         if suspects == 0 {
             tokio::time::sleep(this_pause).await;
         }
@@ -174,7 +174,7 @@ fn checked_properties(delivery: &Delivery, frame_bytes_max: usize) -> Result<Bas
     let properties = properties_of(Outgoing::new(delivery));
     let bytes = header_frame_bytes(&properties)?;
     if bytes > frame_bytes_max {
-        return Err(format!("its headers take {bytes} bytes, and the broker has room for {frame_bytes_max}"));
+        return Err(format!("its headers take {bytes} bytes, and the broker allows {frame_bytes_max}"));
     }
     Ok(properties)
 }

@@ -6,7 +6,7 @@
 //! connection: handing a message back counts against the delivery limit of a quorum queue, at which the broker drops it.
 
 use super::properties::header_frame_bytes;
-use super::status::{BrokerRoutes, Teller};
+use super::status::{BrokerRoutes, RouteReporter};
 use super::topology::{ensure_queue_with, message_count};
 use super::{PAUSE_MAX, RouteError, connect, lost, within, within_unless_blocked};
 use lapin::options::{BasicAckOptions, BasicGetOptions, BasicPublishOptions, ConfirmSelectOptions};
@@ -29,19 +29,19 @@ pub(super) fn name_for(queue: &str) -> String {
 /// Where refused messages of a queue go.
 pub(super) struct Parking<'c> {
     connection: &'c Connection,
-    teller: &'c Teller,
+    reporter: &'c RouteReporter,
     queue: String,
 }
 
 impl<'c> Parking<'c> {
-    pub(super) fn new(connection: &'c Connection, teller: &'c Teller, queue: &str) -> Parking<'c> {
-        Parking { connection, teller, queue: name_for(queue) }
+    pub(super) fn new(connection: &'c Connection, reporter: &'c RouteReporter, queue: &str) -> Parking<'c> {
+        Parking { connection, reporter, queue: name_for(queue) }
     }
 
     /// Asks the broker how many messages are parked, and so finds out how many have expired.
     pub(super) async fn count(&self) -> Result<(), RouteError> {
-        let Ok(_alone) = self.teller.routes.retaking.try_read() else { return Ok(()) };
-        self.teller.parked(message_count(self.connection, &self.queue).await?.unwrap_or(0));
+        let Ok(_alone) = self.reporter.routes.retaking.try_read() else { return Ok(()) };
+        self.reporter.parked(message_count(self.connection, &self.queue).await?.unwrap_or(0));
         Ok(())
     }
 
@@ -63,14 +63,14 @@ impl<'c> Parking<'c> {
             };
             let Err(error) = outcome else { break };
             let why = format!("a refused message cannot be parked in {}: {error}", self.queue);
-            tracing::error!(route = self.teller.name.as_str(), why, reason, "messages of RabbitMQ wait there");
-            self.teller.waiting_for(Some(why));
+            tracing::error!(route = self.reporter.name.as_str(), why, reason, "messages stay in RabbitMQ");
+            self.reporter.waiting_for(Some(why));
             tokio::time::sleep(PAUSE_MAX).await;
         }
         let id = properties.message_id().as_ref().map_or("", ShortString::as_str);
-        self.teller.waiting_for(None);
-        self.teller.parked_one_more();
-        self.teller.refused(id, reason, &format!("in the queue {} of the broker", self.queue));
+        self.reporter.waiting_for(None);
+        self.reporter.parked_one_more();
+        self.reporter.refused(id, reason, &format!("in the queue {} of the broker", self.queue));
         Ok(())
     }
 

@@ -241,7 +241,7 @@ pub(crate) fn properties_of(message: Outgoing<'_>) -> BasicProperties {
 /// one at all.
 pub(crate) fn header_frame_bytes(properties: &BasicProperties) -> Result<usize, String> {
     let written = basic::gen_properties(properties)(Vec::new().into());
-    let (properties, _) = written.map_err(|error| format!("AMQP has no room for its headers: {error:?}"))?.into_inner();
+    let (properties, _) = written.map_err(|error| format!("its headers do not fit into AMQP: {error:?}"))?.into_inner();
     Ok(HEADER_FRAME_BYTES + properties.len())
 }
 

@@ -6,6 +6,7 @@ use crate::config::{ConsumeConfig, PublishConfig, RabbitMqConfig};
 use crate::metrics::BrokerCounts;
 use basics::TenantName;
 use queue_engine::Name;
+use schemars::JsonSchema;
 use serde::Serialize;
 use std::sync::{Arc, PoisonError, RwLock};
 
@@ -17,11 +18,13 @@ pub(crate) struct BrokerRoutes {
     pub(super) retaking: tokio::sync::RwLock<()>,
 }
 
-/// One route as the API shows it.
-#[derive(Debug, Clone, Serialize)]
+/// A route between a topic and RabbitMQ.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub(crate) struct RouteStatus {
     /// Its name in logs and metrics.
     route: String,
+    /// `consume` from RabbitMQ, or `publish` to it.
+    #[schemars(extend("enum" = ["consume", "publish"]))]
     direction: &'static str,
     #[serde(skip)]
     tenant: String,
@@ -32,17 +35,19 @@ pub(crate) struct RouteStatus {
     /// The subscription that remembers what was forwarded, and keeps what was refused as dead letters.
     #[serde(skip_serializing_if = "Option::is_none")]
     subscription: Option<String>,
+    /// Whether messages can move.
     open: bool,
-    /// Why nothing moves, or not everything.
+    /// Why some or all messages wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     waiting_for: Option<String>,
     /// Messages moved since the start.
     moved: u64,
     /// Messages that the other side can never take, since the start.
     refused: u64,
-    /// Where the broker keeps those that came from it, and how many are there.
+    /// The RabbitMQ queue that keeps refused messages.
     #[serde(skip_serializing_if = "Option::is_none")]
     parked_in: Option<String>,
+    /// How many messages are parked there.
     parked: u64,
 }
 
@@ -134,16 +139,16 @@ impl BrokerRoutes {
     }
 }
 
-/// Where one route tells how it fares.
+/// Reports the state of one route to the API and to metrics.
 #[derive(Clone)]
-pub(super) struct Teller {
+pub(super) struct RouteReporter {
     pub(super) routes: Arc<BrokerRoutes>,
     pub(super) index: usize,
     pub(super) counts: BrokerCounts,
     pub(super) name: String,
 }
 
-impl Teller {
+impl RouteReporter {
     /// It moves messages, or does not.
     pub(super) fn open(&self, is_open: bool) {
         self.counts.connected(&self.name, is_open);
@@ -170,7 +175,13 @@ impl Teller {
         self.counts.refused(&self.name, 1);
         self.routes.change(self.index, |route| route.refused += 1);
         let route = self.name.as_str();
-        tracing::error!(route, id, reason, kept, "a message was refused for good and is kept; what came later goes on");
+        tracing::error!(
+            route,
+            id,
+            reason,
+            kept,
+            "a message was refused permanently and is kept; later messages continue"
+        );
     }
 
     /// Notes how many messages the broker has parked. Those that are missing count as expired.

@@ -1,6 +1,6 @@
 //! The API as services use it.
 
-use super::house::House;
+use super::harness::Harness;
 use crate::QueueBridgeConfig;
 use serde_json::{Value, json};
 use service::Scope;
@@ -11,28 +11,28 @@ const JSON: (&str, &str) = ("content-type", "application/json");
 
 #[test]
 fn an_order_is_published_pulled_and_settled() {
-    let house = House::new();
-    let published = house.publish(&[JSON], r#"{"order":1017,"total":12.50}"#);
+    let bridge = Harness::new();
+    let published = bridge.publish(&[JSON], r#"{"order":1017,"total":12.50}"#);
     assert_eq!(published.status, 201, "{}", published.text());
-    let messages = house.pull(json!({}));
+    let messages = bridge.pull(json!({}));
     assert_eq!(messages.len(), 1);
     assert_eq!((&messages[0]["attempt"], &messages[0]["id"]), (&json!(1), &published.json().unwrap()["id"]));
-    assert!(house.pull(json!({})).is_empty());
-    assert_eq!(house.settle(&messages[0], "ack"), "done");
-    assert_eq!(house.settle(&messages[0], "ack"), "lease_lost");
+    assert!(bridge.pull(json!({})).is_empty());
+    assert_eq!(bridge.settle(&messages[0], "ack"), "done");
+    assert_eq!(bridge.settle(&messages[0], "ack"), "lease_lost");
 }
 
 #[test]
 fn a_consumer_may_start_before_the_first_publisher() {
-    let house = House::new();
-    assert!(house.pull(json!({})).is_empty());
-    house.publish(&[], "first");
-    assert_eq!(house.pull(json!({}))[0]["data"], "first");
+    let bridge = Harness::new();
+    assert!(bridge.pull(json!({})).is_empty());
+    bridge.publish(&[], "first");
+    assert_eq!(bridge.pull(json!({}))[0]["data"], "first");
 }
 
 #[test]
 fn a_payload_arrives_byte_for_byte_with_its_content_type() {
-    let house = House::new();
+    let bridge = Harness::new();
     let sent: [(&str, &[u8]); 4] = [
         ("application/json", br#"{"price": 1.10, "big": 12345678901234567890123}"#),
         ("text/plain; charset=utf-8", "Grüße".as_bytes()),
@@ -41,10 +41,10 @@ fn a_payload_arrives_byte_for_byte_with_its_content_type() {
     ];
     for (content_type, body) in sent {
         let path = "/api/v1/queue/topics/orders/messages";
-        assert_eq!(house.request("POST", path, &[("content-type", content_type)], body).status, 201);
+        assert_eq!(bridge.request("POST", path, &[("content-type", content_type)], body).status, 201);
     }
     let path = "/api/v1/queue/topics/orders/subscriptions/billing/pull";
-    let text = house.request("POST", path, &[], &[]).text();
+    let text = bridge.request("POST", path, &[], &[]).text();
     assert!(text.contains(r#""data":{"price": 1.10, "big": 12345678901234567890123}"#), "{text}");
     let messages = serde_json::from_str::<Value>(&text).unwrap()["messages"].clone();
     let kinds: Vec<&str> = (0..4).map(|at| messages[at]["content_type"].as_str().unwrap()).collect();
@@ -55,40 +55,40 @@ fn a_payload_arrives_byte_for_byte_with_its_content_type() {
 
 #[test]
 fn headers_say_when_a_message_is_handed_out_and_what_travels_with_it() {
-    let house = House::new();
+    let bridge = Harness::new();
     let trace = ("traceparent", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
-    house.publish(&[("outrigger-delay", "1h")], "later");
-    house.publish(&[("outrigger-ttl", "1ms")], "gone");
-    house.publish(&[trace, ("outrigger-header-region", "eu"), ("outrigger-ordering-key", "shop-7")], "now");
-    house.publish(&[("outrigger-ordering-key", "shop-7")], "behind it");
+    bridge.publish(&[("outrigger-delay", "1h")], "later");
+    bridge.publish(&[("outrigger-ttl", "1ms")], "gone");
+    bridge.publish(&[trace, ("outrigger-header-region", "eu"), ("outrigger-ordering-key", "shop-7")], "now");
+    bridge.publish(&[("outrigger-ordering-key", "shop-7")], "behind it");
     std::thread::sleep(std::time::Duration::from_millis(5));
-    let messages = house.pull(json!({}));
+    let messages = bridge.pull(json!({}));
     assert_eq!(messages.len(), 1, "{messages:#?}");
     assert_eq!(messages[0]["headers"], json!({ "traceparent": trace.1, "region": "eu" }));
     assert_eq!(messages[0]["ordering_key"], "shop-7");
-    let view = house.ask("", Value::Null);
+    let view = bridge.ask("", Value::Null);
     assert_eq!((&view["depth"], &view["in_flight"]), (&json!(3), &json!(1)));
 }
 
 #[test]
 fn a_repeated_publish_with_its_idempotency_key_is_stored_once() {
-    let house = House::new();
+    let bridge = Harness::new();
     let key = ("idempotency-key", "order-1017");
-    let first = house.publish(&[key], "a").json().unwrap();
-    let second = house.publish(&[key], "a");
+    let first = bridge.publish(&[key], "a").json().unwrap();
+    let second = bridge.publish(&[key], "a");
     assert_eq!((second.status, &second.json().unwrap()["sequence"]), (200, &first["sequence"]));
-    let changed = house.publish(&[key], "b");
+    let changed = bridge.publish(&[key], "b");
     assert_eq!((changed.status, &changed.json().unwrap()["error"]["code"]), (409, &json!("id_reused")));
-    assert_eq!(house.pull(json!({})).len(), 1);
+    assert_eq!(bridge.pull(json!({})).len(), 1);
 }
 
 #[test]
 fn a_bad_message_of_a_batch_is_refused_alone() {
-    let house = House::new();
+    let bridge = Harness::new();
     let long = "x".repeat(2_000);
     let messages = json!({ "messages": [{ "data": 1 }, { "data": 2, "ordering_key": long }, { "data": 3 }] });
     let path = "/api/v1/queue/topics/orders/messages/batch";
-    let answer = house.request("POST", path, &[], messages.to_string().as_bytes()).json().unwrap();
+    let answer = bridge.request("POST", path, &[], messages.to_string().as_bytes()).json().unwrap();
     let results = &answer["results"];
     assert_eq!((&results[0]["sequence"], &results[2]["sequence"]), (&json!(1), &json!(2)));
     assert_eq!(results[1]["error"]["class"], "invalid", "{answer}");
@@ -96,8 +96,8 @@ fn a_bad_message_of_a_batch_is_refused_alone() {
 
 #[test]
 fn a_mistake_of_the_caller_is_told_with_what_to_do() {
-    let house = House::new();
-    house.publish(&[], "a");
+    let bridge = Harness::new();
+    bridge.publish(&[], "a");
     let of_topic = "/api/v1/queue/topics/orders";
     for (method, path, headers, body, status, wanted) in [
         ("POST", "/messages", vec![("outrigger-delay", "30")], "x", 400, "has no unit, such as 30s"),
@@ -113,54 +113,54 @@ fn a_mistake_of_the_caller_is_told_with_what_to_do() {
         ("GET", "/messages?limit=0", vec![], "", 400, "from 1 to 1000"),
         ("DELETE", "/messages", vec![], "", 400, "does not take that method"),
     ] {
-        let answer = house.request(method, &format!("{of_topic}{path}"), &headers, body.as_bytes());
+        let answer = bridge.request(method, &format!("{of_topic}{path}"), &headers, body.as_bytes());
         let message = answer.json().unwrap()["error"]["message"].as_str().unwrap_or_default().to_owned();
         assert!(answer.status == status && message.contains(wanted), "{method} {path}: {} {message}", answer.status);
     }
     for path in ["/", "/topics/orders/messages"] {
-        let answer = house.request("POST", path, &[], b"x");
+        let answer = bridge.request("POST", path, &[], b"x");
         let code = &answer.json().unwrap()["error"]["code"];
         assert_eq!((answer.status, code), (404, &json!("page_not_found")), "{path}");
     }
-    let missing = house.request("GET", "/api/v1/queue/topics/none", &[], &[]);
+    let missing = bridge.request("GET", "/api/v1/queue/topics/none", &[], &[]);
     assert_eq!((missing.status, &missing.json().unwrap()["error"]["code"]), (404, &json!("topic_not_found")));
 }
 
 #[test]
 fn a_message_that_is_too_large_is_refused_and_the_connection_lives() {
-    let house = House::new();
-    let answer = house.publish(&[], &"x".repeat(17 << 20));
+    let bridge = Harness::new();
+    let answer = bridge.publish(&[], &"x".repeat(17 << 20));
     assert_eq!((answer.status, &answer.json().unwrap()["error"]["class"]), (413, &json!("too_large")));
-    assert_eq!(house.publish(&[], "small").status, 201);
+    assert_eq!(bridge.publish(&[], "small").status, 201);
 }
 
 #[test]
 fn failed_messages_become_dead_letters_and_are_sent_back() {
-    let house = House::new();
-    house.publish(&[JSON], r#"{"order":1}"#);
+    let bridge = Harness::new();
+    bridge.publish(&[JSON], r#"{"order":1}"#);
     let path = "/api/v1/queue/topics/orders/subscriptions/billing";
-    assert_eq!(house.request("PUT", path, &[], br#"{"max_attempts":1}"#).status, 200);
-    let message = house.pull(json!({})).remove(0);
+    assert_eq!(bridge.request("PUT", path, &[], br#"{"max_attempts":1}"#).status, 200);
+    let message = bridge.pull(json!({})).remove(0);
     let settle = json!([{ "receipt": message["receipt"], "action": "nack", "error": "card declined" }]);
-    assert_eq!(house.ask("/settle", settle)["results"][0]["result"], "done");
-    let dead = house.ask("/dead-letters", Value::Null)["dead_letters"][0].clone();
+    assert_eq!(bridge.ask("/settle", settle)["results"][0]["result"], "done");
+    let dead = bridge.ask("/dead-letters", Value::Null)["dead_letters"][0].clone();
     assert_eq!((&dead["reason"], &dead["error"]), (&json!("max_attempts"), &json!("card declined")));
     assert_eq!(dead["data"], json!({ "order": 1 }));
-    assert_eq!(house.ask("/dead-letters/redrive", json!({ "all": true }))["count"], 1);
-    assert_eq!(house.pull(json!({})).len(), 1);
+    assert_eq!(bridge.ask("/dead-letters/redrive", json!({ "all": true }))["count"], 1);
+    assert_eq!(bridge.pull(json!({})).len(), 1);
 }
 
 #[test]
 fn everything_is_there_after_a_restart() {
-    let house = House::new();
-    house.publish(&[], "settled");
-    house.publish(&[], "in flight");
-    house.publish(&[], "new");
-    let messages = house.pull(json!({ "max_messages": 2 }));
-    house.settle(&messages[0], "ack");
-    let house = house.restarted();
-    assert_eq!(house.pull(json!({}))[0]["data"], "new");
-    assert_eq!(house.settle(&messages[1], "ack"), "done");
+    let bridge = Harness::new();
+    bridge.publish(&[], "settled");
+    bridge.publish(&[], "in flight");
+    bridge.publish(&[], "new");
+    let messages = bridge.pull(json!({ "max_messages": 2 }));
+    bridge.settle(&messages[0], "ack");
+    let bridge = bridge.restarted();
+    assert_eq!(bridge.pull(json!({}))[0]["data"], "new");
+    assert_eq!(bridge.settle(&messages[1], "ack"), "done");
 }
 
 #[test]
@@ -175,29 +175,29 @@ fn a_token_opens_the_queues_of_its_tenant_and_no_others() {
     let reader = token("reader", Scope::Query, "shop");
     let file = dir.path().join("tokens.yaml");
     std::fs::write(&file, format!("tokens:\n{}{}{}", shop.entry, bank.entry, reader.entry)).unwrap();
-    let house = House::open(dir, Some(&file), QueueBridgeConfig::default());
+    let bridge = Harness::open(dir, Some(&file), QueueBridgeConfig::default());
     let publish = |secret: Option<&str>| {
         let bearer = secret.map(|secret| format!("Bearer {secret}"));
         let headers: Vec<(&str, &str)> =
             bearer.as_deref().map(|bearer| ("authorization", bearer)).into_iter().collect();
-        house.publish(&headers, "x").status
+        bridge.publish(&headers, "x").status
     };
     assert_eq!((publish(None), publish(Some(reader.token.expose()))), (401, 403));
     assert_eq!(publish(Some(shop.token.expose())), 201);
     let bearer = format!("Bearer {}", bank.token.expose());
-    let topics = house.request("GET", "/api/v1/queue/topics", &[("authorization", &bearer)], &[]);
+    let topics = bridge.request("GET", "/api/v1/queue/topics", &[("authorization", &bearer)], &[]);
     assert_eq!(topics.json().unwrap(), json!({ "topics": [] }));
 }
 
 #[test]
 fn metrics_tell_depth_age_flight_and_dead_letters_of_each_subscription() {
-    let house = House::new();
+    let bridge = Harness::new();
     for body in ["a", "b", "c"] {
-        house.publish(&[], body);
+        bridge.publish(&[], body);
     }
-    let messages = house.pull(json!({ "max_messages": 2 }));
-    house.settle(&messages[0], "reject");
-    let metrics = house.request("GET", "/metrics", &[], &[]).text();
+    let messages = bridge.pull(json!({ "max_messages": 2 }));
+    bridge.settle(&messages[0], "reject");
+    let metrics = bridge.request("GET", "/metrics", &[], &[]).text();
     let of = r#"{tenant="default",topic="orders",subscription="billing"}"#;
     for line in [
         "outrigger_queue_published_messages_total{tenant=\"default\",topic=\"orders\"} 3".to_owned(),
@@ -212,10 +212,10 @@ fn metrics_tell_depth_age_flight_and_dead_letters_of_each_subscription() {
 
 #[test]
 fn a_setting_that_is_not_named_stays_as_it_is() {
-    let house = House::new();
+    let bridge = Harness::new();
     let put = |path: &str, body: Value| {
         let path = format!("/api/v1/queue/topics/orders{path}");
-        let answer = house.request("PUT", &path, &[], body.to_string().as_bytes());
+        let answer = bridge.request("PUT", &path, &[], body.to_string().as_bytes());
         assert_eq!(answer.status, 200, "{}", answer.text());
         answer.json().unwrap()
     };
@@ -233,39 +233,39 @@ fn a_setting_that_is_not_named_stays_as_it_is() {
 
 #[test]
 fn sending_a_dead_letter_back_says_that_its_time_to_live_is_removed() {
-    let house = House::new();
-    house.publish(&[("outrigger-ttl", "1h")], "a");
-    let message = house.pull(json!({})).remove(0);
-    assert_eq!(house.settle(&message, "reject"), "done");
-    let answer = house.ask("/dead-letters/redrive", json!({ "all": true }));
+    let bridge = Harness::new();
+    bridge.publish(&[("outrigger-ttl", "1h")], "a");
+    let message = bridge.pull(json!({})).remove(0);
+    assert_eq!(bridge.settle(&message, "reject"), "done");
+    let answer = bridge.ask("/dead-letters/redrive", json!({ "all": true }));
     assert_eq!(answer, json!({ "count": 1, "ttl_removed": 1 }));
-    assert_eq!(house.pull(json!({}))[0]["data"], "a");
+    assert_eq!(bridge.pull(json!({}))[0]["data"], "a");
 }
 
 #[test]
 fn a_subscription_with_dead_letters_is_deleted_only_when_they_are_meant_too() {
-    let house = House::new();
-    house.publish(&[], "a");
-    let message = house.pull(json!({})).remove(0);
-    house.settle(&message, "reject");
+    let bridge = Harness::new();
+    bridge.publish(&[], "a");
+    let message = bridge.pull(json!({})).remove(0);
+    bridge.settle(&message, "reject");
     let path = "/api/v1/queue/topics/orders/subscriptions/billing";
-    let refused = house.request("DELETE", path, &[], &[]);
+    let refused = bridge.request("DELETE", path, &[], &[]);
     assert_eq!((refused.status, &refused.json().unwrap()["error"]["code"]), (409, &json!("has_dead_letters")));
-    assert_eq!(house.request("DELETE", &format!("{path}?dead_letters=delete"), &[], &[]).status, 204);
+    assert_eq!(bridge.request("DELETE", &format!("{path}?dead_letters=delete"), &[], &[]).status, 204);
 }
 
 #[test]
 fn large_messages_and_pages_arrive_whole() {
-    let house = House::new();
+    let bridge = Harness::new();
     let text = "\"quoted\" and € \n".repeat(100_000);
     for _ in 0..3 {
-        assert_eq!(house.publish(&[("content-type", "text/plain")], &text).status, 201);
+        assert_eq!(bridge.publish(&[("content-type", "text/plain")], &text).status, 201);
     }
     let batch = json!({ "messages": [{ "data": text }, { "data": text }] }).to_string();
     let path = "/api/v1/queue/topics/orders/messages";
-    assert_eq!(house.request("POST", &format!("{path}/batch"), &[], batch.as_bytes()).status, 200);
-    let page = house.request("GET", path, &[], &[]).json().unwrap();
-    let messages = house.pull(json!({}));
+    assert_eq!(bridge.request("POST", &format!("{path}/batch"), &[], batch.as_bytes()).status, 200);
+    let page = bridge.request("GET", path, &[], &[]).json().unwrap();
+    let messages = bridge.pull(json!({}));
     assert_eq!((page["messages"].as_array().unwrap().len(), messages.len()), (5, 5));
     assert!(messages.iter().all(|message| message["data"] == text.as_str()));
 }

@@ -1,73 +1,99 @@
-//! openapi.json: each operation is tried in the order of its `x-step`, and each answer is as its schema says.
+//! The OpenAPI document: every operation is called with its example, and each answer must fit its schema.
 
-use super::house::House;
-use crate::openapi::DOCUMENT;
-use serde_json::Value;
+use super::harness::Harness;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use testkit::openapi::{mistakes, resolved};
 
-fn resolved<'d>(document: &'d Value, schema: &'d Value) -> &'d Value {
-    let Some(reference) = schema["$ref"].as_str() else { return schema };
-    document.pointer(reference.strip_prefix('#').unwrap()).unwrap_or_else(|| panic!("{reference} is not there"))
-}
+const TOPIC: &str = "/api/v1/queue/topics/{topic}";
+const SUBSCRIPTION: &str = "/api/v1/queue/topics/{topic}/subscriptions/{subscription}";
 
-/// Holds a value against a schema: types, required and known fields, allowed words.
-fn check(document: &Value, schema: &Value, value: &Value, place: &str) {
-    let schema = resolved(document, schema);
-    let is_of_type = match schema["type"].as_str() {
-        Some("object") => value.is_object(),
-        Some("array") => value.is_array(),
-        Some("string") => value.is_string(),
-        Some("integer") => value.is_u64(),
-        Some("boolean") => value.is_boolean(),
-        Some(other) => panic!("{place}: unknown type {other}"),
-        None => true,
-    };
-    assert!(is_of_type, "{place}: {value} is not of {schema}");
-    if let Some(words) = schema["enum"].as_array() {
-        assert!(words.contains(value), "{place}: {value}");
-    }
-    for (index, item) in value.as_array().into_iter().flatten().enumerate() {
-        check(document, &schema["items"], item, &format!("{place}[{index}]"));
-    }
-    let Some(fields) = value.as_object().filter(|_| schema["properties"].is_object()) else { return };
-    for name in schema["required"].as_array().into_iter().flatten() {
-        assert!(fields.contains_key(name.as_str().unwrap()), "{place}: {name} is missing in {value}");
-    }
-    for (name, field) in fields {
-        let known = &schema["properties"][name];
-        assert!(!known.is_null(), "{place}: {name} is not described");
-        check(document, known, field, &format!("{place}.{name}"));
+/// Method, path and expected status, in an order in which each step has something to show.
+const STEPS: &[(&str, &str, &str, u16)] = &[
+    ("put", TOPIC, "", 200),
+    ("post", TOPIC, "/messages", 201),
+    ("post", TOPIC, "/messages", 200),
+    ("get", TOPIC, "/messages", 200),
+    ("post", TOPIC, "/messages/batch", 200),
+    ("put", SUBSCRIPTION, "", 200),
+    ("post", SUBSCRIPTION, "/pull", 200),
+    ("post", SUBSCRIPTION, "/settle", 200),
+    ("get", SUBSCRIPTION, "/dead-letters", 200),
+    ("delete", SUBSCRIPTION, "", 409),
+    ("post", SUBSCRIPTION, "/dead-letters/redrive", 200),
+    ("post", SUBSCRIPTION, "/dead-letters/delete", 200),
+    ("get", SUBSCRIPTION, "", 200),
+    ("get", TOPIC, "", 200),
+    ("get", "/api/v1/queue/topics", "", 200),
+    ("post", SUBSCRIPTION, "/seek", 200),
+    ("delete", SUBSCRIPTION, "", 204),
+    ("delete", TOPIC, "", 204),
+    ("get", TOPIC, "", 404),
+    ("get", "/api/v1/queue/routes", "", 200),
+    ("post", "/api/v1/queue/routes/retake", "", 404),
+    ("get", "/api/v1/openapi.json", "", 200),
+];
+
+/// Calls an operation, with its example unless `body` is given, and checks request and answer against the document.
+#[track_caller]
+fn check(bridge: &Harness, document: &Value, (method, path): (&str, &str), body: Option<&Value>, status: u16) {
+    let (operation, place) = (&document["paths"][path][method], format!("{method} {path}"));
+    let mut contents = operation["requestBody"]["content"].as_object().into_iter().flat_map(|content| content.values());
+    let content = contents.find(|content| content.get("example").is_some());
+    let text = content.map_or_else(String::new, |content| {
+        let body = body.unwrap_or(&content["example"]);
+        assert_eq!(mistakes(document, &content["schema"], body, &place), [""; 0]);
+        body.to_string()
+    });
+    let target = path.replace("{topic}", "orders").replace("{subscription}", "billing");
+    let headers = [("content-type", "application/json"), ("idempotency-key", "order-1017")];
+    let answer = bridge.request(&method.to_uppercase(), &target, &headers, text.as_bytes());
+    assert_eq!(answer.status, status, "{place}: {}", answer.text());
+    let response = resolved(document, &operation["responses"][status.to_string()]);
+    assert!(response.is_object(), "{place} does not declare {status}");
+    match &response["content"]["application/json"]["schema"] {
+        Value::Null => assert_eq!(answer.text(), "", "{place}"),
+        schema => assert_eq!(mistakes(document, schema, &answer.json().unwrap(), &place), [""; 0]),
     }
 }
 
 #[test]
-fn every_operation_of_the_description_answers_as_it_says() {
-    let document: Value = serde_json::from_str(DOCUMENT).unwrap();
-    let mut steps = Vec::new();
+fn every_operation_of_the_document_answers_as_it_says() {
+    let bridge = Harness::new();
+    let document = bridge.request("GET", "/api/v1/openapi.json", &[], &[]).json().unwrap();
+    let mut untried = BTreeSet::new();
     for (path, operations) in document["paths"].as_object().unwrap() {
-        for (method, operation) in operations.as_object().unwrap().iter().filter(|(name, _)| *name != "parameters") {
-            steps.push((operation["x-step"].as_u64().unwrap(), method.to_uppercase(), path, operation));
-        }
+        untried.extend(operations.as_object().unwrap().keys().map(|method| format!("{method} {path}")));
     }
-    steps.sort_by_key(|(step, ..)| *step);
-    assert!(steps.len() >= 15, "{} operations", steps.len());
-    let house = House::new();
-    for (_, method, path, operation) in steps {
-        let body = operation["x-body"].as_null().map_or_else(|| operation["x-body"].to_string(), |()| String::new());
-        let headers = operation["x-headers"].as_object().into_iter().flatten();
-        let headers: Vec<(&str, &str)> = headers.map(|(name, text)| (name.as_str(), text.as_str().unwrap())).collect();
-        let target = operation["x-target"].as_str().unwrap();
-        let answer = house.request(&method, target, &headers, body.as_bytes());
-        let place = format!("{method} {path}");
-        let promised = &operation["responses"][answer.status.to_string()];
-        assert!(!promised.is_null(), "{place} answers {}: {}", answer.status, answer.text());
-        let schema = &promised["content"]["application/json"]["schema"];
-        if schema.is_null() {
-            assert_eq!(answer.text(), "", "{place}");
-        } else {
-            check(&document, schema, &answer.json().unwrap(), &place);
-        }
+    for (method, base, rest, status) in STEPS {
+        check(&bridge, &document, (method, &format!("{base}{rest}")), None, *status);
+        untried.remove(&format!("{method} {base}{rest}"));
     }
-    let nowhere = house.request("GET", "/api/v1/queue/nothing", &[], &[]);
+    assert!(untried.is_empty(), "{untried:?}");
+    let nowhere = bridge.request("GET", "/api/v1/queue/nothing", &[], &[]);
     assert_eq!(nowhere.status, 404);
-    check(&document, &document["components"]["schemas"]["Error"], &nowhere.json().unwrap(), "an error");
+    let schema = &document["components"]["schemas"]["Error"];
+    assert_eq!(mistakes(&document, schema, &nowhere.json().unwrap(), "an error"), [""; 0]);
+}
+
+#[test]
+fn the_optional_parts_of_messages_and_subscriptions_are_described() {
+    let (bridge, document) = (Harness::new(), crate::openapi_document());
+    let call = |method, base: &str, rest: &str, body: Value| {
+        check(&bridge, &document, (method, &format!("{base}{rest}")), Some(&body), 200);
+    };
+    let filter = json!({ "not": { "any": [{ "exact": { "type": "a" } }, { "prefix": { "type": "b" } }] } });
+    call(
+        "put",
+        SUBSCRIPTION,
+        "",
+        json!({ "filter": filter, "push": { "url": "https://hooks.invalid/", "authorization": "x" } }),
+    );
+    call("put", SUBSCRIPTION, "", json!({ "filter": null, "push": null }));
+    call("put", TOPIC, "", json!({ "max_bytes": 1 << 30, "overflow": "drop_oldest" }));
+    let full = json!({ "ordering_key": "k", "headers": { "a": "b" }, "data_base64": "AAE=" });
+    let refused = json!({ "ordering_key": "k".repeat(10_000) });
+    call("post", TOPIC, "/messages/batch", json!({ "messages": [full, refused, { "data": 1 }] }));
+    call("post", SUBSCRIPTION, "/pull", json!({ "max_messages": 1 }));
+    call("post", SUBSCRIPTION, "/pull", json!({ "format": "cloudevents" }));
 }

@@ -1,6 +1,6 @@
 //! Webhooks: what they are sent, and what becomes of a message by their answer.
 
-use super::house::{House, PATIENCE};
+use super::harness::{Harness, PATIENCE};
 use crate::QueueBridgeConfig;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
@@ -54,25 +54,25 @@ fn answer_one(stream: TcpStream, answer: &str, sender: &SyncSender<Received>) ->
     received.body = vec![0; length];
     reader.read_exact(&mut received.body).ok()?;
     let answered = reader.get_mut().write_all(format!("HTTP/1.1 {answer}\r\nconnection: close\r\n\r\n").as_bytes());
-    basics::carry_on(answered, "the house has gone");
+    basics::carry_on(answered, "the bridge has gone");
     sender.send(received).ok()
 }
 
-fn house(allow_private: bool) -> House {
+fn bridge(allow_private: bool) -> Harness {
     let mut config = QueueBridgeConfig::default();
     config.webhooks.allow_private = allow_private;
-    House::open(std::sync::Arc::new(tempfile::tempdir().unwrap()), None, config)
+    Harness::open(std::sync::Arc::new(tempfile::tempdir().unwrap()), None, config)
 }
 
-fn subscribe(house: &House, settings: &Value) -> u16 {
+fn subscribe(bridge: &Harness, settings: &Value) -> u16 {
     let path = "/api/v1/queue/topics/orders/subscriptions/billing";
-    house.request("PUT", path, &[], settings.to_string().as_bytes()).status
+    bridge.request("PUT", path, &[], settings.to_string().as_bytes()).status
 }
 
-fn wait_for(house: &House, wanted: impl Fn(&Value) -> bool) -> Value {
+fn wait_for(bridge: &Harness, wanted: impl Fn(&Value) -> bool) -> Value {
     let begun = Instant::now();
     loop {
-        let view = house.ask("", Value::Null);
+        let view = bridge.ask("", Value::Null);
         if wanted(&view) {
             return view;
         }
@@ -83,12 +83,12 @@ fn wait_for(house: &House, wanted: impl Fn(&Value) -> bool) -> Value {
 
 #[test]
 fn a_webhook_gets_each_message_as_an_event_with_its_trace() {
-    let house = house(true);
+    let bridge = bridge(true);
     let (address, received) = service(&["204 No Content"]);
     let trace = ("traceparent", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
-    house.publish(&[("content-type", "application/json"), trace, ("outrigger-header-region", "eu")], r#"{"a":1}"#);
+    bridge.publish(&[("content-type", "application/json"), trace, ("outrigger-header-region", "eu")], r#"{"a":1}"#);
     let push = json!({ "url": format!("http://{address}/take"), "authorization": "Bearer secret" });
-    assert_eq!(subscribe(&house, &json!({ "push": push })), 200);
+    assert_eq!(subscribe(&bridge, &json!({ "push": push })), 200);
     let got = received.recv_timeout(PATIENCE).unwrap();
     assert_eq!(got.head[0], "post /take http/1.1:");
     for (name, wanted) in [
@@ -103,49 +103,49 @@ fn a_webhook_gets_each_message_as_an_event_with_its_trace() {
         assert_eq!(got.header(name), Some(wanted), "{name} in {got:?}");
     }
     assert_eq!(got.body, br#"{"a":1}"#);
-    let view = wait_for(&house, |view| view["depth"] == 0);
+    let view = wait_for(&bridge, |view| view["depth"] == 0);
     assert!(view["push"]["authorization"].is_null(), "{view}");
 }
 
 #[test]
 fn a_failed_push_is_tried_again_and_a_refused_one_is_a_dead_letter() {
-    let house = house(true);
+    let bridge = bridge(true);
     let (address, received) = service(&["500 Internal Server Error", "200 OK", "415 Unsupported Media Type"]);
-    house.publish(&[], "a");
+    bridge.publish(&[], "a");
     let push = json!({ "url": format!("http://{address}"), "format": "structured", "concurrency": 1 });
-    assert_eq!(subscribe(&house, &json!({ "push": push, "backoff_min_ms": 10 })), 200);
+    assert_eq!(subscribe(&bridge, &json!({ "push": push, "backoff_min_ms": 10 })), 200);
     for attempt in ["1", "2"] {
         let got = received.recv_timeout(PATIENCE).unwrap();
         assert_eq!(got.header("outrigger-attempt"), Some(attempt));
         let event: Value = serde_json::from_slice(&got.body).unwrap();
         assert_eq!((&event["specversion"], &event["data"]), (&json!("1.0"), &json!("a")));
     }
-    house.publish(&[], "b");
-    wait_for(&house, |view| view["dead_letters"] == 1);
-    let dead = house.ask("/dead-letters", Value::Null)["dead_letters"][0].clone();
+    bridge.publish(&[], "b");
+    wait_for(&bridge, |view| view["dead_letters"] == 1);
+    let dead = bridge.ask("/dead-letters", Value::Null)["dead_letters"][0].clone();
     assert_eq!((&dead["data"], &dead["reason"], &dead["error"]), (&json!("b"), &json!("rejected"), &json!("HTTP 415")));
 }
 
 #[test]
 fn a_service_that_is_away_costs_no_attempts() {
-    let house = house(true);
+    let bridge = bridge(true);
     let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    house.publish(&[], "a");
+    bridge.publish(&[], "a");
     let push = json!({ "url": format!("http://{address}") });
-    assert_eq!(subscribe(&house, &json!({ "push": push, "max_attempts": 1 })), 200);
-    let metrics = || house.request("GET", "/metrics", &[], &[]).text();
+    assert_eq!(subscribe(&bridge, &json!({ "push": push, "max_attempts": 1 })), 200);
+    let metrics = || bridge.request("GET", "/metrics", &[], &[]).text();
     let begun = Instant::now();
     while !metrics().contains("outrigger_queue_pushes_total{outcome=\"unreachable\"} 2") {
         assert!(begun.elapsed() < PATIENCE, "{}", metrics());
         std::thread::sleep(Duration::from_millis(20));
     }
-    let view = house.ask("", Value::Null);
+    let view = bridge.ask("", Value::Null);
     assert_eq!((&view["depth"], &view["dead_letters"]), (&json!(1), &json!(0)));
 }
 
 #[test]
 fn a_service_that_stalls_within_its_answer_does_not_hold_up_the_next_message() {
-    let house = house(true);
+    let bridge = bridge(true);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     std::thread::spawn(move || {
@@ -154,50 +154,50 @@ fn a_service_that_stalls_within_its_answer_does_not_hold_up_the_next_message() {
             let mut stream = stream.unwrap();
             assert!(stream.read(&mut [0; 4096]).unwrap() > 0);
             let begun = stream.write_all(b"HTTP/1.1 500 Internal Server Error\r\ncontent-length: 100\r\n\r\nno stock");
-            basics::carry_on(begun, "the house has gone");
+            basics::carry_on(begun, "the bridge has gone");
             stalled.push(stream);
         }
     });
-    house.publish(&[], "a");
-    house.publish(&[], "b");
+    bridge.publish(&[], "a");
+    bridge.publish(&[], "b");
     let push = json!({ "url": format!("http://{address}"), "concurrency": 1, "timeout_ms": 300 });
-    assert_eq!(subscribe(&house, &json!({ "push": push, "max_attempts": 1 })), 200);
-    wait_for(&house, |view| view["dead_letters"] == 2);
-    let dead = house.ask("/dead-letters", Value::Null)["dead_letters"][1].clone();
+    assert_eq!(subscribe(&bridge, &json!({ "push": push, "max_attempts": 1 })), 200);
+    wait_for(&bridge, |view| view["dead_letters"] == 2);
+    let dead = bridge.ask("/dead-letters", Value::Null)["dead_letters"][1].clone();
     assert_eq!((&dead["data"], &dead["error"]), (&json!("b"), &json!("HTTP 500: no stock")));
 }
 
 #[test]
 fn a_webhook_to_a_private_address_is_refused_unless_that_is_configured() {
-    let house = house(false);
-    house.publish(&[], "a");
+    let bridge = bridge(false);
+    bridge.publish(&[], "a");
     for url in ["http://127.0.0.1:80", "http://[::1]/", "http://10.1.2.3/hook", "http://169.254.169.254/latest"] {
-        assert_eq!(subscribe(&house, &json!({ "push": { "url": url } })), 400, "{url}");
+        assert_eq!(subscribe(&bridge, &json!({ "push": { "url": url } })), 400, "{url}");
     }
     // A name is judged when it is resolved: the message stays, and the service never hears of it.
     let (address, received) = service(&["200 OK"]);
-    assert_eq!(subscribe(&house, &json!({ "push": { "url": format!("http://localhost:{}", address.port()) } })), 200);
+    assert_eq!(subscribe(&bridge, &json!({ "push": { "url": format!("http://localhost:{}", address.port()) } })), 200);
     assert!(received.recv_timeout(Duration::from_secs(3)).is_err());
-    assert_eq!(wait_for(&house, |view| view["in_flight"] == 0)["depth"], 1);
+    assert_eq!(wait_for(&bridge, |view| view["in_flight"] == 0)["depth"], 1);
 }
 
 #[test]
 fn the_credential_of_a_webhook_stays_while_its_address_does_and_goes_to_no_other() {
-    let house = house(true);
+    let bridge = bridge(true);
     let (address, received) = service(&["204 No Content"]);
     let (other, received_there) = service(&["204 No Content"]);
     let url = |address: SocketAddr| format!("http://{address}/");
     let push = json!({ "url": url(address), "authorization": "Bearer secret" });
-    assert_eq!(subscribe(&house, &json!({ "push": push })), 200);
-    assert_eq!(subscribe(&house, &json!({ "push": { "url": url(address), "concurrency": 2 } })), 200);
-    house.publish(&[], "a");
+    assert_eq!(subscribe(&bridge, &json!({ "push": push })), 200);
+    assert_eq!(subscribe(&bridge, &json!({ "push": { "url": url(address), "concurrency": 2 } })), 200);
+    bridge.publish(&[], "a");
     assert_eq!(received.recv_timeout(PATIENCE).unwrap().header("authorization"), Some("Bearer secret"));
-    assert_eq!(subscribe(&house, &json!({ "push": { "url": url(other) } })), 200);
+    assert_eq!(subscribe(&bridge, &json!({ "push": { "url": url(other) } })), 200);
     // The change counts within a second; what comes before that still goes to the first address.
     let begun = Instant::now();
     let got = loop {
         assert!(begun.elapsed() < PATIENCE, "nothing comes to the new address");
-        house.publish(&[], "b");
+        bridge.publish(&[], "b");
         if let Ok(got) = received_there.recv_timeout(Duration::from_millis(100)) {
             break got;
         }
@@ -207,16 +207,16 @@ fn the_credential_of_a_webhook_stays_while_its_address_does_and_goes_to_no_other
 
 #[test]
 fn a_webhook_that_hangs_takes_a_bounded_number_of_connections_and_holds_up_no_other() {
-    let house = house(true);
+    let bridge = bridge(true);
     let batch = json!({ "messages": vec![json!({}); 100] }).to_string();
-    assert_eq!(house.request("POST", "/api/v1/queue/topics/orders/messages/batch", &[], batch.as_bytes()).status, 200);
+    assert_eq!(bridge.request("POST", "/api/v1/queue/topics/orders/messages/batch", &[], batch.as_bytes()).status, 200);
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", silent.local_addr().unwrap());
-    subscribe(&house, &json!({ "push": { "url": url, "concurrency": 100, "timeout_ms": 600_000 } }));
-    let view = wait_for(&house, |view| view["in_flight"] != 0);
+    subscribe(&bridge, &json!({ "push": { "url": url, "concurrency": 100, "timeout_ms": 600_000 } }));
+    let view = wait_for(&bridge, |view| view["in_flight"] != 0);
     assert!(view["in_flight"].as_u64().unwrap() < 75, "the process has 100: {view}");
     let (address, received) = service(&["204 No Content"]);
     let other = json!({ "push": { "url": format!("http://{address}") } }).to_string();
-    house.request("PUT", "/api/v1/queue/topics/orders/subscriptions/other", &[], other.as_bytes());
+    bridge.request("PUT", "/api/v1/queue/topics/orders/subscriptions/other", &[], other.as_bytes());
     received.recv_timeout(PATIENCE).unwrap();
 }

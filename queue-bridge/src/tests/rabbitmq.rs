@@ -7,7 +7,7 @@ mod faults;
 mod proxy;
 mod refused;
 
-use super::house::{House, PATIENCE};
+use super::harness::{Harness, PATIENCE};
 use crate::QueueBridgeConfig;
 use crate::config::{ConsumeConfig, PublishConfig};
 use broker::Broker;
@@ -53,8 +53,8 @@ fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     }
 }
 
-fn house(broker: &Broker) -> House {
-    House::open(Arc::new(tempfile::tempdir().unwrap()), None, routes(broker.url()))
+fn bridge(broker: &Broker) -> Harness {
+    Harness::open(Arc::new(tempfile::tempdir().unwrap()), None, routes(broker.url()))
 }
 
 /// From the queue `in` to `orders`, from `mails` to the queue `out`, and from `lost` to where nobody listens.
@@ -74,10 +74,10 @@ fn routes(url: String) -> QueueBridgeConfig {
     config
 }
 
-fn publish(house: &House, topic: &str, from: u32, to: u32) {
+fn publish(bridge: &Harness, topic: &str, from: u32, to: u32) {
     let messages: Vec<Value> = (from..to).map(|number| json!({ "data": number })).collect();
     let path = format!("/api/v1/queue/topics/{topic}/messages/batch");
-    let answer = house.request("POST", &path, &[], json!({ "messages": messages }).to_string().as_bytes());
+    let answer = bridge.request("POST", &path, &[], json!({ "messages": messages }).to_string().as_bytes());
     assert_eq!(answer.status, 200, "{}", answer.text());
 }
 
@@ -93,19 +93,19 @@ fn messages_go_both_ways_with_the_newest_broker_too() {
 
 #[track_caller]
 fn check_both_ways(mut broker: Broker) {
-    let house = house(&broker);
-    check_inbound(&broker, &house);
-    check_unroutable(&house);
+    let bridge = bridge(&broker);
+    check_inbound(&broker, &bridge);
+    check_unroutable(&bridge);
 
-    publish(&house, "mails", 0, 2_000);
+    publish(&bridge, "mails", 0, 2_000);
     until("2000 messages are forwarded", || count(&broker, "out") == 2_000);
     std::thread::sleep(REST);
     broker.kill();
-    publish(&house, "mails", 2_000, 2_100);
+    publish(&bridge, "mails", 2_000, 2_100);
     let gauge = "outrigger_queue_broker_connected{route=\"mails -> /out\"} 0";
-    until("the broken connection is noticed", || house.request("GET", "/metrics", &[], &[]).text().contains(gauge));
+    until("the broken connection is noticed", || bridge.request("GET", "/metrics", &[], &[]).text().contains(gauge));
     let json = [("content-type", "application/json")];
-    let answer = house.request("POST", "/api/v1/queue/topics/mails/messages", &json, b"2100");
+    let answer = bridge.request("POST", "/api/v1/queue/topics/mails/messages", &json, b"2100");
     assert_eq!((answer.status, &answer.json().unwrap()["spooled"]), (202, &json!(true)));
     broker.run().unwrap();
     until("what was published meanwhile is forwarded", || count(&broker, "out") >= 2_101);
@@ -141,16 +141,16 @@ fn two_messages_of_one_id_stay_two_when_the_broker_hands_them_out_again() {
             }
         }
     });
-    let house = house(&broker);
+    let bridge = bridge(&broker);
     until("the messages are in the topic", || {
-        let topic = house.request("GET", "/api/v1/queue/topics/orders", &[], &[]);
+        let topic = bridge.request("GET", "/api/v1/queue/topics/orders", &[], &[]);
         topic.json().unwrap()["messages"] == 2
     });
     until("the broker has forgotten them", || count(&broker, "in") == 0);
 }
 
 /// Messages of a queue that a service uses by AMQP, with headers whose types count.
-fn check_inbound(broker: &Broker, house: &House) {
+fn check_inbound(broker: &Broker, bridge: &Harness) {
     until("the queue is made", || {
         on_channel(broker, async |channel| {
             let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
@@ -180,10 +180,10 @@ fn check_inbound(broker: &Broker, house: &House) {
         }
     });
     until("the messages are in the topic", || {
-        let topic = house.request("GET", "/api/v1/queue/topics/orders", &[], &[]);
+        let topic = bridge.request("GET", "/api/v1/queue/topics/orders", &[], &[]);
         topic.json().unwrap()["messages"] == 2
     });
-    let message = house.pull(json!({})).remove(0);
+    let message = bridge.pull(json!({})).remove(0);
     assert_eq!((&message["id"], &message["data"]), (&json!("m-1"), &json!({ "a": 1 })));
     assert_eq!(message["headers"]["ce-type"], "order.paid");
     assert_eq!(message["headers"]["amqp-correlation-id"], "c-1");
@@ -192,10 +192,10 @@ fn check_inbound(broker: &Broker, house: &House) {
 }
 
 /// A message that no queue is bound for is a dead letter, and only that one.
-fn check_unroutable(house: &House) {
-    publish(house, "lost", 0, 3);
+fn check_unroutable(bridge: &Harness) {
+    publish(bridge, "lost", 0, 3);
     let path = "/api/v1/queue/topics/lost/subscriptions/rabbitmq/dead-letters";
-    let dead = || house.request("GET", path, &[], &[]).json().unwrap()["dead_letters"].clone();
+    let dead = || bridge.request("GET", path, &[], &[]).json().unwrap()["dead_letters"].clone();
     until("unroutable messages are dead letters", || dead().as_array().is_some_and(|dead| dead.len() == 3));
     assert_eq!(dead()[0]["reason"], "unroutable");
 }

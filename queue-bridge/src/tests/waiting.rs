@@ -1,6 +1,6 @@
 //! Pulls that wait: woken by a publish, by a lease that ends, and by a stop.
 
-use super::house::{House, PATIENCE};
+use super::harness::{Harness, PATIENCE};
 use crate::config::RabbitMqConfig;
 use crate::limits::WAITING_PULLS_MAX;
 use crate::pull::next_messages;
@@ -27,24 +27,24 @@ fn pull(address: std::net::SocketAddr, body: &Value) -> Vec<Value> {
 
 #[test]
 fn a_pull_that_waits_gets_a_message_as_soon_as_it_is_published() {
-    let house = House::new();
-    house.publish(&[], "first");
-    house.pull(json!({}));
-    let address = house.address;
+    let bridge = Harness::new();
+    bridge.publish(&[], "first");
+    bridge.pull(json!({}));
+    let address = bridge.address;
     let waiting = std::thread::spawn(move || pull(address, &json!({ "wait_ms": 30_000 })));
     std::thread::sleep(Duration::from_millis(50));
     let begun = Instant::now();
-    house.publish(&[], "second");
+    bridge.publish(&[], "second");
     assert_eq!(waiting.join().unwrap()[0]["data"], "second");
     assert!(begun.elapsed() < Duration::from_secs(10), "it was woken, not timed out");
 }
 
 #[test]
 fn each_of_many_waiting_pulls_gets_one_message_of_a_batch() {
-    let house = House::new();
-    house.publish(&[], "first");
-    house.pull(json!({}));
-    let address = house.address;
+    let bridge = Harness::new();
+    bridge.publish(&[], "first");
+    bridge.pull(json!({}));
+    let address = bridge.address;
     let ask = json!({ "wait_ms": 30_000, "max_messages": 1 });
     let waiting: Vec<_> = (0..40)
         .map(|_| {
@@ -56,7 +56,7 @@ fn each_of_many_waiting_pulls_gets_one_message_of_a_batch() {
     let messages: Vec<Value> = (0..40).map(|number| json!({ "data": number })).collect();
     let body = json!({ "messages": messages }).to_string();
     let begun = Instant::now();
-    house.request("POST", "/api/v1/queue/topics/orders/messages/batch", &[], body.as_bytes());
+    bridge.request("POST", "/api/v1/queue/topics/orders/messages/batch", &[], body.as_bytes());
     let got: usize = waiting.into_iter().map(|waiting| waiting.join().unwrap()).sum();
     assert_eq!(got, 40);
     assert!(begun.elapsed() < Duration::from_secs(20), "nobody waited to the end");
@@ -64,31 +64,31 @@ fn each_of_many_waiting_pulls_gets_one_message_of_a_batch() {
 
 #[test]
 fn a_pull_that_waits_gets_a_message_whose_lease_ends() {
-    let house = House::new();
-    house.publish(&[], "a");
-    house.pull(json!({ "lease_ms": 300 }));
+    let bridge = Harness::new();
+    bridge.publish(&[], "a");
+    bridge.pull(json!({ "lease_ms": 300 }));
     let begun = Instant::now();
-    let again = house.pull(json!({ "wait_ms": 30_000 }));
+    let again = bridge.pull(json!({ "wait_ms": 30_000 }));
     assert_eq!(again[0]["attempt"], 2);
     assert!((Duration::from_millis(200)..Duration::from_secs(10)).contains(&begun.elapsed()));
 }
 
 #[test]
 fn a_stop_answers_the_pulls_that_wait() {
-    let mut house = House::new();
-    house.publish(&[], "a");
-    house.pull(json!({}));
-    let address = house.address;
+    let mut bridge = Harness::new();
+    bridge.publish(&[], "a");
+    bridge.pull(json!({}));
+    let address = bridge.address;
     let waiting = std::thread::spawn(move || pull(address, &json!({ "wait_ms": 30_000 })));
     std::thread::sleep(Duration::from_millis(100));
     let begun = Instant::now();
-    house.stop();
+    bridge.stop();
     assert!(waiting.join().unwrap().is_empty());
     assert!(begun.elapsed() < Duration::from_secs(10));
 }
 
 #[test]
-fn a_consumer_of_the_house_waits_also_when_callers_take_all_places() {
+fn a_consumer_of_the_bridge_waits_also_when_callers_take_all_places() {
     let dir = tempfile::tempdir().unwrap();
     let (clock, budget) = (Arc::new(SystemClock::new()), MemoryBudget::new(GIB));
     let surroundings = Surroundings {

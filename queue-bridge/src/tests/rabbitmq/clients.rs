@@ -3,7 +3,7 @@
 use super::{Broker, on_channel, until};
 use crate::QueueBridgeConfig;
 use crate::config::{ConsumeConfig, PublishConfig};
-use crate::tests::house::House;
+use crate::tests::harness::Harness;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::FieldTable;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use std::process::Command;
 use std::sync::Arc;
 use testkit::rabbitmq::prepared;
 
-fn house(broker: &Broker) -> House {
+fn bridge(broker: &Broker) -> Harness {
     let text = |text: &str| text.to_owned();
     let mut config = QueueBridgeConfig::default();
     config.rabbitmq.url = broker.url();
@@ -23,7 +23,7 @@ fn house(broker: &Broker) -> House {
         routing_key: text("out"),
         subscription: text("rabbitmq"),
     }];
-    House::open(Arc::new(tempfile::tempdir().unwrap()), None, config)
+    Harness::open(Arc::new(tempfile::tempdir().unwrap()), None, config)
 }
 
 #[test]
@@ -31,7 +31,7 @@ fn what_python_services_send_is_the_same_behind_the_queue() {
     let dir = prepared();
     assert!(dir.join("prepared").is_file(), "the clients of RabbitMQ are not installed; run `cargo xtask ready`");
     let broker = Broker::start();
-    let house = house(&broker);
+    let bridge = bridge(&broker);
     let is_there = async |channel: lapin::Channel, queue: &str| {
         let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
         channel.queue_declare(queue.into(), passive, FieldTable::default()).await.is_ok()
@@ -44,7 +44,7 @@ fn what_python_services_send_is_the_same_behind_the_queue() {
     let printed = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{printed}");
 
-    let messages = house.pull(json!({ "max_messages": 100 }));
+    let messages = bridge.pull(json!({ "max_messages": 100 }));
     let find = |id: &str| messages.iter().find(|message| message["id"] == id).unwrap().clone();
     let order = find("aio-pika");
     assert_eq!(order["headers"]["retry"], json!({ "amqp_type": "f", "base64": "P4zMzQ==", "value": 1.1 }));

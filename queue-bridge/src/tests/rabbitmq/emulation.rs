@@ -1,6 +1,6 @@
 //! What RabbitMQ gets by emulation: a topic does it before messages are forwarded.
 
-use super::{Broker, count, house, publish, until};
+use super::{Broker, bridge, count, publish, until};
 use serde_json::json;
 use std::time::Duration;
 
@@ -10,9 +10,9 @@ const WHILE: Duration = Duration::from_secs(2);
 #[test]
 fn a_topic_before_rabbitmq_delays_filters_replays_and_stores_repeated_messages_once() {
     let broker = Broker::start();
-    let house = house(&broker);
+    let bridge = bridge(&broker);
     let send = |headers: &[(&str, &str)]| {
-        let answer = house.request("POST", "/api/v1/queue/topics/mails/messages", headers, b"mail");
+        let answer = bridge.request("POST", "/api/v1/queue/topics/mails/messages", headers, b"mail");
         assert!(answer.status < 300, "{}", answer.text());
     };
     send(&[("idempotency-key", "a"), ("outrigger-ttl", "1h")]);
@@ -25,13 +25,13 @@ fn a_topic_before_rabbitmq_delays_filters_replays_and_stores_repeated_messages_o
 
     let route = "/api/v1/queue/topics/mails/subscriptions/rabbitmq";
     let answer =
-        house.request("POST", &format!("{route}/seek"), &[], json!({ "to": "earliest" }).to_string().as_bytes());
+        bridge.request("POST", &format!("{route}/seek"), &[], json!({ "to": "earliest" }).to_string().as_bytes());
     assert_eq!(answer.status, 200, "{}", answer.text());
     until("both are forwarded again", || count(&broker, "out") == 4);
 
     let filter = json!({ "filter": { "exact": { "type": "order.paid" } } }).to_string();
-    assert!(house.request("PUT", route, &[], filter.as_bytes()).status < 300);
-    publish(&house, "mails", 0, 10);
+    assert!(bridge.request("PUT", route, &[], filter.as_bytes()).status < 300);
+    publish(&bridge, "mails", 0, 10);
     std::thread::sleep(WHILE);
     assert_eq!(count(&broker, "out"), 4, "none of them is wanted");
 }

@@ -6,7 +6,7 @@
 use super::broker::Broker;
 use super::proxy::Proxy;
 use super::{REST, on_channel, routes, until};
-use crate::tests::house::{House, PATIENCE};
+use crate::tests::harness::{Harness, PATIENCE};
 use futures_core::Stream;
 use lapin::options::{
     BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions, QueueBindOptions, QueueDeclareOptions,
@@ -133,9 +133,9 @@ fn drained(broker: &Broker, queue: &str) -> Vec<String> {
     })
 }
 
-fn subscription(house: &House, topic: &str, what: &str) -> Value {
+fn subscription(bridge: &Harness, topic: &str, what: &str) -> Value {
     let path = format!("/api/v1/queue/topics/{topic}/subscriptions/rabbitmq{what}");
-    house.request("GET", &path, &[], &[]).json().unwrap()
+    bridge.request("GET", &path, &[], &[]).json().unwrap()
 }
 
 /// Pulls from `orders` until there is nothing more, and settles all of it.
@@ -186,9 +186,9 @@ fn check_order(found: &[String]) {
 
 /// Publishes on both ways while `fault` happens, and accounts for each message. `faults` is how often a connection breaks.
 #[track_caller]
-fn check(broker: &mut Broker, house: &House, faults: usize, fault: impl FnOnce(&mut Broker)) {
+fn check(broker: &mut Broker, bridge: &Harness, faults: usize, fault: impl FnOnce(&mut Broker)) {
     until("the routes are open", || {
-        let metrics = house.request("GET", "/metrics", &[], &[]).text();
+        let metrics = bridge.request("GET", "/metrics", &[], &[]).text();
         metrics
             .lines()
             .filter(|line| line.starts_with("outrigger_queue_broker_connected") && line.ends_with(" 1"))
@@ -200,7 +200,7 @@ fn check(broker: &mut Broker, house: &House, faults: usize, fault: impl FnOnce(&
     let url = broker.url();
     std::thread::scope(|scope| {
         for publisher in 0..4 {
-            let (stop, to_out, address) = (&stop, &to_out, house.address);
+            let (stop, to_out, address) = (&stop, &to_out, bridge.address);
             scope.spawn(move || publish_by_http(address, "mails", &format!("http-{publisher}"), stop, to_out));
         }
         scope.spawn(|| publish_by_amqp(&url, &stop, &from_in));
@@ -209,19 +209,19 @@ fn check(broker: &mut Broker, house: &House, faults: usize, fault: impl FnOnce(&
         std::thread::sleep(WHILE);
         stop.store(true, Ordering::Relaxed);
     });
-    until("everything is forwarded", || subscription(house, "mails", "")["depth"] == 0);
+    until("everything is forwarded", || subscription(bridge, "mails", "")["depth"] == 0);
     let forwarded = drained(broker, "out");
     check_account("to RabbitMQ", &to_out, &forwarded, faults * WINDOW);
     check_order(&forwarded);
     until("everything is taken", || super::count(broker, "in") == 0);
-    check_account("from RabbitMQ", &from_in, &consumed(house.address), faults * WINDOW);
+    check_account("from RabbitMQ", &from_in, &consumed(bridge.address), faults * WINDOW);
 }
 
 #[test]
 fn no_message_is_lost_when_rabbitmq_is_killed_under_load() {
     let mut broker = Broker::start();
-    let house = super::house(&broker);
-    check(&mut broker, &house, 1, |broker| {
+    let bridge = super::bridge(&broker);
+    check(&mut broker, &bridge, 1, |broker| {
         broker.kill();
         std::thread::sleep(WHILE);
         broker.run().unwrap();
@@ -231,8 +231,8 @@ fn no_message_is_lost_when_rabbitmq_is_killed_under_load() {
 #[test]
 fn no_message_is_lost_when_rabbitmq_is_stopped_and_started() {
     let mut broker = Broker::start();
-    let house = super::house(&broker);
-    check(&mut broker, &house, 1, |broker| {
+    let bridge = super::bridge(&broker);
+    check(&mut broker, &bridge, 1, |broker| {
         // One that does not stop by itself is ended, as an operator would do it.
         let is_stopped = broker.control(&["stop_app"]).is_ok();
         std::thread::sleep(WHILE);
@@ -246,12 +246,12 @@ fn no_message_is_lost_when_rabbitmq_is_stopped_and_started() {
 #[test]
 fn messages_wait_while_rabbitmq_is_short_of_memory_and_none_is_sent_twice() {
     let mut broker = Broker::start();
-    let house = super::house(&broker);
-    check(&mut broker, &house, 0, |broker| {
+    let bridge = super::bridge(&broker);
+    check(&mut broker, &bridge, 0, |broker| {
         broker.control(&["set_vm_memory_high_watermark", "absolute", "1MB"]).unwrap();
         std::thread::sleep(2 * WHILE);
         assert!(
-            subscription(&house, "mails", "")["depth"].as_u64().unwrap() > 0,
+            subscription(&bridge, "mails", "")["depth"].as_u64().unwrap() > 0,
             "the broker takes messages all the same"
         );
         broker.control(&["set_vm_memory_high_watermark", "absolute", "4GB"]).unwrap();
@@ -263,8 +263,8 @@ fn no_message_is_lost_when_the_wire_is_cut_between_publish_and_confirm() {
     const CUTS: u32 = 3;
     let mut broker = Broker::start();
     let proxy = Proxy::before(broker.port);
-    let house = House::open(Arc::new(tempfile::tempdir().unwrap()), None, routes(proxy.url()));
-    check(&mut broker, &house, CUTS as usize, |_| {
+    let bridge = Harness::open(Arc::new(tempfile::tempdir().unwrap()), None, routes(proxy.url()));
+    check(&mut broker, &bridge, CUTS as usize, |_| {
         for _ in 0..CUTS {
             proxy.cut_at_confirm();
             until("the wire is cut", || proxy.pending() == 0);
@@ -275,26 +275,26 @@ fn no_message_is_lost_when_the_wire_is_cut_between_publish_and_confirm() {
 #[test]
 fn queues_that_are_deleted_under_us_are_made_anew_and_lose_nothing_that_comes_later() {
     let mut broker = Broker::start();
-    let house = super::house(&broker);
-    check(&mut broker, &house, 0, |_| ());
+    let bridge = super::bridge(&broker);
+    check(&mut broker, &bridge, 0, |_| ());
     for queue in ["in", "out"] {
         on_channel(&broker, async |channel| {
             channel.queue_delete(queue.into(), QueueDeleteOptions::default()).await.unwrap()
         });
     }
     // It takes the first message to notice that `out` is gone, so nothing waits for it.
-    check_without_waiting(&broker, &house);
+    check_without_waiting(&broker, &bridge);
 }
 
 #[track_caller]
-fn check_without_waiting(broker: &Broker, house: &House) {
+fn check_without_waiting(broker: &Broker, bridge: &Harness) {
     let (stop, answered) = (AtomicBool::new(false), Answered::default());
     std::thread::scope(|scope| {
-        scope.spawn(|| publish_by_http(house.address, "mails", "later", &stop, &answered));
+        scope.spawn(|| publish_by_http(bridge.address, "mails", "later", &stop, &answered));
         std::thread::sleep(WHILE);
         stop.store(true, Ordering::Relaxed);
     });
-    until("everything is forwarded", || subscription(house, "mails", "")["depth"] == 0);
+    until("everything is forwarded", || subscription(bridge, "mails", "")["depth"] == 0);
     check_account("to RabbitMQ", &answered, &drained(broker, "out"), 0);
     until("the queue to consume is there again", || {
         on_channel(broker, async |channel| {
@@ -308,11 +308,11 @@ fn check_without_waiting(broker: &Broker, house: &House) {
 #[test]
 fn each_message_that_nothing_is_bound_for_is_a_dead_letter_and_no_other_is() {
     let broker = Broker::start();
-    let house = super::house(&broker);
+    let bridge = super::bridge(&broker);
     let (stop, answered) = (AtomicBool::new(false), Answered::default());
     std::thread::scope(|scope| {
         for publisher in 0..4 {
-            let (stop, answered, address) = (&stop, &answered, house.address);
+            let (stop, answered, address) = (&stop, &answered, bridge.address);
             scope.spawn(move || publish_by_http(address, "lost", &publisher.to_string(), stop, answered));
         }
         on_channel(&broker, async |channel| {
@@ -330,13 +330,13 @@ fn each_message_that_nothing_is_bound_for_is_a_dead_letter_and_no_other_is() {
         });
         stop.store(true, Ordering::Relaxed);
     });
-    until("each has its fate", || subscription(&house, "lost", "")["depth"] == 0);
+    until("each has its fate", || subscription(&bridge, "lost", "")["depth"] == 0);
     let mut found = drained(&broker, "bound");
     assert!(found.len() > 50, "too few found their queue: {}", found.len());
     let mut from = 0;
     let mut dead = 0;
     loop {
-        let page = subscription(&house, "lost", &format!("/dead-letters?limit=1000&from={from}"));
+        let page = subscription(&bridge, "lost", &format!("/dead-letters?limit=1000&from={from}"));
         for letter in page["dead_letters"].as_array().unwrap() {
             assert_eq!(letter["reason"], "unroutable");
             found.push(letter["id"].as_str().unwrap().to_owned());
@@ -354,7 +354,7 @@ fn each_message_that_nothing_is_bound_for_is_a_dead_letter_and_no_other_is() {
 #[test]
 fn messages_of_a_consumer_that_dies_in_mid_lease_go_to_the_next_one() {
     let broker = Broker::start();
-    let house = super::house(&broker);
+    let bridge = super::bridge(&broker);
     let (stop, answered) = (AtomicBool::new(false), Answered::default());
     std::thread::scope(|scope| {
         scope.spawn(|| publish_by_amqp(&broker.url(), &stop, &answered));
@@ -363,17 +363,17 @@ fn messages_of_a_consumer_that_dies_in_mid_lease_go_to_the_next_one() {
     });
     until("everything is taken", || super::count(&broker, "in") == 0);
     // It has them, and is never heard of again.
-    let held = house.pull(json!({ "max_messages": 40, "lease_ms": 4_000 }));
+    let held = bridge.pull(json!({ "max_messages": 40, "lease_ms": 4_000 }));
     assert_eq!(held.len(), 40);
-    let others = consumed(house.address);
+    let others = consumed(bridge.address);
     assert!(held.iter().all(|message| others.iter().all(|id| message["id"] != id.as_str())), "they are leased");
     let begun = Instant::now();
     let mut found = others;
     while found.len() < answered.lock().unwrap().len() && begun.elapsed() < PATIENCE {
-        found.extend(consumed(house.address));
+        found.extend(consumed(bridge.address));
     }
     check_account("after the lease", &answered, &found, 0);
-    assert_eq!(house.settle(&held[0], "ack"), "lease_lost");
+    assert_eq!(bridge.settle(&held[0], "ack"), "lease_lost");
 }
 
 /// A process that does not outlive its test.

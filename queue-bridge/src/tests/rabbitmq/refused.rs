@@ -1,8 +1,8 @@
 //! Messages that one side can never take: each is kept with its reason, can be sent again, and holds up no other.
 
 use super::broker::Broker;
-use super::{count, house, on_channel, until};
-use crate::tests::house::House;
+use super::{bridge, count, on_channel, until};
+use crate::tests::harness::Harness;
 use lapin::options::{
     BasicGetOptions, BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions, QueueDeleteOptions,
 };
@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use std::time::Duration;
 
 /// The route of a queue or topic, as the API shows it.
-fn route(house: &House, name: &str) -> Value {
-    let routes = house.request("GET", "/api/v1/queue/routes", &[], &[]).json().unwrap()["routes"].clone();
+fn route(bridge: &Harness, name: &str) -> Value {
+    let routes = bridge.request("GET", "/api/v1/queue/routes", &[], &[]).json().unwrap()["routes"].clone();
     routes.as_array().unwrap().iter().find(|route| route["route"] == name).unwrap().clone()
 }
 
@@ -45,38 +45,38 @@ fn taken(broker: &Broker) -> Vec<String> {
     })
 }
 
-fn messages_in(house: &House, topic: &str) -> u64 {
-    let topic = house.request("GET", &format!("/api/v1/queue/topics/{topic}"), &[], &[]).json().unwrap();
+fn messages_in(bridge: &Harness, topic: &str) -> u64 {
+    let topic = bridge.request("GET", &format!("/api/v1/queue/topics/{topic}"), &[], &[]).json().unwrap();
     topic["messages"].as_u64().unwrap_or(0)
 }
 
 #[test]
 fn whatever_rabbitmq_takes_by_default_arrives_in_the_topic() {
     let broker = Broker::start();
-    let house = house(&broker);
-    until("the route is open", || route(&house, "in -> orders")["open"] == true);
+    let bridge = bridge(&broker);
+    until("the route is open", || route(&bridge, "in -> orders")["open"] == true);
     send_to_broker(&broker, &[1_000, 16 << 20, 2_000]);
-    until("all are in the topic", || messages_in(&house, "orders") == 3);
+    until("all are in the topic", || messages_in(&bridge, "orders") == 3);
 }
 
 #[test]
 fn a_message_of_rabbitmq_that_can_never_be_taken_is_parked_there_and_what_came_later_goes_on() {
     // This version takes messages of 128 MiB.
     let broker = Broker::start_of_debian();
-    let house = house(&broker);
-    until("the route is open", || route(&house, "in -> orders")["open"] == true);
+    let bridge = bridge(&broker);
+    until("the route is open", || route(&bridge, "in -> orders")["open"] == true);
     send_to_broker(&broker, &[1_000, 17 << 20, 2_000]);
-    until("the others are in the topic", || messages_in(&house, "orders") == 2);
+    until("the others are in the topic", || messages_in(&bridge, "orders") == 2);
     until("it is parked", || count(&broker, "in.refused") == 1 && count(&broker, "in") == 0);
-    until("they are counted", || route(&house, "in -> orders")["moved"] == 2);
-    let shown = route(&house, "in -> orders");
+    until("they are counted", || route(&bridge, "in -> orders")["moved"] == 2);
+    let shown = route(&bridge, "in -> orders");
     assert_eq!((&shown["moved"], &shown["refused"], &shown["parked"]), (&json!(2), &json!(1), &json!(1)), "{shown}");
-    let metrics = house.request("GET", "/metrics", &[], &[]).text();
+    let metrics = bridge.request("GET", "/metrics", &[], &[]).text();
     assert!(metrics.contains("outrigger_queue_broker_refused_messages_total{route=\"in -> orders\"} 1"), "{metrics}");
 
-    let again = house.request("POST", "/api/v1/queue/routes/retake", &[], br#"{"queue":"in"}"#);
+    let again = bridge.request("POST", "/api/v1/queue/routes/retake", &[], br#"{"queue":"in"}"#);
     assert_eq!(again.json().unwrap(), json!({ "count": 1 }), "{}", again.text());
-    until("it is refused again", || route(&house, "in -> orders")["refused"] == 2);
+    until("it is refused again", || route(&bridge, "in -> orders")["refused"] == 2);
     until("it is parked again", || count(&broker, "in.refused") == 1);
     on_channel(&broker, async |channel| {
         let parked = channel.basic_get("in.refused".into(), BasicGetOptions::default()).await.unwrap().unwrap();
@@ -90,11 +90,11 @@ fn a_message_of_rabbitmq_that_can_never_be_taken_is_parked_there_and_what_came_l
 #[test]
 fn a_small_topic_takes_a_backlog_in_pieces_and_parking_survives_the_deletion_of_its_queue() {
     let broker = Broker::start();
-    let house = house(&broker);
-    assert_eq!(house.request("PUT", "/api/v1/queue/topics/orders", &[], br#"{"max_bytes":3000}"#).status, 200);
-    until("the route is open", || route(&house, "in -> orders")["open"] == true);
+    let bridge = bridge(&broker);
+    assert_eq!(bridge.request("PUT", "/api/v1/queue/topics/orders", &[], br#"{"max_bytes":3000}"#).status, 200);
+    until("the route is open", || route(&bridge, "in -> orders")["open"] == true);
     send_to_broker(&broker, &[5_000]);
-    until("it is parked", || route(&house, "in -> orders")["parked"] == 1);
+    until("it is parked", || route(&bridge, "in -> orders")["parked"] == 1);
     on_channel(&broker, async |channel| {
         channel.queue_delete("in.refused".into(), QueueDeleteOptions::default()).await.unwrap();
     });
@@ -102,13 +102,13 @@ fn a_small_topic_takes_a_backlog_in_pieces_and_parking_survives_the_deletion_of_
     send_to_broker(&broker, &[1_000, 1_000, 1_000, 1_000, 5_000, 1_000, 1_000, 1_000]);
     let mut done = 0;
     until("all that fit arrive", || {
-        done += house.pull(json!({})).iter().filter(|message| house.settle(message, "ack") == "done").count();
+        done += bridge.pull(json!({})).iter().filter(|message| bridge.settle(message, "ack") == "done").count();
         done == 7
     });
     let counted =
         ["expired_messages_total", "parked_messages"].map(|name| format!("{name}{{route=\"in -> orders\"}} 1"));
     until("one is parked, and one is counted as gone", || {
-        let metrics = house.request("GET", "/metrics", &[], &[]).text();
+        let metrics = bridge.request("GET", "/metrics", &[], &[]).text();
         counted.iter().all(|line| metrics.contains(line))
     });
 }
@@ -126,39 +126,39 @@ for body, correlation in ('first', 'a'), ('binary', uuid.NAMESPACE_DNS.bytes), (
 #[test]
 fn a_message_with_a_binary_correlation_id_is_parked_and_arrives_by_a_retake() {
     let broker = Broker::start();
-    let house = house(&broker);
-    until("the route is open", || route(&house, "in -> orders")["open"] == true);
+    let bridge = bridge(&broker);
+    until("the route is open", || route(&bridge, "in -> orders")["open"] == true);
     let mut python = std::process::Command::new(testkit::rabbitmq::prepared().join("venv/bin/python"));
     assert!(python.args(["-c", BINARY_CORRELATION, &broker.url()]).status().unwrap().success());
-    until("the others are in the topic", || messages_in(&house, "orders") == 2);
+    until("the others are in the topic", || messages_in(&bridge, "orders") == 2);
     // From a queue that the operator made, with other arguments than ours.
-    let again = house.request("POST", "/api/v1/queue/routes/retake", &[], br#"{"queue":"in"}"#);
+    let again = bridge.request("POST", "/api/v1/queue/routes/retake", &[], br#"{"queue":"in"}"#);
     assert_eq!(again.json().unwrap(), json!({ "count": 1 }));
-    until("it is in the topic too", || messages_in(&house, "orders") == 3);
-    let last = house.pull(json!({})).remove(2);
+    until("it is in the topic too", || messages_in(&bridge, "orders") == 3);
+    let last = bridge.pull(json!({})).remove(2);
     assert!(last["data"] == "binary" && last["headers"]["outrigger-properties"]["base64"].is_string(), "{last}");
 }
 
-fn publish(house: &House, messages: &Value) {
+fn publish(bridge: &Harness, messages: &Value) {
     let body = json!({ "messages": messages }).to_string();
-    let answer = house.request("POST", "/api/v1/queue/topics/mails/messages/batch", &[], body.as_bytes());
+    let answer = bridge.request("POST", "/api/v1/queue/topics/mails/messages/batch", &[], body.as_bytes());
     assert_eq!(answer.status, 200, "{}", answer.text());
 }
 
-fn forwarding(house: &House, what: &str) -> Value {
+fn forwarding(bridge: &Harness, what: &str) -> Value {
     let path = format!("/api/v1/queue/topics/mails/subscriptions/rabbitmq{what}");
-    house.request("GET", &path, &[], &[]).json().unwrap()
+    bridge.request("GET", &path, &[], &[]).json().unwrap()
 }
 
 #[test]
 fn a_message_whose_headers_rabbitmq_has_no_room_for_is_a_dead_letter_and_what_came_later_goes_on() {
     let broker = Broker::start();
-    let house = house(&broker);
+    let bridge = bridge(&broker);
     let headers: Value = (0..24).map(|number| (format!("h{number}"), json!("x".repeat(6_000)))).collect();
-    publish(&house, &json!([{ "data": 1 }, { "data": 2, "headers": headers }, { "data": 3 }]));
-    until("all have their fate", || forwarding(&house, "")["depth"] == 0);
+    publish(&bridge, &json!([{ "data": 1 }, { "data": 2, "headers": headers }, { "data": 3 }]));
+    until("all have their fate", || forwarding(&bridge, "")["depth"] == 0);
     assert_eq!(taken(&broker), ["1", "3"]);
-    let dead = forwarding(&house, "/dead-letters")["dead_letters"].clone();
+    let dead = forwarding(&bridge, "/dead-letters")["dead_letters"].clone();
     assert_eq!((&dead[0]["data"], &dead[0]["reason"]), (&json!(2), &json!("refused")));
     assert!(dead[0]["error"].as_str().unwrap().contains("headers take"), "{dead}");
 }
@@ -166,31 +166,31 @@ fn a_message_whose_headers_rabbitmq_has_no_room_for_is_a_dead_letter_and_what_ca
 #[test]
 fn a_message_that_ends_the_channel_is_found_among_others_and_sent_again_once_the_cause_is_mended() {
     let broker = Broker::start_with("max_message_size = 1000000\n");
-    let house = house(&broker);
-    until("the route is open", || route(&house, "mails -> /out")["open"] == true);
+    let bridge = bridge(&broker);
+    until("the route is open", || route(&bridge, "mails -> /out")["open"] == true);
     let large = "x".repeat(2_000_000);
     let mut messages: Vec<Value> = (0..20).map(|number| json!({ "data": number })).collect();
     messages.insert(7, json!({ "data": large }));
     messages.insert(12, json!({ "data": large }));
-    publish(&house, &json!(messages));
-    until("all have their fate", || forwarding(&house, "")["depth"] == 0);
+    publish(&bridge, &json!(messages));
+    until("all have their fate", || forwarding(&bridge, "")["depth"] == 0);
     let mut found = taken(&broker);
     found.dedup();
     let mut seen = std::collections::BTreeSet::new();
     found.retain(|payload| seen.insert(payload.clone()));
     assert_eq!(found, (0..20).map(|number: u32| number.to_string()).collect::<Vec<_>>(), "each message, in order");
-    let dead = forwarding(&house, "/dead-letters")["dead_letters"].clone();
+    let dead = forwarding(&bridge, "/dead-letters")["dead_letters"].clone();
     assert_eq!(dead.as_array().unwrap().len(), 2);
     assert_eq!(dead[0]["reason"], "refused");
     assert!(dead[0]["error"].as_str().unwrap().contains("max size"), "{}", dead[0]["error"]);
-    assert_eq!(route(&house, "mails -> /out")["refused"], 2);
+    assert_eq!(route(&bridge, "mails -> /out")["refused"], 2);
 
     broker.control(&["eval", "persistent_term:put(max_message_size, 100000000)."]).unwrap();
     broker.control(&["eval", "application:set_env(rabbit, max_message_size, 100000000)."]).unwrap();
     let path = "/api/v1/queue/topics/mails/subscriptions/rabbitmq/dead-letters/redrive";
-    assert_eq!(house.request("POST", path, &[], br#"{"all":true}"#).json().unwrap()["count"], 2);
-    until("they arrive", || forwarding(&house, "")["depth"] == 0);
-    assert_eq!((taken(&broker).len(), &forwarding(&house, "")["dead_letters"]), (2, &json!(0)));
+    assert_eq!(bridge.request("POST", path, &[], br#"{"all":true}"#).json().unwrap()["count"], 2);
+    until("they arrive", || forwarding(&bridge, "")["depth"] == 0);
+    assert_eq!((taken(&broker).len(), &forwarding(&bridge, "")["dead_letters"]), (2, &json!(0)));
 }
 
 #[test]
@@ -203,12 +203,12 @@ fn messages_wait_while_the_queue_of_the_broker_is_full_and_none_is_given_up() {
         let durable = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };
         channel.queue_declare("out".into(), durable, arguments).await.unwrap();
     });
-    let house = house(&broker);
-    publish(&house, &(0..20).map(|number| json!({ "data": number })).collect());
+    let bridge = bridge(&broker);
+    publish(&bridge, &(0..20).map(|number| json!({ "data": number })).collect());
     until("the queue is full", || count(&broker, "out") == 5);
-    until("it is told", || !route(&house, "mails -> /out")["waiting_for"].is_null());
+    until("it is told", || !route(&bridge, "mails -> /out")["waiting_for"].is_null());
     std::thread::sleep(Duration::from_secs(2));
-    assert_eq!((&forwarding(&house, "")["depth"], &forwarding(&house, "")["dead_letters"]), (&json!(15), &json!(0)));
+    assert_eq!((&forwarding(&bridge, "")["depth"], &forwarding(&bridge, "")["dead_letters"]), (&json!(15), &json!(0)));
     let mut found = Vec::new();
     until("all arrive", || {
         found.extend(taken(&broker));

@@ -1,7 +1,7 @@
-//! Starts the house and stops it.
+//! Starts and stops the queue-bridge.
 //!
 //! Start: the port is bound, what is on disk is read back, threads run, the port is served. Stop: pulls that wait are
-//! answered, the listener, the upkeep of files, the log.
+//! answered, the listener, maintenance, the log.
 
 use crate::app::{self, HttpApp};
 use crate::config::{HTTP_KEY, QueueBridgeConfig};
@@ -31,8 +31,8 @@ pub struct Addresses {
     pub http: SocketAddr,
 }
 
-/// A queue-bridge whose port is bound and whose threads run. Whoever connects waits until it is served.
-#[must_use = "a prepared queue-bridge answers nobody before it is served"]
+/// A queue-bridge whose port is bound and whose threads run. Clients that connect wait until it serves.
+#[must_use = "a prepared queue-bridge answers no request until it is served"]
 pub struct Prepared {
     http: Listener,
     state: ApiState,
@@ -91,7 +91,7 @@ impl QueueBridge {
         self.addresses
     }
 
-    /// Waits until the house cannot go on, and says why. The process is to stop then, and to be started again.
+    /// Waits until the queue-bridge cannot go on, and says why. The process is to stop then, and to be started again.
     pub async fn failed(&mut self) -> QueueBridgeError {
         std::future::pending().await
     }
@@ -111,7 +111,7 @@ impl Prepared {
         Addresses { http: self.http.address() }
     }
 
-    /// Its API for a house of the same process.
+    /// Its API for another service in the same process.
     pub fn neighbour(&self) -> Neighbour {
         let api = Api::new(self.state.clone());
         Arc::new(move |request| {
@@ -149,6 +149,6 @@ fn say_opened(report: &OpenReport) {
         tracing::error!(lost_entries, "the write-ahead log of the queue is damaged, acknowledged entries are lost");
     }
     for part in damaged_parts {
-        tracing::error!(part = part.as_str(), "a part of the queue is missing or short; its messages are passed over");
+        tracing::error!(part = part.as_str(), "a part of the queue is missing or short; its messages are skipped");
     }
 }

@@ -17,7 +17,7 @@ use tokio::runtime::Runtime;
 /// Longest wait for anything here; far more than it takes.
 pub(super) const PATIENCE: Duration = Duration::from_secs(40);
 
-pub(super) struct House {
+pub(super) struct Harness {
     runtime: Runtime,
     running: Option<QueueBridge>,
     pub(super) address: SocketAddr,
@@ -47,25 +47,25 @@ fn surroundings(dir: &Path, token_file: Option<&Path>) -> Surroundings {
     }
 }
 
-impl House {
-    pub(super) fn new() -> House {
-        House::open(Arc::new(tempfile::tempdir().unwrap()), None, QueueBridgeConfig::default())
+impl Harness {
+    pub(super) fn new() -> Harness {
+        Harness::open(Arc::new(tempfile::tempdir().unwrap()), None, QueueBridgeConfig::default())
     }
 
-    pub(super) fn open(dir: Arc<TempDir>, token_file: Option<&Path>, mut config: QueueBridgeConfig) -> House {
+    pub(super) fn open(dir: Arc<TempDir>, token_file: Option<&Path>, mut config: QueueBridgeConfig) -> Harness {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
         config.http.listen = ListenAddress::new("127.0.0.1", 0);
         let surroundings = surroundings(dir.path(), token_file);
         let budget = surroundings.budget.clone();
         let running = runtime.block_on(async { QueueBridge::prepare(&config, surroundings).await.unwrap().serve() });
         let address = running.addresses().http;
-        House { runtime, running: Some(running), address, dir, budget }
+        Harness { runtime, running: Some(running), address, dir, budget }
     }
 
     /// Stops as a process does that is told to, and starts again on the same files.
-    pub(super) fn restarted(mut self) -> House {
+    pub(super) fn restarted(mut self) -> Harness {
         self.stop();
-        House::open(self.dir.clone(), None, QueueBridgeConfig::default())
+        Harness::open(self.dir.clone(), None, QueueBridgeConfig::default())
     }
 
     pub(super) fn stop(&mut self) {
@@ -107,7 +107,7 @@ impl House {
     }
 }
 
-impl Drop for House {
+impl Drop for Harness {
     fn drop(&mut self) {
         if !std::thread::panicking() {
             self.stop();
