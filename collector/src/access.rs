@@ -2,12 +2,14 @@
 //!
 //! Always true: a path that no table names is closed. Whoever is known hears 404 for it, whoever is not hears why.
 
+use crate::openapi::OPERATIONS;
 use basics::ErrorClass;
 use http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
 use http::{HeaderValue, Method, Response, StatusCode};
 use receivers::OtlpFace;
 use serde_json::json;
+use service::openapi::access_of;
 use service::{Access, Refusal, ResponseBody, Scope, full};
 
 /// Where load balancers and sidecars ask a gRPC server whether it serves.
@@ -24,70 +26,16 @@ pub(crate) fn otlp(_method: &Method, path: &str) -> Access {
 }
 
 /// The listener for people and programs that ask.
-pub(crate) fn web(_method: &Method, path: &str) -> Access {
+pub(crate) fn web(method: &Method, path: &str) -> Access {
     match path {
-        // Pages that show nothing of what is stored; health is asked by those who hold no token.
-        "/" | "/ui" | "/healthz" | "/readyz" | "/api/v1/openapi.json" => Access::Open,
+        // These show no stored data, and health probes carry no token.
+        "/" | "/ui" | "/healthz" | "/readyz" => Access::Open,
         _ if path.starts_with("/ui/") => Access::Open,
-        "/api/v1/findings" | "/api/v1/ingest" | "/api/v1/services" => Access::Needs(Scope::Query),
-        "/api/v1/ingest/refused" | "/api/v1/views" => Access::Needs(Scope::Query),
-        _ if path == "/api/v1/caches" || path.starts_with("/api/v1/caches/") => Access::Needs(Scope::Cache),
-        _ if path == "/api/v1/queues" || path.starts_with("/api/v1/queues/") => Access::Needs(Scope::Queue),
-        // Where Prometheus takes what others write to it.
+        // Prometheus' remote write uses this port too.
         receivers::REMOTE_WRITE_PATH | receivers::MARKS_PATH => Access::Needs(Scope::Ingest),
-        // Prometheus'.
-        _ if is_prometheus(path) => Access::Needs(Scope::Query),
-        // Jaeger's.
-        "/api/services" | "/api/operations" | "/api/traces" | "/api/dependencies" => Access::Needs(Scope::Query),
-        // What the services of one tenant have sent.
-        "/metrics/fleet" => Access::Needs(Scope::Query),
-        // A backup holds the records of all tenants.
-        "/api/v1/backup" => Access::Needs(Scope::Admin),
-        // Refused requests of all tenants.
-        "/api/v1/forward" | "/api/v1/forward/retry" => Access::Needs(Scope::Admin),
-        // Addresses of receivers, and alerts of the tenant that has the rules.
-        "/api/v1/alerts/receivers" | "/api/v1/alerts/retry" => Access::Needs(Scope::Admin),
         // The metrics name all tenants.
         "/metrics" => Access::Needs(Scope::Admin),
-        _ if ["/api/v1/traces/", "/api/v1/services/", "/api/traces/", "/api/services/"]
-            .iter()
-            .any(|begin| path.starts_with(begin)) =>
-        {
-            Access::Needs(Scope::Query)
-        }
-        _ => of_records(path).unwrap_or(Access::Denied),
-    }
-}
-
-/// What tools ask that take this for a Prometheus.
-fn is_prometheus(path: &str) -> bool {
-    let path = path.strip_prefix("/prometheus").unwrap_or(path);
-    let Some(question) = path.strip_prefix("/api/v1/") else { return false };
-    matches!(
-        question,
-        "query"
-            | "query_range"
-            | "query_exemplars"
-            | "series"
-            | "labels"
-            | "metadata"
-            | "rules"
-            | "alerts"
-            | "status/buildinfo"
-    ) || question.strip_prefix("label/").is_some_and(|label| label.ends_with("/values"))
-}
-
-/// What the routes ask that every signal has.
-fn of_records(path: &str) -> Option<Access> {
-    let path = path.strip_prefix("/api/v1/")?;
-    let question = path.strip_prefix("logs/").or_else(|| path.strip_prefix("spans/"))?;
-    match question {
-        "search" | "query" | "histogram" | "fields" | "field-values" | "patterns" | "context" | "tail" | "export" => {
-            Some(Access::Needs(Scope::Query))
-        }
-        // Records go for good.
-        "delete" => Some(Access::Needs(Scope::Admin)),
-        _ => None,
+        _ => access_of(&OPERATIONS, method, path).unwrap_or(Access::Denied),
     }
 }
 

@@ -7,6 +7,7 @@ use crate::data_command::{BackupArgs, CheckDataArgs};
 use crate::delete_command::DeleteArgs;
 use crate::demo_command::DemoArgs;
 use crate::doctor_command::DoctorArgs;
+use crate::find_command::FindArgs;
 use crate::findings_command::FindingsArgs;
 use crate::logs_command::LogsArgs;
 use crate::mark_command::MarkArgs;
@@ -69,6 +70,8 @@ pub(crate) enum Command {
     Services(ServicesArgs),
     /// Ask for metrics in PromQL, and see a chart
     Metrics(MetricsArgs),
+    /// Find services, operations, metrics, topics, fields and values by name
+    Find(FindArgs),
     /// Show what is wrong, where, and since when
     Findings(FindingsArgs),
     /// Mark a moment on all charts, such as a deployment
@@ -94,6 +97,12 @@ pub(crate) enum Command {
     /// Print what can be configured
     #[command(subcommand)]
     Config(ConfigCommand),
+    /// Print the OpenAPI document of a service, as it serves it
+    Openapi {
+        /// Which service
+        #[arg(value_enum)]
+        service: ServiceName,
+    },
     /// Make credentials
     #[command(subcommand)]
     Token(TokenCommand),
@@ -103,6 +112,14 @@ pub(crate) enum Command {
         #[arg(value_enum)]
         shell: clap_complete::Shell,
     },
+}
+
+/// A service with an HTTP API.
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+pub(crate) enum ServiceName {
+    Collector,
+    CacheProxy,
+    QueueBridge,
 }
 
 /// What to delete.

@@ -15,6 +15,7 @@ mod delete_command;
 mod demo_command;
 mod doctor_command;
 mod failure;
+mod find_command;
 mod findings_command;
 mod houses;
 mod logs_command;
@@ -28,7 +29,7 @@ mod token_command;
 mod traces_command;
 
 use clap::{CommandFactory, Parser};
-use command_line::{Command, CommandLine, ConfigCommand, DataCommand, TokenCommand};
+use command_line::{Command, CommandLine, ConfigCommand, DataCommand, ServiceName, TokenCommand};
 use failure::Failure;
 use houses::Chosen;
 use service::ExitCode;
@@ -70,6 +71,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Trace(args)) => in_a_runtime(traces_command::trace(args)),
         Some(Command::Services(args)) => in_a_runtime(traces_command::services(args)),
         Some(Command::Metrics(args)) => in_a_runtime(metrics_command::run(args)),
+        Some(Command::Find(args)) => in_a_runtime(find_command::run(args)),
         Some(Command::Findings(args)) => in_a_runtime(findings_command::run(args)),
         Some(Command::Doctor(args)) => in_a_runtime(doctor_command::run(args)),
         Some(Command::Mark(args)) => in_a_runtime(mark_command::run(args)),
@@ -79,6 +81,14 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Delete(command)) => in_a_runtime(delete_command::run(command)),
         Some(Command::Config(ConfigCommand::Default)) => print(&config_command::default_text()),
         Some(Command::Config(ConfigCommand::Schema)) => print(&config_command::schema_text()),
+        Some(Command::Openapi { service }) => {
+            let document = match service {
+                ServiceName::Collector => collector::openapi_document(),
+                ServiceName::CacheProxy => cache_proxy::openapi_document(),
+                ServiceName::QueueBridge => queue_bridge::openapi_document(),
+            };
+            print(&format!("{document:#}\n"))
+        }
         Some(Command::Check(args)) => print(&check_command::run(&args)?),
         Some(Command::Data(DataCommand::Check(args))) => data_command::check(&args),
         Some(Command::Data(DataCommand::Backup(args))) => in_a_runtime(data_command::backup(args)),

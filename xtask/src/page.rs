@@ -22,7 +22,9 @@ pub(crate) fn check() -> Result<(), Failure> {
     let fresh = stage::target_folder().join("page");
     let folder = fresh.display().to_string();
     stage::run(&mut npm(&["ci", "--no-audit", "--no-fund"]))?;
-    stage::run(&mut npm(&["run", "api", "--", "--check"]))?;
+    // The binary prints the OpenAPI document, so this stage follows the build.
+    let binary = stage::target_folder().join("release/outrigger");
+    stage::run(npm(&["run", "api", "--", "--check"]).env("OUTRIGGER_BIN", binary))?;
     stage::run(&mut npm(&["run", "types"]))?;
     stage::run(&mut npm(&["run", "unit"]))?;
     stage::run(&mut npm(&["run", "build", "--", "--emptyOutDir", "--outDir", &folder]))?;

@@ -30,13 +30,13 @@ struct Stage {
     run: fn(&mut Tally) -> Result<(), Failure>,
 }
 
-/// All parts, cheap ones first.
+/// All parts, cheap ones first unless they need the build.
 const STAGES: &[Stage] = &[
     Stage { name: "ready", run: |_| ready::run(&[]) },
     Stage { name: "format", run: |_| stage::run(&mut stage::cargo(&["fmt", "--all", "--check"])) },
     Stage { name: "tidy", run: |_| tidy::run(&[]) },
-    Stage { name: "page", run: |_| page::check() },
     Stage { name: "build", run: |_| build_all() },
+    Stage { name: "page", run: |_| page::check() },
     Stage { name: "tests", run: tests },
     Stage { name: "lints", run: |_| lints() },
     Stage { name: "one artefact set", run: |_| one_artefact_set() },

@@ -9,7 +9,8 @@
 
 pub(crate) mod refused;
 
-use basics::{Timestamp, error_chain};
+use crate::json::{Time, labels_of, text_pairs};
+use basics::error_chain;
 use bytes::Bytes;
 use http::header::CONTENT_TYPE;
 use http::{Request, StatusCode};
@@ -41,10 +42,10 @@ const REASON_BYTES_MAX: usize = 300;
 const MESSAGE_ALERTS_MAX: usize = 500;
 /// Alerts that one receiver has not heard of. Beyond it new ones are dropped and counted; those that last come again a minute later.
 const UNTOLD_MAX: usize = 10_000;
-/// How long news may still take when the house stops. Whoever does not answer by then hears of alerts that last after the next start.
+/// How long sending may continue at shutdown. Alerts that still fire are sent again after the next start.
 const LAST_NEWS: Duration = Duration::from_millis(500);
 
-/// Alerts that somebody is to hear of.
+/// Alerts to be sent.
 #[derive(Debug)]
 pub struct AlertNews {
     /// Firing, or over.
@@ -119,7 +120,7 @@ impl Untold {
         AlertCounts { waiting: self.alerts.len() as u64, kept: self.refused.count() as u64, ..self.counts }
     }
 
-    /// Adds news, which take the place of older ones of the same alert. Returns how many found no room.
+    /// Queues alerts, replacing older states of the same ones. Returns how many were dropped.
     fn add(&mut self, news: &AlertNews) -> u64 {
         self.patience = news.patience;
         let mut dropped = 0;
@@ -181,7 +182,7 @@ impl AlertSender {
         AlertReceivers(self.receivers.clone())
     }
 
-    /// Tells until nobody evaluates rules any more. What is under way then is given up soon after `shutdown`.
+    /// Sends until rule evaluation ends. Requests in flight are abandoned soon after `shutdown`.
     pub async fn run(mut self, shutdown: Shutdown) {
         let told = async {
             let mut telling: JoinSet<()> = self.receivers.iter().map(|receiver| Arc::clone(receiver).run()).collect();
@@ -200,7 +201,7 @@ impl AlertSender {
         };
         tokio::select! {
             () = told => {}
-            () = given_up => tracing::info!("alerts that nobody has heard of are told after the next start, if they last"),
+            () = given_up => tracing::info!("unsent alerts are sent after the next start, if they still fire"),
         }
     }
 }
@@ -217,7 +218,7 @@ impl Receiver {
             tracing::error!(
                 receiver,
                 dropped,
-                "alerts are dropped: their receiver has not heard of {UNTOLD_MAX} others"
+                "alerts are dropped: {UNTOLD_MAX} others already wait for their receiver"
             );
         }
         self.changed.notify_one();
@@ -242,7 +243,7 @@ impl Receiver {
             match self.tell(&alerts, patience).await {
                 Ok(()) => {
                     if is_away {
-                        tracing::info!(receiver, "alerts are told again");
+                        tracing::info!(receiver, "alerts are delivered again");
                     }
                     (pause, is_away) = (PAUSE.0, false);
                 }
@@ -252,7 +253,7 @@ impl Receiver {
                         tracing::warn!(
                             receiver,
                             problem = &*problem,
-                            "alerts could not be told; they are told as soon as it answers"
+                            "cannot deliver alerts; they are sent as soon as the receiver answers"
                         );
                     }
                     is_away = true;
@@ -384,8 +385,8 @@ fn for_alertmanager(alerts: &[Alert], patience: Duration) -> Value {
             AlertState::Pending | AlertState::Firing => alert.told_ms().saturating_add(patience_ms),
         };
         json!({
-            "labels": object(&alert.labels), "annotations": annotations(alert),
-            "startsAt": moment(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": moment(last_ms),
+            "labels": labels_of(&alert.labels), "annotations": text_pairs(&alert.annotations),
+            "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": Time::of_unix_ms(last_ms),
         })
     };
     alerts.iter().map(one).collect()
@@ -395,12 +396,12 @@ fn for_alertmanager(alerts: &[Alert], patience: Duration) -> Value {
 fn for_webhook(alerts: &[Alert]) -> Value {
     let one = |alert: &Alert| {
         let (status, end) = match alert.state {
-            AlertState::Resolved { at_ms } => ("resolved", moment(at_ms)),
-            AlertState::Pending | AlertState::Firing => ("firing", "0001-01-01T00:00:00Z".to_owned()),
+            AlertState::Resolved { at_ms } => ("resolved", json!(Time::of_unix_ms(at_ms))),
+            AlertState::Pending | AlertState::Firing => ("firing", json!("0001-01-01T00:00:00Z")),
         };
         json!({
-            "status": status, "labels": object(&alert.labels), "annotations": annotations(alert),
-            "startsAt": moment(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": end, "generatorURL": "", "fingerprint": "",
+            "status": status, "labels": labels_of(&alert.labels), "annotations": text_pairs(&alert.annotations),
+            "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": end, "generatorURL": "", "fingerprint": "",
         })
     };
     let is_firing = alerts.iter().any(|alert| alert.state == AlertState::Firing);
@@ -409,23 +410,6 @@ fn for_webhook(alerts: &[Alert]) -> Value {
         "receiver": "outrigger", "groupLabels": {}, "commonLabels": {}, "commonAnnotations": {}, "externalURL": "",
         "alerts": alerts.iter().map(one).collect::<Vec<_>>(),
     })
-}
-
-fn object(labels: &LabelSet) -> Value {
-    crate::prometheus::labels_as_json(labels)
-}
-
-fn annotations(alert: &Alert) -> Value {
-    alert
-        .annotations
-        .iter()
-        .map(|(name, text)| (name.clone(), Value::from(text.as_str())))
-        .collect::<serde_json::Map<_, _>>()
-        .into()
-}
-
-fn moment(time_ms: i64) -> String {
-    Timestamp(time_ms.saturating_mul(1_000_000)).to_string()
 }
 
 #[cfg(test)]

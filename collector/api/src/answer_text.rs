@@ -23,6 +23,8 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+pub(crate) use service::openapi::JSON;
+
 /// A text that grows under a budget.
 pub(crate) struct AnswerText<'a> {
     memory: MemoryBudget,
@@ -37,7 +39,7 @@ pub(crate) struct AnswerText<'a> {
 pub(crate) enum Stopped {
     /// The memory of queries is in use.
     Memory,
-    /// Nobody waits for the answer.
+    /// The caller has gone.
     Cancelled,
 }
 
@@ -54,7 +56,7 @@ impl AsRef<[u8]> for Chunk {
 }
 
 impl<'a> AnswerText<'a> {
-    /// An empty text. Its chunks are reserved from `memory`; it ends early when `guard` says that nobody waits.
+    /// An empty text. Its chunks are reserved from `memory`; it ends early when `guard` is cancelled.
     pub(crate) fn new(memory: MemoryBudget, guard: &'a QueryGuard) -> AnswerText<'a> {
         AnswerText { memory, guard, chunks: Vec::new(), stopped: None, may_pause: true }
     }
@@ -143,9 +145,6 @@ impl From<Stopped> for ApiError {
         }
     }
 }
-
-/// The content type of most answers.
-pub(crate) const JSON: &str = "application/json";
 
 /// An answer that is written. Clones share its text, which is charged until the last of them is sent.
 #[derive(Debug, Clone)]

@@ -1,15 +1,17 @@
 //! `POST /api/v1/backup`: a copy of all data, made on the collector's own disk.
 //!
-//! The caller names no place: a path that comes over a network would let whoever has a token write where the process may.
+//! The caller names no place: a path that comes over a network would let any token holder write wherever the process can.
 
 use crate::error::ApiError;
-use crate::routes::{Access, ApiState};
+use crate::routes::{Access, ApiState, Routes};
 use axum::Json;
 use axum::extract::State;
 use basics::{ErrorClass, error_chain};
 use ingest::{BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup};
+use schemars::JsonSchema;
 use serde::Serialize;
 use service::Scope;
+use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,16 +20,31 @@ use std::time::Duration;
 const STORED_WITHIN: Duration = Duration::from_secs(10);
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 
-/// What was made.
-#[derive(Debug, Serialize)]
-pub(crate) struct Backup {
+#[derive(Debug, Serialize, JsonSchema)]
+struct Backup {
+    /// Its path, relative to the data directory.
     directory: String,
     parts: u64,
+    /// Records in its parts, including deleted ones that are still on disk.
     records: u64,
+    /// The size of the parts' files.
     bytes: u64,
 }
 
-pub(crate) async fn by_post(State(state): State<ApiState>, access: Access) -> Result<Json<Backup>, ApiError> {
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::post("/api/v1/backup", "Backs up all data on the collector's own disk")
+        .description(
+            "The backup holds everything acknowledged before the request, for all tenants. It is made of hard links in `backups` \
+             in the data directory, so it takes almost no time or space. `outrigger data backup DIR` calls this and moves the \
+             result.",
+        )
+        .needs(Scope::Admin)
+        .json::<Backup>(200, "The backup is complete and durable.")
+        .errors(&[404, 503]);
+    routes.add(operation, by_post);
+}
+
+async fn by_post(State(state): State<ApiState>, access: Access) -> Result<Json<Backup>, ApiError> {
     access.require(Scope::Admin)?;
     let Some(backup) = state.backup.clone() else {
         return Err(ApiError::new(ErrorClass::NotFound, "this collector keeps nothing on disk"));
@@ -47,7 +64,10 @@ pub(crate) async fn by_post(State(state): State<ApiState>, access: Access) -> Re
         Ok(Err(error)) => Err(refused(&error)),
         Err(error) => {
             tracing::error!(error = %error, "a backup panicked");
-            Err(ApiError::new(ErrorClass::Internal, "the backup failed; this is a bug, and it stands in the log"))
+            Err(ApiError::new(
+                ErrorClass::Internal,
+                "the backup failed; this is a bug, and the process log has the details",
+            ))
         }
     }
 }

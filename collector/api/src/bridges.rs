@@ -11,13 +11,16 @@
 //!
 //! Start at [`Bridges::answer`].
 
+mod operations;
 mod remote;
 
+pub(crate) use operations::declare;
 pub use remote::RemoteBridge;
 
 use crate::error::ApiError;
-use crate::places::Places;
+use crate::json::text_of;
 use crate::shares::Shares;
+use crate::slots::Slots;
 use axum::response::IntoResponse;
 use basics::{ErrorClass, MemoryBudget, TenantName};
 use bytes::Bytes;
@@ -25,7 +28,8 @@ use http::header::CONTENT_TYPE;
 use http::{HeaderValue, Method, Request, Response, StatusCode, Uri};
 use http_body::Body as _;
 use http_body_util::BodyExt;
-use serde_json::{Value, json};
+use operations::BridgeList;
+use serde_json::Value;
 use service::server::collect;
 use service::{Body, BodyLimits, BoxError, Caller, CollectError, Neighbour, ResponseBody, ShownCredential, full, paid};
 use std::sync::Arc;
@@ -43,7 +47,7 @@ const BESIDE: &str = "local";
 const CACHES: &str = "/api/v1/caches";
 const QUEUES: &str = "/api/v1/queues";
 
-/// What a bridge stands before.
+/// The kind of a bridge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Cache,
@@ -62,11 +66,11 @@ impl Kind {
 /// A bridge, by the name that the page calls it.
 struct Bridge {
     name: String,
-    way: Way,
+    transport: Transport,
 }
 
 /// How a bridge is reached.
-enum Way {
+enum Transport {
     Beside(Neighbour),
     Remote(Box<RemoteBridge>),
 }
@@ -77,7 +81,7 @@ pub struct Bridges {
     caches: Arc<[Bridge]>,
     queues: Arc<[Bridge]>,
     memory: Arc<Shares>,
-    requests: Arc<Places>,
+    requests: Arc<Slots>,
 }
 
 /// Bridges of one kind: those that the configuration names, and the one in the same process, which stands in when it names none.
@@ -92,10 +96,14 @@ pub struct BridgesOfKind {
 impl BridgesOfKind {
     fn bridges(self) -> Arc<[Bridge]> {
         if self.named.is_empty() {
-            let beside = self.beside.map(|beside| Bridge { name: BESIDE.to_owned(), way: Way::Beside(beside) });
+            let beside =
+                self.beside.map(|beside| Bridge { name: BESIDE.to_owned(), transport: Transport::Beside(beside) });
             return beside.into_iter().collect();
         }
-        self.named.into_iter().map(|(name, remote)| Bridge { name, way: Way::Remote(Box::new(remote)) }).collect()
+        self.named
+            .into_iter()
+            .map(|(name, remote)| Bridge { name, transport: Transport::Remote(Box::new(remote)) })
+            .collect()
     }
 }
 
@@ -103,8 +111,18 @@ impl Bridges {
     /// The list that holds as long as the process. Answers on their way take up to a quarter of `budget`.
     pub fn new(caches: BridgesOfKind, queues: BridgesOfKind, budget: MemoryBudget) -> Bridges {
         let memory = Arc::new(Shares::new(budget.share(budget.limit_bytes() / 4)));
-        let requests = Arc::new(Places::new(REQUESTS_MAX, REQUESTS_MAX / 2));
+        let requests = Arc::new(Slots::new(REQUESTS_MAX, REQUESTS_MAX / 2));
         Bridges { caches: caches.bridges(), queues: queues.bridges(), memory, requests }
+    }
+
+    /// The names of the cache-proxies.
+    pub(crate) fn cache_names(&self) -> impl Iterator<Item = &str> {
+        self.caches.iter().map(|bridge| bridge.name.as_str())
+    }
+
+    /// The names of the queue-bridges.
+    pub(crate) fn queue_names(&self) -> impl Iterator<Item = &str> {
+        self.queues.iter().map(|bridge| bridge.name.as_str())
     }
 
     /// Whether a path is about bridges.
@@ -130,12 +148,12 @@ impl Bridges {
         let Some((name, question)) = rest.strip_prefix('/').map(|rest| rest.split_once('/').unwrap_or((rest, "")))
         else {
             let names: Vec<&str> = bridges.iter().map(|bridge| bridge.name.as_str()).collect();
-            return Ok(answer_with(StatusCode::OK, json!({ "bridges": names }).to_string()));
+            return Ok(answer_with(StatusCode::OK, text_of(&BridgeList { bridges: names })));
         };
         let bridge = bridges.iter().find(|bridge| bridge.name == name).ok_or_else(|| {
             ApiError::new(
                 ErrorClass::NotFound,
-                format!("no {} is called so; {CACHES} and {QUEUES} list them", kind.name()),
+                format!("no {} has this name; {CACHES} and {QUEUES} list them", kind.name()),
             )
         })?;
         let target = question_of(kind, request.method(), question).ok_or_else(no_page)?;
@@ -145,41 +163,46 @@ impl Bridges {
             None => target,
         };
         let asked = tokio::time::timeout(DEADLINE, self.ask(bridge, &target, request));
-        let told = asked.await.unwrap_or(Err(Trouble::Late)).map_err(|trouble| trouble.of(kind, &bridge.name))?;
+        let told = asked.await.unwrap_or(Err(BridgeFailure::Late)).map_err(|failure| failure.of(kind, &bridge.name))?;
         judge(kind, &bridge.name, told, shows_token)
     }
 
     /// The whole answer of a bridge.
-    async fn ask(&self, bridge: &Bridge, target: &str, mut request: Request<Body>) -> Result<Told, Trouble> {
-        let tenant: TenantName = request.extensions().get::<Caller>().ok_or(Trouble::Unclear)?.tenant.clone();
-        let _place = self.requests.take(&tenant).ok_or(Trouble::TooMany)?;
-        let (parts, body) = match &bridge.way {
-            Way::Beside(answer) => {
-                *request.uri_mut() = target.parse::<Uri>().map_err(|_| Trouble::Unclear)?;
+    async fn ask(
+        &self,
+        bridge: &Bridge,
+        target: &str,
+        mut request: Request<Body>,
+    ) -> Result<BridgeReply, BridgeFailure> {
+        let tenant: TenantName = request.extensions().get::<Caller>().ok_or(BridgeFailure::Unclear)?.tenant.clone();
+        let _slot = self.requests.take(&tenant).ok_or(BridgeFailure::TooMany)?;
+        let (parts, body) = match &bridge.transport {
+            Transport::Beside(answer) => {
+                *request.uri_mut() = target.parse::<Uri>().map_err(|_| BridgeFailure::Unclear)?;
                 answer(request).await.into_parts()
             }
-            Way::Remote(remote) => remote.ask(target, request).await?.into_parts(),
+            Transport::Remote(remote) => remote.ask(target, request).await?.into_parts(),
         };
         let limits = BodyLimits { budget: self.memory.of(&tenant), bytes_max: ANSWER_BYTES_MAX };
         let claimed_bytes = body.size_hint().exact();
         let (body, memory) = collect(body, claimed_bytes, &limits).await.map_err(|error| match error {
-            CollectError::TooLarge { .. } => Trouble::TooLong,
-            CollectError::Memory { .. } => Trouble::NoMemory,
-            CollectError::Incomplete(cause) => Trouble::Away(cause),
+            CollectError::TooLarge { .. } => BridgeFailure::TooLong,
+            CollectError::Memory { .. } => BridgeFailure::NoMemory,
+            CollectError::Incomplete(cause) => BridgeFailure::Away(cause),
         })?;
-        Ok(Told { status: parts.status, body: paid(body, memory) })
+        Ok(BridgeReply { status: parts.status, body: paid(body, memory) })
     }
 }
 
 /// What a bridge said.
-struct Told {
+struct BridgeReply {
     status: StatusCode,
     /// Charged until it is sent on.
     body: Bytes,
 }
 
-/// Why a bridge said nothing of use.
-enum Trouble {
+/// Why a bridge gave no usable answer.
+enum BridgeFailure {
     Away(String),
     Late,
     TooLong,
@@ -189,35 +212,39 @@ enum Trouble {
     TooLarge,
 }
 
-impl Trouble {
+impl BridgeFailure {
     fn of(self, kind: Kind, name: &str) -> ApiError {
         let who = format!("the {} `{name}`", kind.name());
         match self {
-            Trouble::Away(cause) => ApiError::new(ErrorClass::Unavailable, format!("{who} does not answer: {cause}")),
-            Trouble::Late => {
+            BridgeFailure::Away(cause) => {
+                ApiError::new(ErrorClass::Unavailable, format!("{who} does not answer: {cause}"))
+            }
+            BridgeFailure::Late => {
                 let seconds = DEADLINE.as_secs();
                 ApiError::new(ErrorClass::Unavailable, format!("{who} has not answered within {seconds} s"))
             }
-            Trouble::TooLong => {
+            BridgeFailure::TooLong => {
                 let most = ANSWER_BYTES_MAX / 1024 / 1024;
                 ApiError::new(
                     ErrorClass::TooLarge,
                     format!("{who} answered with more than {most} MiB; ask for less at a time"),
                 )
             }
-            Trouble::NoMemory => {
+            BridgeFailure::NoMemory => {
                 ApiError::new(ErrorClass::Overloaded, "the memory of this process is used up; try again later")
             }
-            Trouble::TooMany => ApiError::new(ErrorClass::Overloaded, "many requests wait for bridges; try again"),
-            Trouble::Unclear => ApiError::new(ErrorClass::Invalid, "this question cannot be passed on"),
-            Trouble::TooLarge => ApiError::new(ErrorClass::TooLarge, "this request is too large to be passed on"),
+            BridgeFailure::TooMany => {
+                ApiError::new(ErrorClass::Overloaded, "many requests wait for bridges; try again")
+            }
+            BridgeFailure::Unclear => ApiError::new(ErrorClass::Invalid, "this request cannot be forwarded"),
+            BridgeFailure::TooLarge => ApiError::new(ErrorClass::TooLarge, "this request is too large to be forwarded"),
         }
     }
 }
 
 /// Passes an answer on, and a refusal in the form of this API.
-fn judge(kind: Kind, name: &str, told: Told, shows_token: bool) -> Result<Response<ResponseBody>, ApiError> {
-    let Told { status, body } = told;
+fn judge(kind: Kind, name: &str, told: BridgeReply, shows_token: bool) -> Result<Response<ResponseBody>, ApiError> {
+    let BridgeReply { status, body } = told;
     if status.is_success() {
         return Ok(answer_with(status, body));
     }
@@ -234,8 +261,7 @@ fn judge(kind: Kind, name: &str, told: Told, shows_token: bool) -> Result<Respon
     let value: Value = serde_json::from_slice(&body).unwrap_or_default();
     let message = value["message"].as_str().or_else(|| value["error"]["message"].as_str());
     let message = message.map_or_else(|| format!("the {} `{name}` answered {status}", kind.name()), str::to_owned);
-    let text = json!({ "error": { "class": class_of(status).name(), "message": message } });
-    Ok(answer_with(status, text.to_string()))
+    Ok(answer_with(status, text_of(&ApiError::new(class_of(status), message))))
 }
 
 fn class_of(status: StatusCode) -> ErrorClass {

@@ -1,6 +1,6 @@
 //! Records as CSV (RFC 4180): a line each, fields in quotes where they need them, a header line first.
 //!
-//! Whoever may send a log record may write `=HYPERLINK(…)` into it, and a spreadsheet that opens the file would run that.
+//! Any sender of log records can write `=HYPERLINK(…)` into it, and a spreadsheet that opens the file would run that.
 
 use crate::render;
 use model::{Amount, Field, Record, Signal, Value};
@@ -60,7 +60,7 @@ fn plain_name(field: &Field) -> String {
 
 /// A whole record; attributes and resource as the JSON objects that the search gives.
 pub(crate) fn record(record: &Record, form: Csv) -> String {
-    let shown = render::record(record);
+    let shown = serde_json::to_value(render::record(record)).expect("all maps of a record have strings as keys");
     let signal = if record.span.is_some() { Signal::Spans } else { Signal::Logs };
     let fields = columns_of(signal).iter().map(|name| match (*name, shown.get(*name)) {
         ("body" | "name", _) => text_of(&record.body),

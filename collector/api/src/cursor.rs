@@ -1,17 +1,10 @@
 //! The cursor of a search: the last record given out, as text that survives restarts.
 
-use basics::Timestamp;
+use crate::error::ApiError;
 use model::RecordPosition;
 
-/// `<time in ns>_<sequence>`.
-pub(crate) fn render(position: RecordPosition) -> String {
-    format!("{}_{}", position.time.0, position.sequence)
+/// Reads the parameter `cursor`.
+pub(crate) fn parameter(text: Option<&str>) -> Result<Option<RecordPosition>, ApiError> {
+    let invalid = || ApiError::parameter("cursor", "a cursor is the `next` of an earlier answer, or the `id` of a record");
+    text.map(|text| RecordPosition::parse(text).ok_or_else(invalid)).transpose()
 }
-
-pub(crate) fn parse(text: &str) -> Option<RecordPosition> {
-    let (time, sequence) = text.split_once('_')?;
-    Some(RecordPosition { time: Timestamp(time.parse().ok()?), sequence: sequence.parse().ok()? })
-}
-
-#[cfg(test)]
-mod tests;

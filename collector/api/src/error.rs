@@ -1,4 +1,4 @@
-//! What a caller of the native API hears when something is wrong.
+//! Errors of the native API: their body, and the status of each class.
 
 use crate::limits::MESSAGE_BYTES_MAX;
 use axum::Json;
@@ -6,39 +6,44 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
 use query::QueryError;
+use schemars::JsonSchema;
 use search_lang::SearchLangError;
 use serde::Serialize;
 
-/// An answer with a status of 400 or above: `{"error": {...}}`.
-#[derive(Debug, Clone, Serialize)]
+/// The body of every answer with a status of 400 or above.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "Error")]
 pub(crate) struct ApiError {
     #[serde(skip)]
     class: ErrorClass,
-    error: Body,
+    error: ErrorDetails,
 }
 
-#[derive(Debug, Clone, Serialize)]
-struct Body {
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+struct ErrorDetails {
+    /// The kind of error, such as `invalid`, `not_found` or `overloaded`.
     class: &'static str,
     message: String,
+    /// The parameter that is wrong.
     #[serde(skip_serializing_if = "Option::is_none")]
     parameter: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    span: Option<Span>,
+    span: Option<QuerySpan>,
+    /// What may have been meant.
     #[serde(skip_serializing_if = "Option::is_none")]
     suggestion: Option<String>,
 }
 
-/// A place in the query text, in bytes.
-#[derive(Debug, Clone, Serialize)]
-struct Span {
+/// The position of a mistake in the query text, in bytes.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+struct QuerySpan {
     start: usize,
     end: usize,
 }
 
 impl ApiError {
     pub(crate) fn new(class: ErrorClass, message: impl Into<String>) -> ApiError {
-        let body = Body {
+        let body = ErrorDetails {
             class: class.name(),
             message: shortened(&message.into()),
             parameter: None,
@@ -68,7 +73,7 @@ impl ApiError {
     pub(crate) fn query(mistake: &SearchLangError) -> ApiError {
         let mut error = ApiError::new(mistake.class(), mistake.message.clone());
         error.error.parameter = Some("q");
-        error.error.span = Some(Span { start: mistake.span.start, end: mistake.span.end });
+        error.error.span = Some(QuerySpan { start: mistake.span.start, end: mistake.span.end });
         error.error.suggestion = mistake.suggestion.clone().filter(|text| text.len() <= MESSAGE_BYTES_MAX);
         error
     }

@@ -2,122 +2,228 @@
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
+use crate::json::{Range, Time};
 use crate::limits::{FINDINGS_DEFAULT, FINDINGS_MAX};
-use crate::logs_search::parse_range;
-use crate::params::{Params, closed, flag, given, number, snapshot_of};
-use crate::question::Question;
-use crate::render;
-use crate::routes::{Access, ApiState};
-use crate::work;
-use axum::extract::State;
-use insights::{Fault, FaultFigures, FindingsRequest, NewPattern, Release, Shared};
-use query::CutShort;
-use serde::Deserialize;
-use serde_json::{Value as Json_, json};
+use crate::params::{RangeParams, closed, flag, number, snapshot_of};
+use crate::question::{Question, add_question};
+use crate::render::{self, AnyRecord, LogRecord};
+use crate::routes::Routes;
+use crate::services::NodeKindName;
+use crate::work::Effort;
+use insights::{FindingsRequest, Shared};
+use model::TimeRange;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
 
-/// What a caller may say.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct FindingsParams {
-    since: Option<String>,
-    start: Option<String>,
-    end: Option<String>,
-    /// Whose days and times without a zone are meant.
-    tz: Option<String>,
+struct FindingsParams {
+    #[serde(flatten)]
+    time: RangeParams,
+    /// Most findings of each kind; the clearest are kept.
+    #[schemars(with = "Option<usize>", range(min = 1, max = FINDINGS_MAX), extend("default" = FINDINGS_DEFAULT))]
     limit: Option<String>,
+    /// Adds `explain` to the answer: what was skipped and why, and what was read.
+    #[schemars(with = "Option<bool>")]
     explain: Option<String>,
 }
 
-pub(crate) async fn show(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<FindingsParams>,
-) -> Result<Answer, ApiError> {
-    state.ask(&access, "findings", given(params)?, look).await
+#[derive(Serialize, JsonSchema)]
+struct Findings<'a> {
+    range: Range,
+    compared_with: Range,
+    /// Work that fails or is slow, at the place where the problem starts.
+    faults: Vec<Fault<'a>>,
+    /// Messages of level warn or above that are new, or were far rarer before.
+    patterns: Vec<NewPattern<'a>>,
+    /// Each `service.version` that appeared in the range after another version of its service.
+    releases: Vec<Release<'a>>,
+    /// Some kind may have more findings than `limit`.
+    has_more: bool,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Fault<'a> {
+    #[schemars(extend("enum" = ["failure", "delay"]))]
+    kind: &'static str,
+    service: &'a str,
+    /// What the service calls there, if the callee has no span that tells more.
+    calls: Option<Callee<'a>>,
+    /// The caller, if the fault is about calls that no span of the service answers. `operations`, `during`, `before` and `q`
+    /// then refer to the caller's spans.
+    caller: Option<FaultCaller<'a>>,
+    /// The names of the spans.
+    operations: &'a [Box<str>],
+    since: Time,
+    /// When the last affected span started; null while the fault continues.
+    until: Option<Time>,
+    /// All such spans since the fault started.
+    during: FaultFigures,
+    /// All such spans before it, from the start of `compared_with`: the baseline.
+    before: FaultFigures,
+    /// The duration from which a span counts as slow; null for a fault of failures alone.
+    slow_from_nano: Option<i64>,
+    /// Services that failed or waited because of it, nearest first.
+    passed_on_by: &'a [Box<str>],
+    /// A version of the service that appeared at most 15 minutes earlier.
+    release: Option<Release<'a>>,
+    shared: Vec<SharedAttribute<'a>>,
+    /// The query for the affected spans.
+    q: &'a str,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Callee<'a> {
+    name: &'a str,
+    kind: NodeKindName,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct FaultCaller<'a> {
+    name: &'a str,
+    /// Some calls were refused on the way with 503: a circuit breaker is open, or no instance is available.
+    refused: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct FaultFigures {
+    spans: u64,
+    errors: u64,
+    /// Spans that took at least `slow_from_nano`.
+    slow: u64,
+    p50_nano: Option<i64>,
+    p95_nano: Option<i64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct NewPattern<'a> {
+    service: &'a str,
+    /// With `<_>` for the parts that can vary.
+    pattern: &'a str,
+    /// The pattern with the values that all its records share, and `…` for the rest.
+    message: &'a str,
+    since: Time,
+    /// The time of its last record; null while it continues.
+    until: Option<Time>,
+    records: u64,
+    /// Earlier records, from the start of `compared_with`.
+    before: u64,
+    shared: Vec<SharedAttribute<'a>>,
+    /// The newest record.
+    #[schemars(with = "Option<LogRecord<'a>>")]
+    record: Option<AnyRecord<'a>>,
+    /// The query for its records.
+    q: &'a str,
+}
+
+/// An attribute value that nearly all records of a finding share, while other records of the service have another.
+#[derive(Serialize, JsonSchema)]
+struct SharedAttribute<'a> {
+    field: &'a str,
+    value: &'a str,
+    /// Records that have the value.
+    records: u64,
+    /// Records that were sampled: the newest ones.
+    of: u64,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Release<'a> {
+    service: &'a str,
+    version: &'a str,
+    /// The time of its first record or span.
+    time: Time,
+    /// The query for its records and spans.
+    q: &'a str,
+}
+
+const EXAMPLE: Example = Example::new("nothing", "/api/v1/findings?since=1h", include_str!("examples/findings.json"));
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/findings", "What is wrong, where, and since when")
+        .description(
+            "The range is compared with an equally long period before it, of at least an hour. Findings are counted facts, each \
+             with the query `q` for its records; what was there all along is not reported. `faults` come from spans, `patterns` \
+             from log records, `releases` from both.",
+        )
+        .json::<Findings<'_>>(200, "The findings, earliest first.")
+        .examples(&[EXAMPLE]);
+    add_question(routes, operation, "findings", look);
 }
 
 fn look(question: &Question<'_>, params: FindingsParams) -> Result<Answer, ApiError> {
     let state = &question.state;
-    let present = state.present(params.tz.as_deref())?;
-    let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
-    let range = closed(range, params.end.is_some(), present.now);
+    let present = state.present(params.time.tz.as_deref())?;
+    let range = closed(params.time.range(present)?, params.time.end.is_some(), present.now);
     let limit = number("limit", params.limit.as_deref(), 1..=FINDINGS_MAX, FINDINGS_DEFAULT)?;
     let is_explained = flag("explain", params.explain.as_deref())?;
     let request = FindingsRequest { range, limit };
     let [logs, spans] = [&state.logs, &state.spans].map(|of| snapshot_of(&of.store, question.tenant));
     let answer = insights::findings(&logs, &spans, &request, question.guard)?;
-    let mut shown = json!({
-        "range": { "start": range.start.to_string(), "end": range.end.to_string() },
-        "compared_with": { "start": answer.compared_from.to_string(), "end": range.start.to_string() },
-        "faults": answer.faults.iter().map(fault).collect::<Vec<Json_>>(),
-        "patterns": answer.patterns.iter().map(pattern).collect::<Vec<Json_>>(),
-        "releases": answer.releases.iter().map(release).collect::<Vec<Json_>>(),
-        "has_more": answer.has_more,
-        "scanned": answer.scanned,
-        "cut_short": answer.cut_short.map(CutShort::name),
-        "took_ms": question.took_ms(),
-    });
-    if is_explained {
-        shown["explain"] = work::render(&answer.work);
+    question.json(&Findings {
+        range: Range::of(range),
+        compared_with: Range::of(TimeRange { start: answer.compared_from, end: range.start }),
+        faults: answer.faults.iter().map(fault).collect(),
+        patterns: answer.patterns.iter().map(pattern).collect(),
+        releases: answer.releases.iter().map(release).collect(),
+        has_more: answer.has_more,
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    })
+}
+
+fn fault(fault: &insights::Fault) -> Fault<'_> {
+    Fault {
+        kind: fault.kind.name(),
+        service: &fault.service,
+        calls: fault.called.as_ref().map(|called| Callee { name: &called.name, kind: NodeKindName::of(called.kind) }),
+        caller: fault.caller.as_ref().map(|caller| FaultCaller { name: &caller.name, refused: caller.is_refused }),
+        operations: &fault.operations,
+        since: Time::of(fault.since),
+        until: fault.until.map(Time::of),
+        during: figures(&fault.during),
+        before: figures(&fault.before),
+        slow_from_nano: fault.slow_nanos,
+        passed_on_by: &fault.passed_on_by,
+        release: fault.release.as_ref().map(release),
+        shared: fault.shared.iter().map(shared).collect(),
+        q: &fault.query,
     }
-    question.json(&shown)
 }
 
-fn fault(fault: &Fault) -> Json_ {
-    json!({
-        "kind": fault.kind.name(),
-        "service": fault.service,
-        "calls": fault.called.as_ref().map(|called| json!({ "name": called.name, "kind": called.kind.name() })),
-        "caller": fault.caller.as_ref().map(|caller| json!({ "name": caller.name, "refused": caller.is_refused })),
-        "operations": fault.operations,
-        "since": fault.since.to_string(),
-        "until": fault.until.map(|until| until.to_string()),
-        "during": figures(&fault.during),
-        "before": figures(&fault.before),
-        "slow_from_nano": fault.slow_nanos,
-        "passed_on_by": fault.passed_on_by,
-        "release": fault.release.as_ref().map(release),
-        "shared": fault.shared.iter().map(shared).collect::<Vec<Json_>>(),
-        "q": fault.query,
-    })
+fn figures(of: &insights::FaultFigures) -> FaultFigures {
+    FaultFigures {
+        spans: of.figures.requests,
+        errors: of.figures.errors,
+        slow: of.slow,
+        p50_nano: of.figures.p50_nanos,
+        p95_nano: of.figures.p95_nanos,
+    }
 }
 
-fn figures(of: &FaultFigures) -> Json_ {
-    json!({
-        "spans": of.figures.requests,
-        "errors": of.figures.errors,
-        "slow": of.slow,
-        "p50_nano": of.figures.p50_nanos,
-        "p95_nano": of.figures.p95_nanos,
-    })
+fn pattern(pattern: &insights::NewPattern) -> NewPattern<'_> {
+    NewPattern {
+        service: &pattern.service,
+        pattern: &pattern.pattern,
+        message: &pattern.message,
+        since: Time::of(pattern.since),
+        until: pattern.until.map(Time::of),
+        records: pattern.records,
+        before: pattern.before,
+        shared: pattern.shared.iter().map(shared).collect(),
+        record: pattern.record.as_ref().map(render::record),
+        q: &pattern.query,
+    }
 }
 
-fn pattern(pattern: &NewPattern) -> Json_ {
-    json!({
-        "service": pattern.service,
-        "pattern": pattern.pattern,
-        "message": pattern.message,
-        "since": pattern.since.to_string(),
-        "until": pattern.until.map(|until| until.to_string()),
-        "records": pattern.records,
-        "before": pattern.before,
-        "shared": pattern.shared.iter().map(shared).collect::<Vec<Json_>>(),
-        "record": pattern.record.as_ref().map(render::record),
-        "q": pattern.query,
-    })
+fn shared(shared: &Shared) -> SharedAttribute<'_> {
+    SharedAttribute { field: &shared.field, value: &shared.value, records: shared.records, of: shared.of }
 }
 
-fn shared(shared: &Shared) -> Json_ {
-    json!({ "field": shared.field, "value": shared.value, "records": shared.records, "of": shared.of })
-}
-
-fn release(release: &Release) -> Json_ {
-    json!({
-        "service": release.service,
-        "version": release.version,
-        "time": release.time.to_string(),
-        "q": release.query,
-    })
+fn release(release: &insights::Release) -> Release<'_> {
+    Release { service: &release.service, version: &release.version, time: Time::of(release.time), q: &release.query }
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use crate::answer_text::AnswerText;
 use crate::error::ApiError;
 use crate::limits::SCRAPE_TIMEOUT;
 use crate::query_pool::Asker;
-use crate::routes::{Access, ApiState};
+use crate::routes::{Access, ApiState, Routes};
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
@@ -15,16 +15,22 @@ use http::header::{ACCEPT, CACHE_CONTROL};
 use http::{HeaderMap, HeaderValue};
 use query::QueryGuard;
 use service::Scope;
+use service::openapi::Operation;
 use std::io::Write;
 
 /// Prometheus and what scrapes like it say how long they wait. People do not, and see each value as it is.
 const SCRAPER: &str = "x-prometheus-scrape-timeout-seconds";
 
-pub(crate) async fn scrape(
-    State(state): State<ApiState>,
-    access: Access,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation =
+        Operation::get("/metrics/fleet", "The latest value of each series that services sent, for scraping")
+            .text(200, "text/plain", "Prometheus' text format.")
+            .text(200, "application/openmetrics-text", "OpenMetrics, if the Accept header asks for it.")
+            .errors(&[404, 503]);
+    routes.add(operation, scrape);
+}
+
+async fn scrape(State(state): State<ApiState>, access: Access, headers: HeaderMap) -> Result<Response, ApiError> {
     access.require(Scope::Query)?;
     let missing = || ApiError::new(ErrorClass::NotFound, "this collector keeps no metrics");
     let metrics = state.metrics.clone().ok_or_else(missing)?;

@@ -6,59 +6,63 @@ use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::params::snapshot_of;
 use crate::question::Question;
-use crate::routes::{Access, ApiState, SignalRooms};
+use crate::routes::{Access, ApiState, Routes, SignalRooms};
 use axum::extract::State;
 use basics::TenantId;
-use ingest::AccountView;
+use ingest::{AccountView, LogView, ReplayProgress};
+use schemars::JsonSchema;
 use serde::Serialize;
 use service::Scope;
+use service::openapi::Operation;
 use signals::{DaysLeft, PartStats, RecordStore};
 use std::collections::BTreeMap;
 
 /// What came in and where it is: received = stored + rejected + dropped + in_flight in every account.
-#[derive(Debug, Serialize)]
-pub(crate) struct IngestPage {
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Ingest")]
+struct IngestPage {
     accounts: Vec<Account>,
-    /// Of logs.
     #[serde(flatten)]
-    logs: Rooms,
-    spans: Rooms,
-}
-
-/// The log and the store of a signal.
-#[derive(Debug, Serialize)]
-struct Rooms {
+    logs: SignalStorage,
+    spans: SignalStorage,
+    /// Only with scope admin.
     #[serde(skip_serializing_if = "Option::is_none")]
-    log: Option<LogState>,
-    parts: PartsState,
+    wal: Option<WalState>,
     replay: Replay,
 }
 
-#[derive(Debug, Serialize)]
+/// The parts of a signal. Those at the top level are for log records.
+#[derive(Debug, Serialize, JsonSchema)]
+struct SignalStorage {
+    parts: PartsState,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
 struct Account {
     tenant: String,
+    /// `logs`, `spans` or `metrics`.
     signal: &'static str,
     received: u64,
     stored: u64,
     rejected: BTreeMap<&'static str, u64>,
     dropped: BTreeMap<&'static str, u64>,
     in_flight: u64,
-    /// Whole requests turned away; their senders still have them.
-    refused: BTreeMap<&'static str, Refused>,
+    /// Requests that were refused whole, by reason. Their senders still have them.
+    refused: BTreeMap<&'static str, RefusedCount>,
     /// Requests that came again and were stored once.
     retries: u64,
     is_balanced: bool,
 }
 
-#[derive(Debug, Serialize)]
-struct Refused {
+#[derive(Debug, Serialize, JsonSchema)]
+struct RefusedCount {
     requests: u64,
     bytes: u64,
 }
 
-/// The write-ahead log of the signal.
-#[derive(Debug, Serialize)]
-struct LogState {
+/// The write-ahead log, which all signals share.
+#[derive(Debug, Serialize, JsonSchema)]
+struct WalState {
     state: &'static str,
     used_bytes: u64,
     limit_bytes: u64,
@@ -68,33 +72,45 @@ struct LogState {
     quarantined_bytes: u64,
 }
 
-/// The parts on disk.
-#[derive(Debug, Serialize)]
+/// The parts on disk: of all tenants with scope admin, otherwise of the caller's.
+#[derive(Debug, Serialize, JsonSchema)]
 struct PartsState {
     parts: u64,
     records: u64,
     bytes: u64,
+    /// Damaged parts, which are not searched.
     quarantined: u64,
+    /// Parts whose index is damaged; searches read their records instead.
     damaged_indexes: u64,
     /// Deleted records that are still to be removed.
     hidden_records: u64,
-    /// At the present rate; null when nobody knows.
+    /// At the present rate; null when unknown.
     bytes_per_day: Option<f64>,
-    /// Until there is no room; null when old parts go by age before that, or nobody knows.
+    /// Until the disk is full at that rate; null when old parts expire first, or when unknown.
     days_left: Option<f64>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct Replay {
     is_replaying: bool,
+    /// Entries of the write-ahead log that were read since the start. Only with scope admin.
     #[serde(skip_serializing_if = "Option::is_none")]
-    position: Option<u64>,
+    replayed_entries: Option<u64>,
+    /// Entries to read in all. Only with scope admin.
     #[serde(skip_serializing_if = "Option::is_none")]
-    end: Option<u64>,
+    entries: Option<u64>,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation =
+        Operation::get("/api/v1/ingest", "The loss ledger: received = stored + rejected + dropped + in_flight")
+            .json::<IngestPage>(200, "The caller's tenant, or all tenants with scope admin.")
+            .errors(&[503]);
+    routes.add(operation, show);
 }
 
 /// Shows the caller's tenant; all tenants to a caller with scope admin.
-pub(crate) async fn show(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
+async fn show(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
     state.ask(&access, "ingest", access.allows(Scope::Admin), page).await
 }
 
@@ -108,22 +124,22 @@ fn page(question: &Question<'_>, sees_all: bool) -> Result<Answer, ApiError> {
         let name = state.ingest.tenants().name_of(tenant).map_or_else(|| tenant.to_string(), |name| name.to_string());
         accounts.push(account(name, signal.name(), view));
     }
+    let ReplayProgress { is_replaying, replayed_entries, entries } = state.ingest.log().replay_progress();
+    let replay =
+        Replay { is_replaying, replayed_entries: sees_all.then_some(replayed_entries), entries: sees_all.then_some(entries) };
     if !sees_all {
-        let [logs, spans] = [&state.logs, &state.spans].map(|of| own_rooms(of, own));
-        return question.json(&IngestPage { accounts, logs, spans });
+        let [logs, spans] = [&state.logs, &state.spans].map(|of| own_storage(of, own));
+        return question.json(&IngestPage { accounts, logs, spans, wal: None, replay });
     }
     let both = [&state.logs, &state.spans];
     let left = signals::days_left(both.iter().map(|of| (&*of.store, of.retention)), state.clock.now());
     let left_of = |place: usize| left.get(place).copied().flatten();
-    question.json(&IngestPage {
-        accounts,
-        logs: rooms(&state.logs, left_of(0)),
-        spans: rooms(&state.spans, left_of(1)),
-    })
+    let [logs, spans] = [0, 1].map(|place| SignalStorage { parts: parts_state(&both[place].store, left_of(place)) });
+    question.json(&IngestPage { accounts, logs, spans, wal: Some(wal_state(state.ingest.log().view())), replay })
 }
 
 /// What a tenant has of a signal.
-fn own_rooms(of: &SignalRooms, tenant: Option<TenantId>) -> Rooms {
+fn own_storage(of: &SignalRooms, tenant: Option<TenantId>) -> SignalStorage {
     let snapshot = snapshot_of(&of.store, tenant);
     let parts = snapshot.parts().iter().map(|part| part.entry());
     let parts = PartsState {
@@ -136,25 +152,12 @@ fn own_rooms(of: &SignalRooms, tenant: Option<TenantId>) -> Rooms {
         bytes_per_day: None,
         days_left: None,
     };
-    Rooms { log: None, parts, replay: Replay { is_replaying: of.store.is_replaying(), position: None, end: None } }
+    SignalStorage { parts }
 }
 
-fn rooms(of: &SignalRooms, left: Option<DaysLeft>) -> Rooms {
-    let log = of.ingest.log_view();
-    let (position, end) = of.ingest.replay_progress();
-    Rooms {
-        log: Some(LogState {
-            state: log.condition,
-            used_bytes: log.used_bytes,
-            limit_bytes: log.limit_bytes,
-            syncs: log.syncs,
-            failures: log.failures,
-            lost_entries: log.lost_entries,
-            quarantined_bytes: log.quarantined_bytes,
-        }),
-        parts: parts_state(&of.store, left),
-        replay: Replay { is_replaying: of.store.is_replaying(), position: Some(position), end: Some(end) },
-    }
+fn wal_state(log: LogView) -> WalState {
+    let LogView { condition, used_bytes, limit_bytes, syncs, failures, lost_entries, quarantined_bytes, .. } = log;
+    WalState { state: condition, used_bytes, limit_bytes, syncs, failures, lost_entries, quarantined_bytes }
 }
 
 fn parts_state(store: &RecordStore, left: Option<DaysLeft>) -> PartsState {
@@ -176,7 +179,7 @@ fn account(tenant: String, signal: &'static str, view: AccountView) -> Account {
     let refused = view
         .refused
         .into_iter()
-        .map(|(reason, refused)| (reason, Refused { requests: refused.requests, bytes: refused.bytes }))
+        .map(|(reason, refused)| (reason, RefusedCount { requests: refused.requests, bytes: refused.bytes }))
         .collect();
     Account {
         tenant,

@@ -7,19 +7,23 @@ mod render;
 
 use crate::answer_text::{Answer, JSON, Stopped};
 use crate::error::ApiError;
+use crate::json::end_after_list;
 use crate::limits::{TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
-use crate::params::{Params, given, number};
-use crate::question::Question;
-use crate::routes::{Access, ApiState};
+use crate::params::number;
+use crate::question::{Question, add_question};
+use crate::routes::{Access, ApiState, Routes};
 use crate::traces::parse_trace_id;
 use axum::extract::{Path, State};
 use basics::{ErrorClass, Timestamp};
 use http::StatusCode;
 use insights::{NodeKind, ServicesRequest};
-use model::{Amount, AmountKind, Comparison, Field, Filter, Literal, RecordField, Signal, TimeRange, TraceId};
+use model::{Amount, AmountKind, Comparison, Field, Filter, Literal, RecordField, TimeRange, TraceId};
 use query::{CutShort, TracesOrder, TracesRequest};
-use serde::Deserialize;
-use serde_json::{Map, Value as Json_, json};
+use render::JaegerTrace;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use service::openapi::Operation;
 use signals::Snapshot;
 use std::collections::HashSet;
 use std::io::Write;
@@ -28,24 +32,74 @@ use std::time::Duration;
 /// How far back names of services and operations are looked for, and traces when the caller does not say.
 const LOOK_BACK: Duration = Duration::from_secs(24 * 3600);
 
-/// The frame of every answer. One that is not whole has an error beside its data: Grafana then shows no half a graph.
-fn framed(question: &Question<'_>, data: Json_, cut_short: Option<CutShort>) -> Result<Answer, ApiError> {
-    question.json(&frame_around(data, cut_short))
+/// The envelope of every answer of Jaeger's API.
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Envelope<T> {
+    data: Vec<T>,
+    #[serde(flatten)]
+    end: EnvelopeEnd,
 }
 
-fn frame_around(data: Json_, cut_short: Option<CutShort>) -> Json_ {
-    let mut frame = frame(data.as_array().map_or(0, Vec::len), cut_short);
-    frame["data"] = data;
-    frame
+#[derive(Serialize, JsonSchema)]
+struct EnvelopeEnd {
+    /// Set when `data` is incomplete, so that Grafana does not show half a graph.
+    errors: Option<[JaegerError; 1]>,
+    limit: u32,
+    offset: u32,
+    total: usize,
 }
 
-/// What stands beside the data.
-fn frame(total: usize, cut_short: Option<CutShort>) -> Json_ {
+#[derive(Serialize, JsonSchema)]
+struct JaegerError {
+    code: u16,
+    msg: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct JaegerOperation<'a> {
+    name: &'a str,
+    span_kind: &'static str,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct JaegerDependency<'a> {
+    call_count: u64,
+    child: &'a str,
+    parent: &'a str,
+    source: &'static str,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let get = |path, summary| Operation::get(path, summary).errors(&[503]);
+    let operation = get("/api/services", "Jaeger: the services of the last 24 hours");
+    routes.add(operation.json::<Envelope<&str>>(200, "Their names."), services);
+    let operation = get("/api/services/{service}/operations", "Jaeger: the operations of a service");
+    routes.add(operation.json::<Envelope<&str>>(200, "Their names."), operation_names);
+    let operation = get("/api/operations", "Jaeger: the operations of a service, with their span kinds");
+    let operation = operation.json::<Envelope<JaegerOperation<'_>>>(200, "The operations.");
+    add_question(routes, operation, "jaeger operations", operations);
+    let operation = get("/api/traces", "Jaeger: searches traces").json::<Envelope<JaegerTrace>>(200, "The traces.");
+    add_question(routes, operation.errors(&[404]), "jaeger traces", found);
+    let operation = get("/api/traces/{trace_id}", "Jaeger: one trace").json::<Envelope<JaegerTrace>>(200, "The trace.");
+    routes.add(operation.errors(&[400, 404]), trace);
+    let operation = get("/api/dependencies", "Jaeger: calls between services");
+    let operation = operation.json::<Envelope<JaegerDependency<'_>>>(200, "Pairs of services.");
+    add_question(routes, operation, "jaeger dependencies", calls);
+}
+
+fn envelope<T>(data: Vec<T>, cut_short: Option<CutShort>) -> Envelope<T> {
+    Envelope { end: envelope_end(data.len(), cut_short), data }
+}
+
+fn envelope_end(total: usize, cut_short: Option<CutShort>) -> EnvelopeEnd {
     let errors = cut_short.map(|reason| {
-        let message = format!("the answer is not whole ({}); ask again, or for a shorter time", reason.name());
-        json!([{ "code": StatusCode::SERVICE_UNAVAILABLE.as_u16(), "msg": message }])
+        let msg = format!("the answer is not whole ({}); ask again, or for a shorter time", reason.name());
+        [JaegerError { code: StatusCode::SERVICE_UNAVAILABLE.as_u16(), msg }]
     });
-    json!({ "total": total, "limit": 0, "offset": 0, "errors": errors })
+    EnvelopeEnd { errors, limit: 0, offset: 0, total }
 }
 
 /// Writes traces whole, as many as there is memory for: each is read when the one before it is text. `None` when none of them
@@ -82,8 +136,7 @@ fn write_traces(
         return Ok(None);
     }
     let begin = if total == 0 { "{\"data\":[" } else { "" };
-    let rest = frame(total, cut_short).to_string();
-    let end = format!("{begin}],{}", rest.strip_prefix('{').unwrap_or(&rest));
+    let end = format!("{begin}{}", end_after_list(&envelope_end(total, cut_short)));
     Ok(Some(text.into_answer(JSON, end)))
 }
 
@@ -93,17 +146,17 @@ fn lately(question: &Question<'_>) -> ServicesRequest {
 }
 
 /// `GET /api/services`
-pub(crate) async fn services(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
+async fn services(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, ()| {
         let answer = insights::services(&question.snapshot(), &lately(question), question.guard)?;
         let names: Vec<&str> = answer.groups.iter().map(|group| &*group.service).collect();
-        framed(question, json!(names), answer.cut_short)
+        question.json(&envelope(names, answer.cut_short))
     };
-    state.about(Signal::Spans).ask(&access, "jaeger services", (), work).await
+    state.ask(&access, "jaeger services", (), work).await
 }
 
 /// `GET /api/services/{service}/operations`
-pub(crate) async fn operation_names(
+async fn operation_names(
     State(state): State<ApiState>,
     access: Access,
     Path(service): Path<String>,
@@ -113,41 +166,34 @@ pub(crate) async fn operation_names(
         let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
         let mut names: Vec<&str> = operations.map(|operation| &*operation.name).collect();
         names.dedup();
-        framed(question, json!(names), answer.cut_short)
+        question.json(&envelope(names, answer.cut_short))
     };
-    state.about(Signal::Spans).ask(&access, "jaeger operation names", service, work).await
+    state.ask(&access, "jaeger operation names", service, work).await
 }
 
-/// What `GET /api/operations` takes.
-#[derive(Debug, Clone, Deserialize)]
-pub(crate) struct OperationsParams {
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+struct OperationsParams {
+    #[schemars(required)]
     service: Option<String>,
     #[serde(rename = "spanKind")]
     span_kind: Option<String>,
 }
 
-/// `GET /api/operations`
-pub(crate) async fn operations(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<OperationsParams>,
-) -> Result<Answer, ApiError> {
-    let work = |question: &Question<'_>, OperationsParams { service, span_kind }| {
-        let service = service.ok_or_else(|| ApiError::parameter("service", "service is the name of a service"))?;
-        let answer = insights::operations(&question.snapshot(), &service, &lately(question), question.guard)?;
-        let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
-        let wanted = operations.filter(|operation| {
-            span_kind.as_deref().is_none_or(|kind| kind.is_empty() || kind.eq_ignore_ascii_case(operation.kind.name()))
-        });
-        let shown = wanted.map(|operation| json!({ "name": operation.name, "spanKind": operation.kind.name() }));
-        framed(question, Json_::Array(shown.collect()), answer.cut_short)
-    };
-    state.about(Signal::Spans).ask(&access, "jaeger operations", given(params)?, work).await
+fn operations(question: &Question<'_>, params: OperationsParams) -> Result<Answer, ApiError> {
+    let OperationsParams { service, span_kind } = params;
+    let service = service.ok_or_else(|| ApiError::parameter("service", "service is the name of a service"))?;
+    let answer = insights::operations(&question.snapshot(), &service, &lately(question), question.guard)?;
+    let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
+    let wanted = operations.filter(|operation| {
+        span_kind.as_deref().is_none_or(|kind| kind.is_empty() || kind.eq_ignore_ascii_case(operation.kind.name()))
+    });
+    let shown = wanted.map(|operation| JaegerOperation { name: &operation.name, span_kind: operation.kind.name() });
+    question.json(&envelope(shown.collect(), answer.cut_short))
 }
 
 /// What `GET /api/traces` takes. Others that clients send are passed over, as Jaeger does.
-#[derive(Debug, Clone, Default, Deserialize)]
-pub(crate) struct TracesParams {
+#[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
+struct TracesParams {
     service: Option<String>,
     operation: Option<String>,
     /// A JSON object of names and values.
@@ -162,18 +208,9 @@ pub(crate) struct TracesParams {
     min_duration: Option<String>,
     #[serde(rename = "maxDuration")]
     max_duration: Option<String>,
-    /// Instead of a search: some traces by their ids. One is taken.
+    /// Returns this one trace instead of searching.
     #[serde(rename = "traceID")]
     trace_id: Option<String>,
-}
-
-/// `GET /api/traces`
-pub(crate) async fn traces(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<TracesParams>,
-) -> Result<Answer, ApiError> {
-    state.about(Signal::Spans).ask(&access, "jaeger traces", given(params)?, found).await
 }
 
 fn found(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiError> {
@@ -195,17 +232,17 @@ fn found(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiErr
     let ids: Vec<TraceId> = found.traces.iter().map(|trace| trace.trace_id).collect();
     match write_traces(question, &snapshot, &ids, found.cut_short)? {
         Some(written) => Ok(written),
-        None => framed(question, json!([]), None),
+        None => question.json(&envelope(Vec::<&str>::new(), None)),
     }
 }
 
 /// `GET /api/traces/{trace_id}`
-pub(crate) async fn trace(
+async fn trace(
     State(state): State<ApiState>,
     access: Access,
     Path(trace_id): Path<String>,
 ) -> Result<Answer, ApiError> {
-    state.about(Signal::Spans).ask(&access, "jaeger trace", trace_id, one).await
+    state.ask(&access, "jaeger trace", trace_id, one).await
 }
 
 fn one(question: &Question<'_>, id: String) -> Result<Answer, ApiError> {
@@ -215,22 +252,13 @@ fn one(question: &Question<'_>, id: String) -> Result<Answer, ApiError> {
 }
 
 /// What `GET /api/dependencies` takes.
-#[derive(Debug, Clone, Deserialize)]
-pub(crate) struct DependenciesParams {
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+struct DependenciesParams {
     /// Milliseconds since 1970.
     #[serde(rename = "endTs")]
     end: Option<String>,
     /// Milliseconds before that.
     lookback: Option<String>,
-}
-
-/// `GET /api/dependencies`
-pub(crate) async fn dependencies(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<DependenciesParams>,
-) -> Result<Answer, ApiError> {
-    state.about(Signal::Spans).ask(&access, "jaeger dependencies", given(params)?, calls).await
 }
 
 fn calls(question: &Question<'_>, params: DependenciesParams) -> Result<Answer, ApiError> {
@@ -247,9 +275,13 @@ fn calls(question: &Question<'_>, params: DependenciesParams) -> Result<Answer, 
     let services: HashSet<&str> = services.map(|node| &*node.name).collect();
     // Jaeger knows services only.
     let edges = graph.edges.iter().filter(|edge| services.contains(&*edge.from) && services.contains(&*edge.to));
-    let shown = edges
-        .map(|edge| json!({ "parent": edge.from, "child": edge.to, "callCount": edge.figures.requests, "source": "" }));
-    framed(question, Json_::Array(shown.collect()), graph.cut_short)
+    let shown = edges.map(|edge| JaegerDependency {
+        call_count: edge.figures.requests,
+        child: &edge.to,
+        parent: &edge.from,
+        source: "",
+    });
+    question.json(&envelope(shown.collect(), graph.cut_short))
 }
 
 fn micros(name: &'static str, text: Option<&str>) -> Result<Option<Timestamp>, ApiError> {
@@ -273,20 +305,22 @@ fn filter_of(params: &TracesParams) -> Result<Filter, ApiError> {
     ] {
         let Some(text) = given(text) else { continue };
         let amount = Amount::parse(&text).filter(|amount| amount.kind == AmountKind::Duration);
-        let amount = amount.ok_or_else(|| ApiError::parameter(name, format!("{name} reads 100ms or 1.5s")))?;
+        let amount =
+            amount.ok_or_else(|| ApiError::parameter(name, format!("{name} is a duration such as 100ms or 1.5s")))?;
         let field = Field::Record(RecordField::Duration);
         parts.push(Filter::Compare { field, comparison, literal: Literal::Amount(amount) });
     }
     if let Some(text) = given(&params.tags) {
         let wrong = |_| ApiError::parameter("tags", "tags is a JSON object of names and values");
-        let tags: Map<String, Json_> = serde_json::from_str(&text).map_err(wrong)?;
+        let tags: Map<String, Value> = serde_json::from_str(&text).map_err(wrong)?;
         for (name, value) in &tags {
             let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
             parts.push(tag(name, &value));
         }
     }
     if let Some(text) = given(&params.tag) {
-        let (name, value) = text.split_once(':').ok_or_else(|| ApiError::parameter("tag", "tag reads name:value"))?;
+        let (name, value) =
+            text.split_once(':').ok_or_else(|| ApiError::parameter("tag", "tag has the form name:value"))?;
         parts.push(tag(name, value));
     }
     Ok(Filter::And(parts))

@@ -2,37 +2,88 @@
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
+use crate::json::{CutShortReason, Text, Time};
 use crate::limits::{LINKED_TRACES_MAX, TRACE_LOGS_MAX, TRACE_SPANS_MAX};
-use crate::logs_search::parse_filter;
-use crate::params::snapshot_of;
+use crate::params::{parse_filter, snapshot_of};
 use crate::question::Question;
-use crate::routes::{Access, ApiState};
+use crate::routes::{Access, ApiState, Routes};
 use crate::traces::parse_trace_id;
 use axum::extract::{Path, State};
 use basics::{ErrorClass, Timestamp};
 use insights::{Step, journey};
-use model::{AddedAttribute, Record, Signal, TimeRange, TraceId, Value};
+use model::{AddedAttribute, Record, TimeRange, TraceId, Value};
 use query::{QueryError, QueryGuard, TracesOrder, TracesRequest};
-use serde_json::{Value as Json_, json};
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::openapi::Operation;
 use signals::Snapshot;
 use std::collections::BTreeSet;
 
-/// What a trace has to do with the one that was asked for.
-#[derive(Clone, Copy)]
+#[derive(Serialize, JsonSchema)]
+struct Journey {
+    traces: Vec<JourneyTrace>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct JourneyTrace {
+    cut_short: CutShortReason,
+    duration_nano: i64,
+    relation: Relation,
+    steps: Vec<JourneyStep>,
+    /// When its first step started.
+    time: Time,
+    trace_id: Text<TraceId>,
+}
+
+/// How a trace relates to the requested one.
+#[derive(Clone, Copy, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
 enum Relation {
+    /// It is the requested trace.
     Asked,
-    /// Its spans are linked to: a message was published there, say.
+    /// The requested trace links to it: for example, it published the message.
     Before,
-    /// It has links to here.
+    /// It links to the requested trace.
     After,
 }
 
-pub(crate) async fn show(
-    State(state): State<ApiState>,
-    access: Access,
-    Path(trace_id): Path<String>,
-) -> Result<Answer, ApiError> {
-    state.about(Signal::Spans).ask(&access, "journey", trace_id, follow).await
+#[derive(Serialize, JsonSchema)]
+struct JourneyStep {
+    /// From the start of the trace to the start of this step.
+    after_nano: i64,
+    /// The number of steps above it.
+    depth: u32,
+    /// From its first start to its last end.
+    duration_nano: i64,
+    /// Calls that failed.
+    errors: u32,
+    #[schemars(extend("enum" = ["service", "consumer", "cache", "database", "queue", "waiting", "external"]))]
+    kind: &'static str,
+    /// Log records of the service in the trace.
+    logs: u32,
+    /// The service, or what was called: `valkey/0`, `outrigger/orders`.
+    name: Box<str>,
+    /// The part of its duration in which it waited for no other step.
+    own_nano: i64,
+    /// `own_nano` as a share of the trace's duration.
+    share: f64,
+    /// How often it was called.
+    times: u32,
+    /// Log records of level warn or above.
+    warnings: u32,
+    /// Its first operation.
+    work: Box<str>,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/traces/{trace_id}/journey", "The path of a request, step by step")
+        .json::<Journey>(200, "The traces that it links to, the trace itself, and the traces that link to it.")
+        .errors(&[400, 404, 503]);
+    routes.add(operation, show);
+}
+
+async fn show(State(state): State<ApiState>, access: Access, Path(trace_id): Path<String>) -> Result<Answer, ApiError> {
+    state.ask(&access, "journey", trace_id, follow).await
 }
 
 fn follow(question: &Question<'_>, trace_id: String) -> Result<Answer, ApiError> {
@@ -42,7 +93,7 @@ fn follow(question: &Question<'_>, trace_id: String) -> Result<Answer, ApiError>
     let (spans, logs) = (question.snapshot(), snapshot_of(&state.logs.store, question.tenant));
     let asked = query::trace(&spans, trace_id, TRACE_SPANS_MAX, guard)?;
     if asked.records.is_empty() {
-        let message = format!("there are no spans of a trace {trace_id}");
+        let message = format!("there are no spans of trace {trace_id}");
         return Err(ApiError::new(ErrorClass::NotFound, message));
     }
     let before = linked_to(&asked.records, trace_id);
@@ -64,7 +115,7 @@ fn follow(question: &Question<'_>, trace_id: String) -> Result<Answer, ApiError>
     for id in after {
         shown.extend(one(&spans, &logs, id, Relation::After, guard)?);
     }
-    question.json(&json!({ "traces": shown }))
+    question.json(&Journey { traces: shown })
 }
 
 /// How long after a trace others are looked for that link to it.
@@ -91,32 +142,38 @@ fn one(
     id: TraceId,
     relation: Relation,
     guard: &QueryGuard,
-) -> Result<Option<Json_>, QueryError> {
+) -> Result<Option<JourneyTrace>, QueryError> {
     let spans = query::trace(spans, id, TRACE_SPANS_MAX, guard)?;
     let logs = query::trace(logs, id, TRACE_LOGS_MAX, guard)?;
     let steps = journey(&spans.records, &logs.records);
     let Some(start) = steps.iter().map(|step| step.start).min() else { return Ok(None) };
     let end = steps.iter().map(|step| step.start.0.saturating_add(step.duration_nanos)).max().unwrap_or(start.0);
     let whole = end.saturating_sub(start.0);
-    let relation = match relation {
-        Relation::Asked => "asked",
-        Relation::Before => "before",
-        Relation::After => "after",
-    };
-    let cut_short = spans.cut_short.into_iter().chain(logs.cut_short).min().map(query::CutShort::name);
-    Ok(Some(json!({
-        "trace_id": id.to_string(), "relation": relation, "time": start.to_string(), "duration_nano": whole,
-        "steps": steps.iter().map(|step| shown(step, start, whole)).collect::<Vec<_>>(), "cut_short": cut_short,
-    })))
+    Ok(Some(JourneyTrace {
+        cut_short: CutShortReason::of(spans.cut_short.into_iter().chain(logs.cut_short).min()),
+        duration_nano: whole,
+        relation,
+        steps: steps.into_iter().map(|step| shown(step, start, whole)).collect(),
+        time: Time::of(start),
+        trace_id: Text(id),
+    }))
 }
 
-fn shown(step: &Step, start: Timestamp, whole: i64) -> Json_ {
+fn shown(step: Step, start: Timestamp, whole: i64) -> JourneyStep {
     // Durations of traces are far below 2^53 nanoseconds, which is 104 days.
-    #[allow(clippy::cast_precision_loss)]
     let share = if whole > 0 { step.own_nanos as f64 / whole as f64 } else { 0.0 };
-    json!({
-        "kind": step.kind.name(), "name": step.name, "work": step.work, "depth": step.depth,
-        "after_nano": step.start.0.saturating_sub(start.0), "duration_nano": step.duration_nanos, "own_nano": step.own_nanos,
-        "share": share, "times": step.times, "errors": step.errors, "logs": step.logs, "warnings": step.warnings,
-    })
+    JourneyStep {
+        after_nano: step.start.0.saturating_sub(start.0),
+        depth: step.depth,
+        duration_nano: step.duration_nanos,
+        errors: step.errors,
+        kind: step.kind.name(),
+        logs: step.logs,
+        name: step.name,
+        own_nano: step.own_nanos,
+        share,
+        times: step.times,
+        warnings: step.warnings,
+        work: step.work,
+    }
 }

@@ -1,6 +1,6 @@
 //! HTTP out: the native search API, the ledger, the status page's data.
 //!
-//! This room translates: parameters into questions, answers into JSON. What a question means is said in
+//! This crate translates parameters into questions, and answers into JSON. What a question means is said in
 //! `search-lang` and `model`, how it is answered in `query`. It never reaches the write-ahead log.
 //!
 //! Always true:
@@ -10,7 +10,7 @@
 //! - an answer that is not whole says so in `cut_short`;
 //! - a mistake is answered with its place in the text and, where one is near, a suggestion.
 //!
-//! Start at [`Api`].
+//! Start at [`Api`]; [`operations`] lists what it answers.
 
 mod alert_sender;
 mod answer_text;
@@ -24,8 +24,8 @@ mod fleet;
 mod ingest_page;
 mod jaeger;
 mod journey;
+mod json;
 mod limits;
-mod line;
 mod logs_context;
 mod logs_delete;
 mod logs_export;
@@ -37,10 +37,9 @@ mod logs_query;
 mod logs_search;
 mod logs_tail;
 mod named_fields;
+mod names;
 mod nothing;
-mod openapi;
 mod params;
-mod places;
 mod prometheus;
 mod query_pool;
 mod question;
@@ -49,8 +48,10 @@ mod render;
 mod routes;
 mod rule_book;
 mod saved_views;
+mod scheduler;
 mod services;
 mod shares;
+mod slots;
 mod time_param;
 mod traces;
 mod turns;
@@ -60,6 +61,6 @@ mod work;
 pub use alert_sender::{AlertCounts, AlertNews, AlertReceivers, AlertSender};
 pub use bridges::{Bridges, BridgesOfKind, RemoteBridge};
 pub use limits::ApiSettings;
-pub use routes::{Api, ApiState, SignalRooms};
+pub use routes::{Api, ApiState, SignalRooms, document, operations};
 pub use rule_book::RuleBook;
 pub use view_store::ViewStore;

@@ -31,7 +31,7 @@ pub(crate) const SEARCH_QUARTERS: u64 = 3;
 /// What texts that wait for slow readers may hold of it, in quarters; the rest is there for the next searches.
 pub(crate) const TEXT_QUARTERS: u64 = 2;
 const _: () = assert!(SEARCH_QUARTERS < 4 && TEXT_QUARTERS < 4);
-/// What a question is charged for while it waits, beside its own text: its connection, its parameters, its place in the line. How many
+/// What a question is charged for while it waits, beside its own text: its connection, its parameters, its entry in the queue. How many
 /// may wait is limited by this alone; one more is refused with a hint.
 pub(crate) const WAITING_BYTES: u64 = 4 * 1024;
 /// The text of a waiting question is held as it came, as parameters, and twice as the key that finds equal questions.
@@ -42,7 +42,7 @@ pub(crate) const TRIES_MAX: u32 = 5;
 pub(crate) const QUESTIONS_BEGUN_MAX: usize = 256;
 // Backups and changes of views take threads too.
 const _: () = assert!(QUESTIONS_BEGUN_MAX * 2 <= service::limits::BACKGROUND_THREADS_MAX);
-/// An equal question is answered together with one that has waited for so long at most: its patience is nearly whole then.
+/// An equal question is answered together with one that has waited at most this long, so most of its timeout is left.
 pub(crate) const JOIN_WITHIN: Duration = Duration::from_secs(1);
 
 /// Most steps of a range of metrics, as Prometheus has it: no screen has more columns.
@@ -106,7 +106,7 @@ const _: () = assert!(TAIL_CLIENTS_PER_TENANT_MAX < TAIL_CLIENTS_MAX);
 pub(crate) const TAIL_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest time for one look. What could not be looked through by then is left out, and the client is told.
 pub(crate) const TAIL_ROUND_MAX: Duration = Duration::from_secs(5);
-/// After so much silence a comment is sent, by which proxies and clients know that the stream lives.
+/// After this much silence a comment is sent, to keep proxies and clients connected.
 pub(crate) const TAIL_QUIET_MAX: Duration = Duration::from_secs(10);
 /// Most records that one look gives.
 pub(crate) const TAIL_RECORDS: usize = 500;
@@ -120,7 +120,7 @@ pub(crate) const EXPORTS_MAX: usize = 64;
 /// Those of one tenant, so that no tenant takes all places.
 pub(crate) const EXPORTS_PER_TENANT_MAX: usize = 16;
 const _: () = assert!(EXPORTS_PER_TENANT_MAX < EXPORTS_MAX);
-/// An export is made in steps. The first has so much text, so that it begins at once, and each next one twice as much as the one before.
+/// An export is made in steps. The first has this much text, so that it starts at once, and each next one twice as much as the one before.
 pub(crate) const EXPORT_FIRST_STEP_BYTES: usize = CHUNK_BYTES;
 /// Longest text of a step, unless memory is short: each reads its row groups anew, and a slow reader lets one wait.
 pub(crate) const EXPORT_STEP_BYTES_MAX: usize = 2 * 1024 * 1024;
@@ -135,7 +135,7 @@ pub(crate) const VIEW_CHANGES_MAX: usize = 64;
 pub(crate) const VIEW_NAME_CHARS_MAX: usize = 100;
 /// Longest address of a saved view. Browsers and proxies take addresses of 8 KiB.
 pub(crate) const VIEW_PATH_BYTES_MAX: usize = 8 * 1024;
-/// Views of one tenant; one more is refused. More would be a list that nobody reads.
+/// Views of one tenant; one more is refused. A longer list would be unusable.
 pub(crate) const VIEWS_PER_TENANT_MAX: usize = 200;
 /// The file of all saved views, which is held in memory and written whole with every change.
 pub(crate) const VIEWS_BYTES_MAX: usize = 16 * 1024 * 1024;

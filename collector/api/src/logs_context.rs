@@ -1,46 +1,73 @@
 //! `GET /api/v1/logs/context`: the records around one.
 
 use crate::answer_text::Answer;
-use crate::cursor;
 use crate::error::ApiError;
+use crate::json::CutShortReason;
 use crate::limits::{CONTEXT_DEFAULT, CONTEXT_MAX};
-use crate::params::{Params, flag, given, number};
-use crate::question::Question;
-use crate::render;
-use crate::routes::{Access, ApiState};
-use crate::work;
-use axum::extract::State;
-use basics::{ErrorClass, Timestamp};
-use model::RecordPosition;
+use crate::params::{flag, number};
+use crate::question::{QUESTION_ERRORS, Question, add_question};
+use crate::render::{self, AnyRecord};
+use crate::routes::{Routes, log_examples, signal_path};
+use crate::work::Explanation;
+use basics::ErrorClass;
+use model::{RecordPosition, Signal};
 use query::ContextRequest;
-use serde::Deserialize;
-use serde_json::{Value as Json_, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
 
-/// What a caller may say.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ContextParams {
-    /// `<time_unix_nano>_<sequence>` of the record.
-    position: Option<String>,
-    time_unix_nano: Option<String>,
-    sequence: Option<String>,
+struct ContextParams {
+    /// The `id` of the record.
+    id: Option<String>,
+    /// Most records before it.
+    #[schemars(with = "Option<usize>", range(max = CONTEXT_MAX), extend("default" = CONTEXT_DEFAULT))]
     before: Option<String>,
+    /// Most records after it.
+    #[schemars(with = "Option<usize>", range(max = CONTEXT_MAX), extend("default" = CONTEXT_DEFAULT))]
     after: Option<String>,
+    /// `stream`: only records with the same resource and scope.
+    #[schemars(extend("enum" = ["stream", "all"], "default" = "stream"))]
     of: Option<String>,
+    /// Adds `explain` to the answer: what was skipped and why, and what was read.
+    #[schemars(with = "Option<bool>")]
     explain: Option<String>,
 }
 
-pub(crate) async fn by_get(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<ContextParams>,
-) -> Result<Answer, ApiError> {
-    state.ask(&access, "context", given(params)?, around).await
+/// A record and its neighbours. When cut short for `memory` or `deadline`, it has the nearest ones.
+#[derive(Serialize, JsonSchema)]
+struct Context<'a> {
+    /// The records after it, newest first.
+    after: Vec<AnyRecord<'a>>,
+    /// The records before it, newest first.
+    before: Vec<AnyRecord<'a>>,
+    cut_short: CutShortReason,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explain: Option<Explanation>,
+    record: Option<AnyRecord<'a>>,
+    took_ms: f64,
+}
+
+const EXAMPLE: Example = Example::new(
+    "disk",
+    "/api/v1/logs/context?id={id of disk}&before=1&after=1&of=all",
+    include_str!("examples/context.json"),
+);
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let operation = Operation::get(&signal_path(signal, "context"), "The records around one record")
+        .json::<Context<'_>>(200, "The record and its neighbours, regardless of the range of any search.")
+        .examples(log_examples(signal, &[EXAMPLE]))
+        .errors(QUESTION_ERRORS)
+        .errors(&[404]);
+    add_question(routes, operation, "context", around);
 }
 
 fn around(question: &Question<'_>, params: ContextParams) -> Result<Answer, ApiError> {
+    let no_id = || ApiError::parameter("id", "give the `id` of a record from a search");
     let request = ContextRequest {
-        position: position(&params)?,
+        position: params.id.as_deref().and_then(RecordPosition::parse).ok_or_else(no_id)?,
         before: number("before", params.before.as_deref(), 0..=CONTEXT_MAX, CONTEXT_DEFAULT)?,
         after: number("after", params.after.as_deref(), 0..=CONTEXT_MAX, CONTEXT_DEFAULT)?,
         is_of_stream: match params.of.as_deref() {
@@ -52,36 +79,14 @@ fn around(question: &Question<'_>, params: ContextParams) -> Result<Answer, ApiE
     let is_explained = flag("explain", params.explain.as_deref())?;
     let answer = query::context(&question.snapshot(), &request, question.guard)?;
     if answer.record.is_none() && answer.cut_short.is_none() {
-        let message =
-            "there is no record at this position; a position is the time_unix_nano and the sequence of a record";
-        return Err(ApiError::new(ErrorClass::NotFound, message));
+        return Err(ApiError::new(ErrorClass::NotFound, "there is no record with this id; it may have expired or been deleted"));
     }
-    let records = |records: &[model::Record]| records.iter().map(render::record).collect::<Vec<Json_>>();
-    let mut shown = json!({
-        "after": records(&answer.after),
-        "record": answer.record.as_ref().map(render::record),
-        "before": records(&answer.before),
-        "took_ms": question.took_ms(),
-        "cut_short": answer.cut_short.map(query::CutShort::name),
-    });
-    if is_explained {
-        shown["explain"] = work::render(&answer.work);
-    }
-    question.json(&shown)
-}
-
-fn position(params: &ContextParams) -> Result<RecordPosition, ApiError> {
-    let wrong = |name| ApiError::parameter(name, format!("{name} is the one that the record was shown with"));
-    match (&params.position, &params.time_unix_nano, &params.sequence) {
-        (Some(position), None, None) => cursor::parse(position)
-            .ok_or_else(|| ApiError::parameter("position", "a position is <time_unix_nano>_<sequence> of a record")),
-        (None, Some(time), Some(sequence)) => Ok(RecordPosition {
-            time: Timestamp(time.parse().map_err(|_| wrong("time_unix_nano"))?),
-            sequence: sequence.parse().map_err(|_| wrong("sequence"))?,
-        }),
-        _ => {
-            let message = "name the record by position, or by time_unix_nano and sequence";
-            Err(ApiError::parameter("position", message))
-        }
-    }
+    question.json(&Context {
+        after: answer.after.iter().map(render::record).collect(),
+        before: answer.before.iter().map(render::record).collect(),
+        cut_short: CutShortReason::of(answer.cut_short),
+        explain: is_explained.then(|| Explanation::of(&answer.work)),
+        record: answer.record.as_ref().map(render::record),
+        took_ms: question.took_ms(),
+    })
 }

@@ -4,10 +4,11 @@
 //! stands in the log of the process.
 
 use crate::error::ApiError;
+use crate::json::{CutShortReason, Time, milliseconds};
 use crate::limits::BODY_BYTES_MAX;
-use crate::logs_search::{parse_filter, parse_range, text_or_number};
-use crate::render;
-use crate::routes::{Access, ApiState};
+use crate::params::{TextOrNumber, parse_filter, parse_range, text_or_number};
+use crate::question::QUESTION_ERRORS;
+use crate::routes::{Access, ApiState, Routes, signal_path};
 use axum::Form;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, FromRequest, Request, State};
@@ -16,37 +17,59 @@ use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, TenantId, Timestamp, error_chain};
 use model::{Present, Signal, TimeRange};
 use query::{CutShort, MatchingAnswer, MatchingRequest, QueryGuard};
-use serde::Deserialize;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use service::Scope;
+use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
 use signals::{RecordStore, StoreError};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// What a caller may say, as a form or as a JSON object.
-#[derive(Debug, Default, PartialEq, Eq, Deserialize)]
+/// What to delete. Without `since`, `start` and `end`, records of all times match.
+#[derive(Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct DeleteParams {
-    /// Which records; `*` for all of them.
+#[schemars(extend("required" = ["q"]))]
+struct DeleteParams {
+    /// Which records; `*` for all. Pipes are not allowed.
     #[serde(default)]
     q: String,
-    /// How far back from now, `15m`; excludes `start` and `end`.
+    /// How far back from now, such as `15m`. Excludes `start` and `end`.
     since: Option<String>,
-    /// First moment inside; without one there is none too early.
+    /// The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
     #[serde(default, deserialize_with = "text_or_number")]
+    #[schemars(with = "Option<TextOrNumber>")]
     start: Option<String>,
-    /// First moment behind; without one there is none too late.
+    /// The end of the range, exclusive.
     #[serde(default, deserialize_with = "text_or_number")]
+    #[schemars(with = "Option<TextOrNumber>")]
     end: Option<String>,
-    /// Whose days and times without a zone are meant.
+    /// The time zone of days and times that name none.
     tz: Option<String>,
-    /// Only count.
+    /// Only counts the matches.
     #[serde(default)]
     dry_run: bool,
-    /// Delete what was found when not everything could be: the caller asks again.
+    /// Deletes what was found even if that is not everything: more than 1,048,576 records match, or the search was cut short.
+    /// Repeat the request while the answer has `has_more` or `cut_short`.
     #[serde(default)]
     partial: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct DeleteAnswer {
+    cut_short: CutShortReason,
+    /// Records deleted by this request.
+    deleted: u64,
+    dry_run: bool,
+    /// More records match than one request can delete.
+    has_more: bool,
+    /// Matching records that were found.
+    matched: u64,
+    /// The time of the newest match.
+    newest: Option<Time>,
+    /// The time of the oldest match.
+    oldest: Option<Time>,
+    took_ms: f64,
 }
 
 /// Who deletes what.
@@ -61,7 +84,21 @@ struct Deletion {
     now: Timestamp,
 }
 
-pub(crate) async fn by_post(
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let operation = Operation::post(&signal_path(signal, "delete"), "Deletes the matching records")
+        .description(
+            "Once the answer is sent, the records appear in no result, even after a crash. They leave the disk within minutes. \
+             Either all stored matches are deleted or none is, unless `partial` is set.",
+        )
+        .needs(Scope::Admin)
+        .body::<DeleteParams>()
+        .body_as::<DeleteParams>("application/x-www-form-urlencoded")
+        .json::<DeleteAnswer>(200, "What was deleted, or would be.")
+        .errors(QUESTION_ERRORS);
+    routes.add(operation, by_post);
+}
+
+async fn by_post(
     State(state): State<ApiState>,
     access: Access,
     headers: HeaderMap,
@@ -159,8 +196,8 @@ fn delete(
         }
         if answer.has_more {
             let message = format!(
-                "nothing was deleted: more than {} records match, and that is the most of one delete; delete in steps of \
-                 shorter times (start, end), or say partial=true and ask again while the answer says has_more",
+                "nothing was deleted: more than {} records match, which is the limit of one delete; delete shorter \
+                 ranges (start, end), or set partial=true and repeat while the answer has has_more",
                 signals::DELETE_RECORDS_MAX
             );
             return Err(ApiError::new(ErrorClass::TooLarge, message));
@@ -179,12 +216,12 @@ fn delete(
 
 fn nothing_deleted(reason: CutShort) -> ApiError {
     let why = match reason {
-        CutShort::Replaying => "the log is still being read back after a restart; try again when it is",
-        CutShort::Damaged => "a part is damaged, and what matches in it cannot be told; it is put aside now, try again",
-        CutShort::Memory => "the memory of searches is in use; try again, or delete in steps of shorter times",
-        CutShort::Deadline => "the time of a query was up; delete in steps of shorter times",
+        CutShort::Replaying => "the write-ahead log is still being read back after a restart; try again afterwards",
+        CutShort::Damaged => "a damaged part could not be searched; it is quarantined now, so try again",
+        CutShort::Memory => "the memory of searches is in use; try again, or delete shorter ranges",
+        CutShort::Deadline => "the search timed out; delete shorter ranges",
     };
-    let message = format!("nothing was deleted: {why} (or say partial=true to delete what is found)");
+    let message = format!("nothing was deleted: {why} (or set partial=true to delete what is found)");
     ApiError::new(ErrorClass::Overloaded, message)
 }
 
@@ -231,23 +268,17 @@ impl Deletion {
     }
 }
 
-fn render(answer: &MatchingAnswer, dry_run: bool, took: Duration) -> serde_json::Value {
-    json!({
-        "dry_run": dry_run,
-        "matched": answer.matched,
-        "deleted": if dry_run { 0 } else { answer.matched },
-        "oldest": answer.times.map(|times| times.0.to_string()),
-        "newest": answer.times.map(|times| times.1.to_string()),
-        "has_more": answer.has_more,
-        "cut_short": answer.cut_short.map(CutShort::name),
-        "took_ms": render::milliseconds(took),
-    })
-}
-
-/// An answer about no records.
-#[cfg(test)]
-pub(crate) fn render_nothing() -> serde_json::Value {
-    render(&MatchingAnswer::default(), true, Duration::ZERO)
+fn render(answer: &MatchingAnswer, dry_run: bool, took: Duration) -> DeleteAnswer {
+    DeleteAnswer {
+        cut_short: CutShortReason::of(answer.cut_short),
+        deleted: if dry_run { 0 } else { answer.matched },
+        dry_run,
+        has_more: answer.has_more,
+        matched: answer.matched,
+        newest: answer.times.map(|(_, newest)| Time::of(newest)),
+        oldest: answer.times.map(|(oldest, _)| Time::of(oldest)),
+        took_ms: milliseconds(took),
+    }
 }
 
 #[cfg(test)]

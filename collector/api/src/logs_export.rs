@@ -16,15 +16,15 @@ use crate::answer_text::AnswerText;
 use crate::csv::{self, Csv};
 use crate::cursor;
 use crate::error::ApiError;
+use crate::json::{self, NDJSON};
 use crate::limits::{EXPORT_FIRST_STEP_BYTES, EXPORT_PATIENCE, EXPORT_PAUSE, EXPORTS_MAX, EXPORTS_PER_TENANT_MAX};
-use crate::line::LONG;
-use crate::logs_search::{parse_filter, parse_range};
-use crate::params::{Params, flag, given, snapshot_of};
-use crate::places::{Place, Places};
+use crate::params::{Params, RangeParams, flag, given, parse_filter, snapshot_of};
 use crate::query_pool::Asker;
-use crate::question::hold_regexes;
+use crate::question::{QUESTION_ERRORS, hold_regexes};
 use crate::render;
-use crate::routes::{Access, ApiState};
+use crate::routes::{Access, ApiState, Routes, log_examples, signal_path};
+use crate::scheduler::LONG;
+use crate::slots::{Slot, Slots};
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::header;
@@ -34,8 +34,9 @@ use bytes::Bytes;
 use http_body::Frame;
 use model::{Field, Present, RecordPosition, Signal};
 use query::{CutShort, ExportEnd, ExportRequest, ExportRow, QueryGuard};
-use serde::Deserialize;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
 use service::{Scope, Shutdown};
 use std::collections::VecDeque;
 use std::io::Write;
@@ -47,20 +48,20 @@ use std::time::Duration;
 
 /// The exports that are being read.
 pub(crate) struct Exports {
-    places: Arc<Places>,
+    slots: Arc<Slots>,
     stop: Shutdown,
 }
 
 impl Exports {
     pub(crate) fn new(stop: Shutdown) -> Exports {
-        Exports { places: Arc::new(Places::new(EXPORTS_MAX, EXPORTS_PER_TENANT_MAX)), stop }
+        Exports { slots: Arc::new(Slots::new(EXPORTS_MAX, EXPORTS_PER_TENANT_MAX)), stop }
     }
 
-    fn admit(&self, tenant: &TenantName) -> Result<Place, ApiError> {
+    fn admit(&self, tenant: &TenantName) -> Result<Slot, ApiError> {
         if self.stop.is_requested() {
             return Err(ApiError::new(ErrorClass::Unavailable, "the collector is stopping; try again soon"));
         }
-        self.places.take(tenant).ok_or_else(|| {
+        self.slots.take(tenant).ok_or_else(|| {
             let message = format!(
                 "{EXPORTS_MAX} exports run at most, {EXPORTS_PER_TENANT_MAX} of one tenant; try again when one has ended"
             );
@@ -69,26 +70,38 @@ impl Exports {
     }
 }
 
-/// What a caller may say.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ExportParams {
+struct ExportParams {
+    /// The query, in the search language. Empty matches every record.
     #[serde(default)]
     q: String,
-    since: Option<String>,
-    start: Option<String>,
-    end: Option<String>,
-    /// Whose days and times without a zone are meant.
-    tz: Option<String>,
-    /// Most records; without it all.
+    #[serde(flatten)]
+    time: RangeParams,
+    /// Most records; all when absent.
+    #[schemars(with = "Option<u64>", range(min = 1))]
     limit: Option<String>,
-    /// `next` of an export that was cut short.
+    /// `next` of an export or a search, to continue after it.
     cursor: Option<String>,
+    #[schemars(extend("enum" = ["ndjson", "csv"], "default" = "ndjson"))]
     format: Option<String>,
-    /// Columns of CSV, in this order.
+    /// For CSV: comma-separated fields, as the pipe `fields` takes them. The default for logs is time, sequence, level,
+    /// service, body, trace_id, span_id, attributes and resource.
     columns: Option<String>,
-    /// Texts that a spreadsheet would take for formulas stand in CSV as they are.
+    /// For CSV: does not put `'` before texts that a spreadsheet would run as formulas. These start with a tab or a line
+    /// break, or start with `=`, `+`, `-` or `@` and are not numbers.
+    #[schemars(with = "Option<bool>")]
     raw: Option<String>,
+}
+
+/// The last line of an NDJSON export.
+#[derive(Serialize)]
+struct ExportSummary {
+    cut_short: Option<&'static str>,
+    next: Option<String>,
+    records: u64,
+    scanned: u64,
+    took_ms: f64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,7 +110,41 @@ enum Format {
     Csv(Csv),
 }
 
-pub(crate) async fn by_get(
+const NDJSON_EXAMPLE: Example =
+    Example::new("errors", "/api/v1/logs/export?q=level%3E%3Derror&since=2h", include_str!("examples/export.ndjson"));
+const CSV_EXAMPLE: Example = Example::new(
+    "columns",
+    "/api/v1/logs/export?since=2h&format=csv&columns=level,user,body",
+    "level,user,body\r\n\
+     warn,anna,\"payment timeout, took 1200ms\"\r\n\
+     error,bob,disk full on node-3\r\n\
+     info,bob,order shipped\r\n\
+     warn,anna,\"payment timeout, took 900ms\"\r\n",
+);
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let description = format!(
+        "The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, for \
+         `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export that breaks off \
+         without saying so has failed. At most {EXPORTS_MAX} run at once, {EXPORTS_PER_TENANT_MAX} per tenant."
+    );
+    let operation =
+        Operation::get(&signal_path(signal, "export"), "All matching records, newest first, as NDJSON or CSV")
+            .description(&description)
+            .query::<ExportParams>()
+            .text(200, NDJSON, "NDJSON has one record per line, as in a search, then a line with the key `summary`.")
+            .examples(log_examples(signal, &[NDJSON_EXAMPLE]))
+            .text(
+                200,
+                "text/csv",
+                "CSV follows RFC 4180, with a header. If it is incomplete, its last line starts with `# cut short`.",
+            )
+            .examples(log_examples(signal, &[CSV_EXAMPLE]))
+            .errors(QUESTION_ERRORS);
+    routes.add(operation, by_get);
+}
+
+async fn by_get(
     State(state): State<ApiState>,
     access: Access,
     params: Params<ExportParams>,
@@ -110,15 +157,15 @@ pub(crate) async fn by_get(
         Some("csv") => Format::Csv(if is_raw { Csv::Raw } else { Csv::ForSpreadsheets }),
         Some(_) => return Err(ApiError::parameter("format", "allowed formats: ndjson, csv")),
     };
-    let place = state.exports.admit(access.tenant())?;
+    let slot = state.exports.admit(access.tenant())?;
     let asking = state.clone();
     let read = move |_: &QueryGuard| {
-        let present = asking.present(params.tz.as_deref())?;
+        let present = asking.present(params.time.tz.as_deref())?;
         request_of(&params, present, format).map(|read| (read, search_lang::regex_bytes(&params.q, present)))
     };
     let ((request, limit), regex_bytes) = state.pool.run(state.pool.asker(access.tenant()), read).await?;
     let (content_type, name) = match format {
-        Format::Ndjson => ("application/x-ndjson", "attachment; filename=\"logs.ndjson\""),
+        Format::Ndjson => (NDJSON, "attachment; filename=\"logs.ndjson\""),
         Format::Csv(_) => ("text/csv; charset=utf-8; header=present", "attachment; filename=\"logs.csv\""),
     };
     let headers = [(header::CONTENT_TYPE, content_type), (header::CONTENT_DISPOSITION, name)];
@@ -126,7 +173,7 @@ pub(crate) async fn by_get(
     let export = Export {
         state,
         access,
-        _place: place,
+        _slot: slot,
         request,
         regex_bytes,
         limit,
@@ -146,27 +193,24 @@ pub(crate) async fn by_get(
 fn request_of(params: &ExportParams, present: Present, format: Format) -> Result<(ExportRequest, u64), ApiError> {
     let request = ExportRequest {
         filter: parse_filter(&params.q, present)?,
-        range: parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?,
-        before: params.cursor.as_deref().map(parse_cursor).transpose()?,
+        range: params.time.range(present)?,
+        before: cursor::parameter(params.cursor.as_deref())?,
         columns: params.columns.as_deref().map(|text| parse_columns(text, present.signal, format)).transpose()?,
     };
     Ok((request, parse_limit(params.limit.as_deref())?))
 }
 
-fn parse_cursor(text: &str) -> Result<RecordPosition, ApiError> {
-    cursor::parse(text)
-        .ok_or_else(|| ApiError::parameter("cursor", "a cursor is the text that an earlier answer gave as next"))
-}
-
 fn parse_limit(text: Option<&str>) -> Result<u64, ApiError> {
     let Some(text) = text else { return Ok(u64::MAX) };
     let limit = text.parse().ok().filter(|limit| *limit > 0);
-    limit.ok_or_else(|| ApiError::parameter("limit", "limit is a whole number from 1 on; without it all is exported"))
+    limit.ok_or_else(|| {
+        ApiError::parameter("limit", "limit is a whole number of at least 1; without it everything is exported")
+    })
 }
 
 fn parse_columns(text: &str, signal: Signal, format: Format) -> Result<Vec<Field>, ApiError> {
     if format == Format::Ndjson {
-        return Err(ApiError::parameter("columns", "columns are of format=csv; NDJSON has whole records"));
+        return Err(ApiError::parameter("columns", "columns needs format=csv; NDJSON has whole records"));
     }
     search_lang::parse_fields(text, signal).map_err(|mistake| ApiError::parameter("columns", mistake.to_string()))
 }
@@ -175,7 +219,7 @@ fn parse_columns(text: &str, signal: Signal, format: Format) -> Result<Vec<Field
 struct Export {
     state: ApiState,
     access: Access,
-    _place: Place,
+    _slot: Slot,
     /// `before` is where the next step begins.
     request: ExportRequest,
     /// Reserved during each step.
@@ -297,18 +341,12 @@ impl Export {
 
     /// The last text, with the end behind it.
     fn ended(self, mut chunks: VecDeque<Bytes>, cut_short: Option<&'static str>) -> Made {
-        let next = cut_short.and(self.request.before).map(cursor::render);
+        let next = cut_short.and(self.request.before).map(|position| position.to_string());
         let end = match (self.format, cut_short) {
             (Format::Ndjson, _) => {
                 let took = self.state.clock.monotonic().saturating_sub(self.begun);
-                let summary = json!({
-                    "records": self.records,
-                    "scanned": self.scanned,
-                    "took_ms": render::milliseconds(took),
-                    "cut_short": cut_short,
-                    "next": next,
-                });
-                format!("{}\n", json!({ "summary": summary }))
+                let (records, scanned, took_ms) = (self.records, self.scanned, json::milliseconds(took));
+                json::summary_line(&ExportSummary { cut_short, next, records, scanned, took_ms })
             }
             (Format::Csv(_), None) => String::new(),
             (Format::Csv(_), Some(reason)) => {
@@ -327,7 +365,7 @@ fn row_text(format: Format, row: &ExportRow) -> String {
     match (format, row) {
         (Format::Csv(form), ExportRow::Cells(cells)) => csv::cells(cells, form),
         (Format::Csv(form), ExportRow::Record(record)) => csv::record(record, form),
-        (Format::Ndjson, ExportRow::Record(record)) => format!("{}\n", render::record(record)),
+        (Format::Ndjson, ExportRow::Record(record)) => json::text_of(&render::record(record)) + "\n",
         (Format::Ndjson, ExportRow::Cells(_)) => String::new(),
     }
 }

@@ -3,74 +3,84 @@
 use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::limits::{ROWS_MAX, VALUES_DEFAULT};
-use crate::logs_search::parse_range;
-use crate::params::{self, Params, flag, given, number};
-use crate::question::Question;
-use crate::render;
-use crate::routes::{Access, ApiState};
-use crate::work;
-use axum::extract::State;
-use model::Pipe;
-use query::{PipelineRequest, PipelineRows};
-use serde::Deserialize;
-use serde_json::{Value as Json_, json};
+use crate::params::{self, QuestionParams, number};
+use crate::question::{QUESTION_ERRORS, Question, Selection, add_question};
+use crate::render::AnyCell;
+use crate::routes::{Routes, log_examples, signal_path};
+use crate::work::Effort;
+use model::{Pipe, Signal};
+use query::{Cell, PipelineRequest, PipelineRows};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
 
-/// What a caller may say.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ValuesParams {
+struct ValuesParams {
+    /// The field, as a query names it: `user`, `body.code`, `"my key"`.
+    #[schemars(required)]
     field: Option<String>,
-    #[serde(default)]
-    q: String,
-    since: Option<String>,
-    start: Option<String>,
-    end: Option<String>,
-    /// Whose days and times without a zone are meant.
-    tz: Option<String>,
+    #[serde(flatten)]
+    question: QuestionParams,
+    /// Most values in the answer.
+    #[schemars(with = "Option<usize>", range(min = 1, max = ROWS_MAX), extend("default" = VALUES_DEFAULT))]
     limit: Option<String>,
-    explain: Option<String>,
 }
 
-pub(crate) async fn by_get(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<ValuesParams>,
-) -> Result<Answer, ApiError> {
-    state.ask(&access, "field-values", given(params)?, values).await
+#[derive(Serialize, JsonSchema)]
+struct FieldValues<'a> {
+    field: String,
+    /// There are more values than `limit`.
+    has_more: bool,
+    /// Matching records, including those without the field.
+    matched: u64,
+    values: Vec<ValueCount<'a>>,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct ValueCount<'a> {
+    #[schemars(with = "u64")]
+    count: AnyCell<'a>,
+    value: AnyCell<'a>,
+}
+
+const EXAMPLE: Example =
+    Example::new("users", "/api/v1/logs/field-values?field=user&since=2h", include_str!("examples/field-values.json"));
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let operation = Operation::get(&signal_path(signal, "field-values"), "The most frequent values of a field")
+        .description("Counts are exact, like those of the pipe `top`. Records without the field are not counted.")
+        .json::<FieldValues<'_>>(200, "The values, most frequent first; ties are ordered by value.")
+        .examples(log_examples(signal, &[EXAMPLE]))
+        .errors(QUESTION_ERRORS);
+    add_question(routes, operation, "field-values", values);
 }
 
 fn values(question: &Question<'_>, params: ValuesParams) -> Result<Answer, ApiError> {
-    let present = question.state.present(params.tz.as_deref())?;
-    let field = params::field("field", params.field.as_deref(), present.signal)?;
-    let filter = question.filter(&params.q, present)?;
-    let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
+    let field = params::field("field", params.field.as_deref(), question.state.store.signal())?;
+    let Selection { present, filter, range, is_explained, .. } = question.select(&params.question)?;
     let limit = number("limit", params.limit.as_deref(), 1..=ROWS_MAX, VALUES_DEFAULT)?;
-    let is_explained = flag("explain", params.explain.as_deref())?;
     // One more than is shown tells whether there are more.
     let count = u32::try_from(limit).unwrap_or(u32::MAX).saturating_add(1);
     let pipes = vec![Pipe::Top { count, field: field.clone() }];
     let request = PipelineRequest { filter, pipes, range, rows_max: limit, now: present.now };
     let answer = query::pipeline(&question.snapshot(), &request, question.guard)?;
-    let values: Vec<Json_> = match &answer.rows {
+    let values = match &answer.rows {
         PipelineRows::Table { rows, .. } => rows.iter().map(|row| value(row)).collect(),
         PipelineRows::Records(_) => Vec::new(),
     };
-    let mut shown = json!({
-        "field": search_lang::field_name(&field, present.signal),
-        "values": values,
-        "has_more": answer.has_more,
-        "scanned": answer.scanned,
-        "matched": answer.matched,
-        "took_ms": question.took_ms(),
-        "cut_short": answer.cut_short.map(query::CutShort::name),
-    });
-    if is_explained {
-        shown["explain"] = work::render(&answer.work);
-    }
-    question.json(&shown)
+    question.json(&FieldValues {
+        field: search_lang::field_name(&field, present.signal),
+        has_more: answer.has_more,
+        matched: answer.matched,
+        values,
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    })
 }
 
-fn value(row: &[query::Cell]) -> Json_ {
-    let cell = |place: usize| row.get(place).map_or(Json_::Null, render::cell);
-    json!({ "value": cell(0), "count": cell(1) })
+fn value(row: &[Cell]) -> ValueCount<'_> {
+    let cell = |index: usize| AnyCell(row.get(index).unwrap_or(&Cell::Missing));
+    ValueCount { count: cell(1), value: cell(0) }
 }

@@ -3,86 +3,90 @@
 use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::limits::{FIELDS_DEFAULT, FIELDS_MAX, FIELDS_SAMPLE_DEFAULT, FIELDS_SAMPLE_MAX};
-use crate::logs_search::parse_range;
-use crate::params::{Params, flag, given, number};
-use crate::question::Question;
-use crate::render;
-use crate::routes::{Access, ApiState};
-use crate::work;
-use axum::extract::State;
+use crate::params::{QuestionParams, number};
+use crate::question::{QUESTION_ERRORS, Question, Selection, add_question};
+use crate::routes::{Routes, log_examples, signal_path};
+use crate::work::Effort;
 use model::{Signal, ValueKind};
-use query::{FieldFacts, FieldsAnswer, FieldsRequest};
-use serde::Deserialize;
-use serde_json::{Map, Value as Json_, json};
-use std::time::Duration;
+use query::{FieldFacts, FieldsRequest};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
+use std::collections::BTreeMap;
 
-/// What a caller may say.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct FieldsParams {
-    #[serde(default)]
-    q: String,
-    since: Option<String>,
-    start: Option<String>,
-    end: Option<String>,
-    /// Whose days and times without a zone are meant.
-    tz: Option<String>,
+struct FieldsParams {
+    #[serde(flatten)]
+    question: QuestionParams,
+    /// Most fields in the answer.
+    #[schemars(with = "Option<usize>", range(min = 1, max = FIELDS_MAX), extend("default" = FIELDS_DEFAULT))]
     limit: Option<String>,
+    /// How many of the newest matching records are sampled.
+    #[schemars(with = "Option<usize>", range(min = 1, max = FIELDS_SAMPLE_MAX), extend("default" = FIELDS_SAMPLE_DEFAULT))]
     sample: Option<String>,
-    explain: Option<String>,
 }
 
-pub(crate) async fn by_get(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<FieldsParams>,
-) -> Result<Answer, ApiError> {
-    state.ask(&access, "fields", given(params)?, fields).await
+#[derive(Serialize, JsonSchema)]
+struct Fields {
+    fields: Vec<FieldUsage>,
+    /// There are more fields than `limit`.
+    has_more: bool,
+    /// Older records may match too. The counts are exact for the sample.
+    is_sample: bool,
+    /// Records in the sample.
+    records: u64,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct FieldUsage {
+    /// As a query names it: an attribute by its key, a part of a structured body as `body.name`.
+    name: String,
+    /// Records that have the field.
+    records: u64,
+    /// Their share of the sample, from 0 to 1.
+    share: f64,
+    /// Records by the type of the value: `string`, `int`, `double`, `bool`, `bytes`, `list`, `map`, `null`.
+    types: BTreeMap<&'static str, u64>,
+}
+
+const EXAMPLE: Example =
+    Example::new("timeouts", "/api/v1/logs/fields?q=timeout&since=2h", include_str!("examples/fields.json"));
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let operation =
+        Operation::get(&signal_path(signal, "fields"), "Fields of the matching records: names, types, counts")
+            .json::<Fields>(200, "The fields, most common first.")
+            .examples(log_examples(signal, &[EXAMPLE]))
+            .errors(QUESTION_ERRORS);
+    add_question(routes, operation, "fields", fields);
 }
 
 fn fields(question: &Question<'_>, params: FieldsParams) -> Result<Answer, ApiError> {
-    let present = question.state.present(params.tz.as_deref())?;
-    let filter = question.filter(&params.q, present)?;
-    let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
+    let Selection { present, filter, range, is_explained, .. } = question.select(&params.question)?;
     let limit = number("limit", params.limit.as_deref(), 1..=FIELDS_MAX, FIELDS_DEFAULT)?;
     let records_max = number("sample", params.sample.as_deref(), 1..=FIELDS_SAMPLE_MAX, FIELDS_SAMPLE_DEFAULT)?;
-    let is_explained = flag("explain", params.explain.as_deref())?;
     let request = FieldsRequest { filter, range, records_max };
     let answer = query::fields(&question.snapshot(), &request, question.guard)?;
-    let mut shown = render(&answer, present.signal, limit, question.took());
-    if is_explained {
-        shown["explain"] = work::render(&answer.work);
-    }
-    question.json(&shown)
-}
-
-fn render(answer: &FieldsAnswer, signal: Signal, limit: usize, took: Duration) -> Json_ {
-    let shown: Vec<Json_> =
-        answer.fields.iter().take(limit).map(|facts| field(facts, signal, answer.records)).collect();
-    json!({
-        "fields": shown,
-        "has_more": answer.fields.len() > limit,
-        "records": answer.records,
-        "is_sample": answer.is_sample,
-        "scanned": answer.scanned,
-        "took_ms": render::milliseconds(took),
-        "cut_short": answer.cut_short.map(query::CutShort::name),
+    question.json(&Fields {
+        fields: answer.fields.iter().take(limit).map(|facts| usage(facts, present.signal, answer.records)).collect(),
+        has_more: answer.fields.len() > limit,
+        is_sample: answer.is_sample,
+        records: answer.records,
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
     })
 }
 
-fn field(facts: &FieldFacts, signal: Signal, records: u64) -> Json_ {
-    let mut types = Map::new();
-    for (kind, count) in &facts.kinds {
-        types.insert(name_of_kind(*kind).to_owned(), json!(count));
+fn usage(facts: &FieldFacts, signal: Signal, records: u64) -> FieldUsage {
+    FieldUsage {
+        name: search_lang::field_name(&facts.field, signal),
+        records: facts.records,
+        // Counts of records are far below 2^53.
+        share: facts.records as f64 / records.max(1) as f64,
+        types: facts.kinds.iter().map(|(kind, count)| (name_of_kind(*kind), *count)).collect(),
     }
-    // Counts of records are far below 2^53.
-    let share = facts.records as f64 / records.max(1) as f64;
-    json!({
-        "name": search_lang::field_name(&facts.field, signal),
-        "records": facts.records,
-        "share": share,
-        "types": types,
-    })
 }
 
 fn name_of_kind(kind: ValueKind) -> &'static str {

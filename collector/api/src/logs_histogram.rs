@@ -2,96 +2,87 @@
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
+use crate::json::Time;
 use crate::limits::{BUCKETS_DEFAULT, BUCKETS_MAX};
-use crate::logs_search::parse_range;
-use crate::params::{Params, closed, flag, given};
-use crate::question::Question;
-use crate::render;
-use crate::routes::{Access, ApiState};
-use crate::work;
-use axum::extract::State;
+use crate::params::QuestionParams;
+use crate::question::{QUESTION_ERRORS, Question, Selection, add_question};
+use crate::routes::{Routes, log_examples, signal_path};
+use crate::work::Effort;
 use basics::Timestamp;
-use model::{Level, TimeRange, TimeStep};
-use query::{HistogramAnswer, HistogramBucket, HistogramRequest};
-use serde::{Deserialize, Serialize, Serializer};
-use serde_json::Value as Json_;
+use model::{Level, Signal, TimeRange, TimeStep};
+use query::{HistogramAnswer, HistogramRequest};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What a caller may say.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct HistogramParams {
-    #[serde(default)]
-    q: String,
-    since: Option<String>,
-    start: Option<String>,
-    end: Option<String>,
-    /// Whose days and times without a zone are meant.
-    tz: Option<String>,
+struct HistogramParams {
+    #[serde(flatten)]
+    question: QuestionParams,
+    /// The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. When absent, the range is divided
+    /// into about 60 buckets of a round width.
     interval: Option<String>,
-    explain: Option<String>,
 }
 
-/// The answer. There may be thousands of buckets, and a tree of JSON values for each of them would take longer than counting
-/// did; names are in order, as in other answers.
-#[derive(Debug, Serialize)]
-pub(crate) struct Shown {
-    buckets: Vec<ShownBucket>,
-    cut_short: Option<&'static str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    explain: Option<Json_>,
+#[derive(Serialize, JsonSchema)]
+struct Histogram {
+    buckets: Vec<HistogramBucket>,
     interval_ms: f64,
     matched: u64,
-    scanned: u64,
-    took_ms: f64,
+    #[serde(flatten)]
+    effort: Effort,
 }
 
-#[derive(Debug, Serialize)]
-struct ShownBucket {
+#[derive(Serialize, JsonSchema)]
+struct HistogramBucket {
     count: u64,
+    /// Counts by level; `none` for records without one.
     levels: BTreeMap<&'static str, u64>,
-    #[serde(serialize_with = "as_text")]
-    start: Timestamp,
+    start: Time,
 }
 
-fn as_text<S: Serializer>(time: &Timestamp, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_str(time)
-}
+const EXAMPLE: Example = Example::new(
+    "hours",
+    "/api/v1/logs/histogram?start=-2h&interval=2h&explain=true",
+    include_str!("examples/histogram.json"),
+);
 
 /// Widths that people read easily, in seconds.
 const ROUND_SECONDS: [u64; 17] =
     [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 21_600, 43_200, 86_400];
 
-pub(crate) async fn by_get(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<HistogramParams>,
-) -> Result<Answer, ApiError> {
-    state.ask(&access, "histogram", given(params)?, histogram).await
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let operation = Operation::get(&signal_path(signal, "histogram"), "Counts of matching records, by time and level")
+        .json::<Histogram>(200, "Buckets in time order, empty ones included. Without `end` the range ends now.")
+        .examples(log_examples(signal, &[EXAMPLE]))
+        .errors(QUESTION_ERRORS);
+    add_question(routes, operation, "histogram", histogram);
 }
 
 fn histogram(question: &Question<'_>, params: HistogramParams) -> Result<Answer, ApiError> {
     let (state, guard) = (&question.state, question.guard);
-    let present = state.present(params.tz.as_deref())?;
-    let filter = question.filter(&params.q, present)?;
-    let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
-    let range = closed(range, params.end.is_some(), present.now);
+    let Selection { present, filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
     let interval = match params.interval.as_deref() {
         Some(text) => parse_interval(text, range, present.now, BUCKETS_MAX)?,
         None => round_interval(range.end.since(range.start), BUCKETS_DEFAULT),
     };
-    let is_explained = flag("explain", params.explain.as_deref())?;
     let request = HistogramRequest { filter, range, bucket: TimeStep { width: interval, zone: present.zone } };
     let answer = match question.tenant {
         Some(tenant) => query::histogram(&state.store.snapshot(tenant), &request, guard)?,
         None => HistogramAnswer::without_records(&request, guard)?,
     };
-    let explain = is_explained.then(|| work::render(&answer.work));
-    question.json(&Shown { explain, ..render(&answer, interval, question.took()) })
+    question.json(&Histogram {
+        buckets: answer.buckets.iter().map(bucket).collect(),
+        interval_ms: interval.as_secs_f64() * 1000.0,
+        matched: answer.matched,
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    })
 }
 
-/// A width that cuts the range into at most so many buckets.
+/// Reads a width that divides the range into at most `buckets_max` buckets.
 pub(crate) fn parse_interval(
     text: &str,
     range: TimeRange,
@@ -112,32 +103,17 @@ pub(crate) fn parse_interval(
     Ok(interval)
 }
 
-/// The narrowest round width that cuts the span into at most so many buckets; whole days beyond.
+/// Returns the narrowest round width that divides the span into at most `buckets`; above a day, whole days.
 pub(crate) fn round_interval(span: Duration, buckets: u32) -> Duration {
     let seconds = span.as_secs().div_ceil(u64::from(buckets)).max(1);
     let round = ROUND_SECONDS.into_iter().find(|width| *width >= seconds);
     Duration::from_secs(round.unwrap_or_else(|| seconds.div_ceil(86_400) * 86_400))
 }
 
-fn render(answer: &HistogramAnswer, interval: Duration, took: Duration) -> Shown {
-    let bucket = |bucket: &HistogramBucket| ShownBucket {
-        count: bucket.count,
-        levels: bucket
-            .levels()
-            .filter(|(_, count)| *count > 0)
-            .map(|(level, count)| (level.map_or("none", Level::name), count))
-            .collect(),
-        start: bucket.start,
-    };
-    Shown {
-        buckets: answer.buckets.iter().map(bucket).collect(),
-        cut_short: answer.cut_short.map(query::CutShort::name),
-        explain: None,
-        interval_ms: interval.as_secs_f64() * 1000.0,
-        matched: answer.matched,
-        scanned: answer.scanned,
-        took_ms: render::milliseconds(took),
-    }
+fn bucket(bucket: &query::HistogramBucket) -> HistogramBucket {
+    let levels = bucket.levels().filter(|(_, count)| *count > 0);
+    let levels = levels.map(|(level, count)| (level.map_or("none", Level::name), count)).collect();
+    HistogramBucket { count: bucket.count, levels, start: Time::of(bucket.start) }
 }
 
 #[cfg(test)]

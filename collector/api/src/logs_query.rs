@@ -4,22 +4,101 @@
 
 use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
 use crate::error::ApiError;
+use crate::json::{self, CutShortReason, NDJSON};
 use crate::limits::{ROWS_DEFAULT, ROWS_MAX};
-use crate::logs_search::{self, Asked, SearchParams, accepts_ndjson, params_of, parse_range, wants_ndjson};
-use crate::nothing;
-use crate::params::{Params, flag, given};
-use crate::question::Question;
-use crate::render;
-use crate::routes::{Access, ApiState};
-use crate::work;
+use crate::logs_search::{self, Asked, SearchAnswer, SearchParams, accepts_ndjson, params_of, wants_ndjson};
+use crate::nothing::{self, Nothing};
+use crate::params::{Params, flag, given, number};
+use crate::question::{QUESTION_ERRORS, Question};
+use crate::render::{self, AnyCell, AnyRecord};
+use crate::routes::{Access, ApiState, Routes, log_examples, signal_path};
+use crate::work::Explanation;
 use axum::extract::{Request, State};
 use axum::http::HeaderMap;
+use model::Signal;
 use query::{CutShort, PipelineAnswer, PipelineRequest, PipelineRows};
-use serde_json::{Value as Json, json};
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::openapi::{Example, Operation};
 use std::io::Write;
 use std::time::Duration;
 
-pub(crate) async fn by_get(
+/// A table or records, depending on the pipes.
+#[derive(JsonSchema)]
+#[serde(untagged)]
+#[expect(dead_code, reason = "describes what `render_answer` streams")]
+enum QueryAnswer {
+    Table(QueryTable),
+    Records(QueryRecords),
+    WithoutPipes(SearchAnswer),
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `render_answer` streams")]
+struct QueryTable {
+    columns: Vec<String>,
+    /// One value for each column.
+    rows: Vec<Vec<AnyCell<'static>>>,
+    #[serde(flatten)]
+    summary: QuerySummary,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `render_answer` streams")]
+struct QueryRecords {
+    records: Vec<AnyRecord<'static>>,
+    #[serde(flatten)]
+    summary: QuerySummary,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct QuerySummary {
+    cut_short: CutShortReason,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explain: Option<Explanation>,
+    /// There are more rows than `limit`.
+    has_more: bool,
+    /// Records that reached the first pipe that combines rows. If only the newest are needed, reading stops once they are found.
+    matched: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nothing: Option<Nothing>,
+    /// Records that were examined.
+    scanned: u64,
+    took_ms: f64,
+}
+
+const EXAMPLE: Example = Example::new(
+    "table",
+    "/api/v1/logs/query?q=timeout+%7C+stats+count()+as+n+by+user&since=2h",
+    include_str!("examples/query-table.json"),
+);
+const POSTED_EXAMPLE: Example = Example {
+    body: Some(r#"{"q": "timeout | parse regex /took (?P<took>[0-9]+)ms/ | limit 1", "since": "2h"}"#),
+    ..Example::new("records", "/api/v1/logs/query", include_str!("examples/query-records.json"))
+};
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let path = signal_path(signal, "query");
+    let answers = |operation: Operation, examples| {
+        operation
+            .description("`q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.")
+            .json::<QueryAnswer>(200, "A table (`columns` and `rows`), or records.")
+            .examples(log_examples(signal, examples))
+            .text(
+                200,
+                NDJSON,
+                "As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the \
+                 key `summary`.",
+            )
+            .errors(QUESTION_ERRORS)
+    };
+    let get = Operation::get(&path, "Records, processed by pipes").query::<SearchParams>();
+    routes.add(answers(get, &[EXAMPLE]), by_get);
+    let post = Operation::post(&path, "A query, with the parameters as a JSON object").body::<SearchParams>();
+    routes.add(answers(post, &[POSTED_EXAMPLE]), by_post);
+}
+
+async fn by_get(
     State(state): State<ApiState>,
     access: Access,
     headers: HeaderMap,
@@ -29,7 +108,7 @@ pub(crate) async fn by_get(
     state.ask(&access, "query", asked, answer).await
 }
 
-pub(crate) async fn by_post(
+async fn by_post(
     State(state): State<ApiState>,
     access: Access,
     headers: HeaderMap,
@@ -41,22 +120,22 @@ pub(crate) async fn by_post(
 
 fn answer(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<Answer, ApiError> {
     let guard = question.guard;
-    let present = question.state.present(params.tz.as_deref())?;
+    let present = question.state.present(params.question.tz.as_deref())?;
     let (filter, pipes) =
-        search_lang::parse_pipeline(&params.q, present).map_err(|mistake| ApiError::query(&mistake))?;
+        search_lang::parse_pipeline(&params.question.q, present).map_err(|mistake| ApiError::query(&mistake))?;
     if pipes.is_empty() {
         return logs_search::search(question, (params, accepts_ndjson));
     }
-    question.hold_regexes_of(&params.q, present)?;
+    question.hold_regexes_of(&params.question.q, present)?;
     for (name, value) in [("cursor", &params.cursor), ("after", &params.after)] {
         if value.is_some() {
             return Err(ApiError::parameter(name, "a query with pipes is answered at once; it has no pages"));
         }
     }
-    let is_explained = flag("explain", params.explain.as_deref())?;
+    let is_explained = params.question.is_explained()?;
     let is_asked_why = flag("why", params.why.as_deref())?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
-    let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
+    let range = params.question.range(present)?;
     let rows_max = parse_rows(params.limit.as_deref())?;
     let request = PipelineRequest { filter, pipes, range, rows_max, now: present.now };
     let snapshot = question.snapshot();
@@ -71,34 +150,34 @@ fn answer(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<An
 }
 
 fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
-    let Some(text) = text else { return Ok(ROWS_DEFAULT) };
-    let limit = text.parse().ok().filter(|limit| (1..=ROWS_MAX).contains(limit));
-    limit.ok_or_else(|| ApiError::parameter("limit", format!("limit is a whole number from 1 to {ROWS_MAX}")))
+    number("limit", text, 1..=ROWS_MAX, ROWS_DEFAULT)
 }
 
 /// What came out, and why nothing did, when that was asked.
 struct Answered {
     answer: PipelineAnswer,
-    nothing: Option<Json>,
+    nothing: Option<Nothing>,
 }
 
-/// Everything about an answer but its rows.
-fn summary(answered: &Answered, is_explained: bool, took: Duration) -> Json {
+/// Consumes the rows too, so they are freed before their text waits for its reader.
+fn summary(answered: Answered, is_explained: bool, took: Duration) -> QuerySummary {
     let Answered { answer, nothing } = answered;
-    let mut summary = json!({
-        "scanned": answer.scanned,
-        "matched": answer.matched,
-        "took_ms": render::milliseconds(took),
-        "cut_short": answer.cut_short.map(CutShort::name),
-        "has_more": answer.has_more,
-    });
-    if is_explained {
-        summary["explain"] = work::render(&answer.work);
+    QuerySummary {
+        cut_short: CutShortReason::of(answer.cut_short),
+        explain: is_explained.then(|| Explanation::of(&answer.work)),
+        has_more: answer.has_more,
+        matched: answer.matched,
+        nothing,
+        scanned: answer.scanned,
+        took_ms: json::milliseconds(took),
     }
-    if let Some(nothing) = nothing {
-        summary["nothing"] = nothing.clone();
-    }
-    summary
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Row<'a> {
+    Cells(Vec<AnyCell<'a>>),
+    Record(&'a AnyRecord<'a>),
 }
 
 /// How an answer is written.
@@ -121,13 +200,13 @@ fn render_answer(
     let begin = match (&answer.rows, as_ndjson) {
         (PipelineRows::Records(_), true) => String::new(),
         (PipelineRows::Records(_), false) => "{\"records\":[".to_owned(),
-        (PipelineRows::Table { columns, .. }, true) => format!("{}\n", json!({ "columns": columns })),
-        (PipelineRows::Table { columns, .. }, false) => format!("{{\"columns\":{},\"rows\":[", json!(columns)),
+        (PipelineRows::Table { columns, .. }, true) => format!("{{\"columns\":{}}}\n", json::text_of(columns)),
+        (PipelineRows::Table { columns, .. }, false) => format!("{{\"columns\":{},\"rows\":[", json::text_of(columns)),
     };
     text.piece(|text| text.write_all(begin.as_bytes()))?;
     let (between, after) = if as_ndjson { ("", "\n") } else { (",", "") };
     let mut is_first = true;
-    let mut put = |row: &Json| -> Result<(), Stopped> {
+    let mut put = |row: &Row<'_>| -> Result<(), Stopped> {
         text.piece(|text| {
             text.write_all(if is_first { "" } else { between }.as_bytes())?;
             serde_json::to_writer(&mut *text, row)?;
@@ -138,16 +217,11 @@ fn render_answer(
     };
     let written = match &answer.rows {
         PipelineRows::Table { rows, .. } => {
-            rows.iter().try_for_each(|row| put(&Json::Array(row.iter().map(render::cell).collect())))
+            rows.iter().try_for_each(|row| put(&Row::Cells(row.iter().map(AnyCell).collect())))
         }
-        PipelineRows::Records(rows) => rows.iter().try_for_each(|row| {
-            let mut shown = render::record(&row.record);
-            if let (false, Json::Object(object)) = (row.fields.is_empty(), &mut shown) {
-                let fields = row.fields.iter().map(|(name, cell)| (name.to_string(), render::cell(cell)));
-                object.insert("fields".into(), Json::Object(fields.collect()));
-            }
-            put(&shown)
-        }),
+        PipelineRows::Records(rows) => {
+            rows.iter().try_for_each(|row| put(&Row::Record(&render::record_with_fields(&row.record, &row.fields))))
+        }
     };
     match written {
         Ok(()) => {}
@@ -156,14 +230,9 @@ fn render_answer(
         }
         Err(stopped) => return Err(stopped.into()),
     }
-    let summary = summary(&answered, is_explained, took()).to_string();
-    let (content_type, end) = if as_ndjson {
-        ("application/x-ndjson", format!("{{\"summary\":{summary}}}\n"))
-    } else {
-        (JSON, format!("],{}", summary.strip_prefix('{').unwrap_or(&summary)))
-    };
-    // The rows go before their text waits for its reader.
-    drop(answered);
+    let summary = summary(answered, is_explained, took());
+    let (content_type, end) =
+        if as_ndjson { (NDJSON, json::summary_line(&summary)) } else { (JSON, json::end_after_list(&summary)) };
     Ok(text.into_answer(content_type, end))
 }
 

@@ -3,60 +3,118 @@
 use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
 use crate::cursor;
 use crate::error::ApiError;
-use crate::limits::{BODY_BYTES_MAX, LIMIT_DEFAULT, LIMIT_MAX, SINCE_DEFAULT};
-use crate::nothing;
-use crate::params::{Params, flag, given};
-use crate::question::Question;
-use crate::render;
-use crate::routes::{Access, ApiState};
-use crate::time_param;
-use crate::work;
+use crate::json::{self, CutShortReason, NDJSON, Text};
+use crate::limits::{BODY_BYTES_MAX, LIMIT_DEFAULT, LIMIT_MAX};
+use crate::nothing::{self, Nothing};
+use crate::params::{
+    Params, QuestionParams, TextOrNumber, flag, given, is_json, number, text_or_flag, text_or_number, with_allowed,
+};
+use crate::question::{QUESTION_ERRORS, Question, Selection};
+use crate::render::{self, AnyRecord};
+use crate::routes::{Access, ApiState, Routes, log_examples, signal_path};
+use crate::work::Explanation;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
-use basics::{ErrorClass, Timestamp};
-use model::{Filter, Present, RecordPosition, TimeRange};
-use query::{CutShort, QueryError, SearchAnswer, SearchRequest};
-use serde::{Deserialize, Deserializer};
-use serde_json::json;
+use basics::ErrorClass;
+use model::Signal;
+use query::{CutShort, QueryError, SearchRequest};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
 use std::io::Write;
 use std::time::Duration;
 
-/// What a caller may say, as query parameters or as a JSON object.
-#[derive(Debug, Clone, Default, Deserialize)]
+/// The parameters of a search or a query.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SearchParams {
-    /// The question; empty = every record.
-    #[serde(default)]
-    pub(crate) q: String,
-    /// How far back from now, `15m`; excludes `start` and `end`.
-    pub(crate) since: Option<String>,
-    /// First moment inside.
+    #[serde(flatten)]
+    pub(crate) question: QuestionParams,
+    /// Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent.
     #[serde(default, deserialize_with = "text_or_number")]
-    pub(crate) start: Option<String>,
-    /// First moment behind.
-    #[serde(default, deserialize_with = "text_or_number")]
-    pub(crate) end: Option<String>,
-    /// Whose days and times without a zone are meant.
-    pub(crate) tz: Option<String>,
-    /// Most records in the answer.
-    #[serde(default, deserialize_with = "text_or_number")]
+    #[schemars(with = "Option<usize>", range(min = 1))]
     pub(crate) limit: Option<String>,
-    /// `next` of the previous answer.
+    /// `next` of the previous answer, to continue after it. Not with pipes.
     pub(crate) cursor: Option<String>,
-    /// Only records that arrived after this sequence: for following.
+    /// Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes.
     #[serde(default, deserialize_with = "text_or_number")]
+    #[schemars(with = "Option<TextOrNumber>")]
     pub(crate) after: Option<String>,
-    /// Tells what was passed over and what was read.
+    /// Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
     #[serde(default, deserialize_with = "text_or_flag")]
-    pub(crate) explain: Option<String>,
-    /// Tells why nothing was found.
-    #[serde(default, deserialize_with = "text_or_flag")]
+    #[schemars(with = "Option<bool>")]
     pub(crate) why: Option<String>,
-    /// `json` or `ndjson`; else the Accept header says.
+    /// When absent, the Accept header decides; the default is `json`.
+    #[schemars(extend("enum" = ["json", "ndjson"]))]
     pub(crate) format: Option<String>,
 }
 
-pub(crate) async fn by_get(
+/// Records, newest first.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `render_answer` streams")]
+pub(crate) struct SearchAnswer {
+    records: Vec<AnyRecord<'static>>,
+    #[serde(flatten)]
+    summary: SearchSummary,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SearchSummary {
+    cut_short: CutShortReason,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explain: Option<Explanation>,
+    /// Matches among the scanned records. The search stops when the answer is full, so there may be more.
+    matched: u64,
+    /// The highest sequence in the store when the search ran; pass it as `after` to follow. Null when nothing is stored, and
+    /// during the replay after a restart.
+    newest_sequence: Option<Text<u64>>,
+    /// The cursor for older records; null when none can follow.
+    next: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nothing: Option<Nothing>,
+    /// Records that were examined.
+    scanned: u64,
+    took_ms: f64,
+}
+
+const EXAMPLES: &[Example] = &[
+    Example::new(
+        "newest",
+        "/api/v1/logs/search?q=timeout&since=2h&limit=1",
+        include_str!("examples/search-newest.json"),
+    ),
+    Example::new(
+        "explained",
+        "/api/v1/logs/search?q=disk&since=2h&explain=true",
+        include_str!("examples/search-explained.json"),
+    ),
+    Example::new(
+        "nothing",
+        "/api/v1/logs/search?q=timeuot+user:anna&since=2h&why=true",
+        include_str!("examples/search-nothing.json"),
+    ),
+];
+const POSTED_EXAMPLE: Example = Example {
+    body: Some(r#"{"q": "level>=error", "since": "2h", "limit": 5}"#),
+    ..Example::new("errors", "/api/v1/logs/search", include_str!("examples/search-posted.json"))
+};
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let path = signal_path(signal, "search");
+    let answers = |operation: Operation, examples| {
+        operation
+            .json::<SearchAnswer>(200, "The records, and what it took to find them.")
+            .examples(log_examples(signal, examples))
+            .text(200, NDJSON, "As NDJSON: one record per line, then a line with the key `summary`.")
+            .errors(QUESTION_ERRORS)
+    };
+    let get = Operation::get(&path, "Records, newest first by (time, sequence)").query::<SearchParams>();
+    routes.add(answers(get, EXAMPLES), by_get);
+    let post = Operation::post(&path, "Records, with the parameters as a JSON object").body::<SearchParams>();
+    routes.add(answers(post, &[POSTED_EXAMPLE]), by_post);
+}
+
+async fn by_get(
     State(state): State<ApiState>,
     access: Access,
     headers: HeaderMap,
@@ -66,7 +124,7 @@ pub(crate) async fn by_get(
     state.ask(&access, "search", asked, search).await
 }
 
-pub(crate) async fn by_post(
+async fn by_post(
     State(state): State<ApiState>,
     access: Access,
     headers: HeaderMap,
@@ -82,25 +140,26 @@ pub(crate) async fn params_of(state: &ApiState, access: &Access, request: Reques
         return Err(ApiError::new(ErrorClass::Invalid, "the content type must be application/json"));
     }
     let body = state.read_body(access, request.into_body(), BODY_BYTES_MAX).await?;
-    serde_json::from_slice(&body)
-        .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not a search: {error}")))
+    serde_json::from_slice(&body).map_err(|error| {
+        let message = with_allowed::<SearchParams>(format!("the body is not a search: {error}"));
+        ApiError::new(ErrorClass::Invalid, message)
+    })
 }
 
-/// What a caller says, and whether it would like lines best.
+/// The parameters, and whether the Accept header asks for NDJSON.
 pub(crate) type Asked = (SearchParams, bool);
 
 pub(crate) fn search(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<Answer, ApiError> {
-    let (state, guard) = (&question.state, question.guard);
-    let present = state.present(params.tz.as_deref())?;
+    let guard = question.guard;
+    let Selection { filter, range, is_explained, .. } = question.select(&params.question)?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
     let request = SearchRequest {
-        filter: question.filter(&params.q, present)?,
-        range: parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?,
-        limit: parse_limit(params.limit.as_deref())?,
-        before: parse_cursor(params.cursor.as_deref())?,
+        filter,
+        range,
+        limit: number("limit", params.limit.as_deref(), 1..=LIMIT_MAX, LIMIT_DEFAULT)?,
+        before: cursor::parameter(params.cursor.as_deref())?,
         after_sequence: parse_after(params.after.as_deref())?,
     };
-    let is_explained = flag("explain", params.explain.as_deref())?;
     let is_asked_why = flag("why", params.why.as_deref())?;
     let snapshot = question.snapshot();
     let answer = query::search(&snapshot, &request, guard)?;
@@ -113,61 +172,6 @@ pub(crate) fn search(question: &Question<'_>, (params, accepts_ndjson): Asked) -
     drop(snapshot);
     let answered = Answered { answer, newest_sequence, is_explained, nothing };
     render_answer(answered, as_ndjson, question.text(), || question.took())
-}
-
-pub(crate) fn parse_filter(text: &str, present: Present) -> Result<Filter, ApiError> {
-    search_lang::parse(text, present).map_err(|mistake| ApiError::query(&mistake))
-}
-
-/// The range of a question: `since`, or `start` and `end`, or the last hour. Without an end it is open: records
-/// that are a little ahead of our clock belong to what is newest.
-pub(crate) fn parse_range(
-    since: Option<&str>,
-    start: Option<&str>,
-    end: Option<&str>,
-    present: Present,
-) -> Result<TimeRange, ApiError> {
-    const ALLOWED: &str = "allowed: 15m, 1h30m or 7d before now, RFC 3339, or a Unix time";
-    const SINCE_ALLOWED: &str =
-        "allowed: whole numbers, each with a unit of ns us ms s m h d w, such as 15m, 1h30m or 7d";
-    if since.is_some() && (start.is_some() || end.is_some()) {
-        return Err(ApiError::parameter("since", "since excludes start and end"));
-    }
-    let read = |name: &'static str, text: &str| {
-        time_param::parse(text, present)
-            .ok_or_else(|| ApiError::parameter(name, format!("{text:?} is no time; {ALLOWED}")))
-    };
-    let start = match (since, start) {
-        (Some(since), _) => {
-            let distance = since.trim();
-            let distance = distance.strip_prefix('-').unwrap_or(distance);
-            search_lang::parse_time(&format!("-{distance}"), present).ok_or_else(|| {
-                ApiError::parameter("since", format!("{since:?} is no length of time; {SINCE_ALLOWED}"))
-            })?
-        }
-        (None, Some(start)) => read("start", start)?,
-        (None, None) if end.is_some() => Timestamp::MIN,
-        (None, None) => present.now.saturating_sub(SINCE_DEFAULT),
-    };
-    let end = end.map_or(Ok(Timestamp::MAX), |text| read("end", text))?;
-    if end <= start {
-        return Err(ApiError::parameter("end", format!("end ({end}) is not after start ({start})")));
-    }
-    Ok(TimeRange { start, end })
-}
-
-fn parse_limit(text: Option<&str>) -> Result<usize, ApiError> {
-    let Some(text) = text else { return Ok(LIMIT_DEFAULT) };
-    let limit = text.parse().ok().filter(|limit| (1..=LIMIT_MAX).contains(limit));
-    limit.ok_or_else(|| ApiError::parameter("limit", format!("limit is a whole number from 1 to {LIMIT_MAX}")))
-}
-
-fn parse_cursor(text: Option<&str>) -> Result<Option<RecordPosition>, ApiError> {
-    let Some(text) = text else { return Ok(None) };
-    let position = cursor::parse(text);
-    position
-        .map(Some)
-        .ok_or_else(|| ApiError::parameter("cursor", "a cursor is the text that an earlier answer gave as next"))
 }
 
 fn parse_after(text: Option<&str>) -> Result<Option<u64>, ApiError> {
@@ -187,41 +191,31 @@ pub(crate) fn wants_ndjson(format: Option<&str>, accepts_ndjson: bool) -> Result
 
 pub(crate) fn accepts_ndjson(headers: &HeaderMap) -> bool {
     let accept = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or("");
-    accept.split(',').any(|kind| kind.trim().starts_with("application/x-ndjson"))
-}
-
-pub(crate) fn is_json(headers: &HeaderMap) -> bool {
-    let value = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
-    value.split(';').next().unwrap_or("").trim().eq_ignore_ascii_case("application/json")
+    accept.split(',').any(|kind| kind.trim().starts_with(NDJSON))
 }
 
 /// What was found, and how far the store went when it was.
 struct Answered {
-    answer: SearchAnswer,
+    answer: query::SearchAnswer,
     newest_sequence: Option<u64>,
     is_explained: bool,
     /// Why nothing was found, when that was asked.
-    nothing: Option<serde_json::Value>,
+    nothing: Option<Nothing>,
 }
 
-/// Everything about an answer but its records.
-fn summary(answered: &Answered, took: Duration) -> serde_json::Value {
-    let Answered { answer, newest_sequence, .. } = answered;
-    let mut summary = json!({
-        "newest_sequence": newest_sequence.map(|sequence| sequence.to_string()),
-        "scanned": answer.scanned,
-        "matched": answer.matched,
-        "took_ms": render::milliseconds(took),
-        "cut_short": answer.cut_short.map(query::CutShort::name),
-        "next": answer.next.map(cursor::render),
-    });
-    if answered.is_explained {
-        summary["explain"] = work::render(&answer.work);
+/// Consumes the records too, so they are freed before their text waits for its reader.
+fn summary(answered: Answered, took: Duration) -> SearchSummary {
+    let Answered { answer, newest_sequence, is_explained, nothing } = answered;
+    SearchSummary {
+        cut_short: CutShortReason::of(answer.cut_short),
+        explain: is_explained.then(|| Explanation::of(&answer.work)),
+        matched: answer.matched,
+        newest_sequence: newest_sequence.map(Text),
+        next: answer.next.map(|position| position.to_string()),
+        nothing,
+        scanned: answer.scanned,
+        took_ms: json::milliseconds(took),
     }
-    if let Some(nothing) = &answered.nothing {
-        summary["nothing"] = nothing.clone();
-    }
-    summary
 }
 
 /// Writes an answer: its records, then everything else. As NDJSON that is one record a line, and last a line with the
@@ -253,45 +247,12 @@ fn render_answer(
             }
         }
     }
-    let summary = summary(&answered, took()).to_string();
+    let summary = summary(answered, took());
     let (content_type, end) = if as_ndjson {
-        ("application/x-ndjson", format!("{{\"summary\":{summary}}}\n"))
+        (NDJSON, json::summary_line(&summary))
     } else {
         let begin = if shown.is_none() { begin } else { "" };
-        (JSON, format!("{begin}],{}", summary.strip_prefix('{').unwrap_or(&summary)))
+        (JSON, format!("{begin}{}", json::end_after_list(&summary)))
     };
-    // The records go before their text waits for its reader.
-    drop(answered);
     Ok(text.into_answer(content_type, end))
 }
-
-/// Programs send true and false, pages send text.
-fn text_or_flag<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum TextOrFlag {
-        Text(String),
-        Flag(bool),
-    }
-    Ok(Option::<TextOrFlag>::deserialize(deserializer)?.map(|value| match value {
-        TextOrFlag::Text(text) => text,
-        TextOrFlag::Flag(flag) => flag.to_string(),
-    }))
-}
-
-/// Programs send numbers, pages send text.
-pub(crate) fn text_or_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum TextOrNumber {
-        Text(String),
-        Number(i64),
-    }
-    Ok(Option::<TextOrNumber>::deserialize(deserializer)?.map(|value| match value {
-        TextOrNumber::Text(text) => text,
-        TextOrNumber::Number(number) => number.to_string(),
-    }))
-}
-
-#[cfg(test)]
-mod tests;

@@ -1,7 +1,7 @@
 //! `GET /api/v1/logs/tail`: records as they arrive, as server-sent events.
 //!
 //! Every client looks at the store by itself, a few times a second, for what came behind the last sequence that it was
-//! given. Whoever appends knows nothing of clients and never waits for one. What came meanwhile to a client that reads
+//! given. The store's writer knows nothing of clients and never waits for one. What came meanwhile to a client that reads
 //! slowly is given in later answers, or, when it is too much, left out and counted.
 //!
 //! Always true:
@@ -12,17 +12,17 @@
 //! Start at [`by_get`]; one step of a stream is [`Follower::next`].
 
 use crate::error::ApiError;
+use crate::json::text_of;
 use crate::limits::{
     TAIL_BACKLOG_RECORDS, TAIL_CHUNK_BYTES, TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX, TAIL_INTERVAL,
     TAIL_QUIET_MAX, TAIL_RECORDS, TAIL_ROUND_MAX,
 };
-use crate::logs_search::parse_filter;
-use crate::params::{Params, given, snapshot_of};
-use crate::places::{Place, Places};
+use crate::params::{Params, given, parse_filter, snapshot_of};
 use crate::query_pool::Asker;
-use crate::question::hold_regexes;
+use crate::question::{QUESTION_ERRORS, hold_regexes};
 use crate::render;
-use crate::routes::{Access, ApiState};
+use crate::routes::{Access, ApiState, Routes, log_examples, signal_path};
+use crate::slots::{Slot, Slots};
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
@@ -30,10 +30,11 @@ use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, MemoryBudget, Reservation, TenantName};
 use bytes::Bytes;
 use http_body::Frame;
-use model::Filter;
+use model::{Filter, Signal};
 use query::{CutShort, QueryGuard, TailAnswer, TailRequest, newest_sequence};
-use serde::Deserialize;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
 use service::{Scope, Shutdown};
 use signals::RecordStore;
 use std::convert::Infallible;
@@ -44,21 +45,21 @@ use std::time::Duration;
 
 /// The clients that follow.
 pub(crate) struct Tails {
-    places: Arc<Places>,
+    slots: Arc<Slots>,
     stop: Shutdown,
 }
 
 impl Tails {
     pub(crate) fn new(stop: Shutdown) -> Tails {
-        Tails { places: Arc::new(Places::new(TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX)), stop }
+        Tails { slots: Arc::new(Slots::new(TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX)), stop }
     }
 
     /// Takes a client in, or says why not.
-    fn admit(&self, tenant: &TenantName) -> Result<Place, ApiError> {
+    fn admit(&self, tenant: &TenantName) -> Result<Slot, ApiError> {
         if self.stop.is_requested() {
             return Err(ApiError::new(ErrorClass::Unavailable, "the collector is stopping; try again soon"));
         }
-        self.places.take(tenant).ok_or_else(|| {
+        self.slots.take(tenant).ok_or_else(|| {
             let message = format!(
                 "{TAIL_CLIENTS_MAX} clients follow at most, {TAIL_CLIENTS_PER_TENANT_MAX} of one tenant; close one, or ask /api/v1/logs/search with after"
             );
@@ -67,17 +68,51 @@ impl Tails {
     }
 }
 
-/// What a caller may say.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct TailParams {
+struct TailParams {
+    /// The query, in the search language. Empty matches every record.
     #[serde(default)]
     q: String,
-    /// Goes on behind this sequence, or with `start` from the first record that is stored, instead of from now on.
+    /// Starts after this sequence instead of now; `start` starts at the first stored record.
     after: Option<String>,
 }
 
-pub(crate) async fn by_get(
+/// The data of the events that are not records.
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Event {
+    Begin { after: Option<String> },
+    Missed { reason: &'static str, records: Option<u64> },
+    End { reason: &'static str },
+}
+
+const EVENT_STREAM: &str = "text/event-stream";
+const EXAMPLE: Example =
+    Example::new("from the beginning", "/api/v1/logs/tail?q=timeout&after=start", include_str!("examples/tail.txt"));
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let description = format!(
+        "Each record is a `message` event with the record as `data` and its sequence as `id`. The other events are:\n\n\
+         - `begin`, with `after`: where the stream starts.\n\
+         - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query \
+         memory was short; null if they could not be counted.\n\
+         - `end`, with `reason`: `stopping` when the collector stops, `revoked` when the token no longer permits it.\n\n\
+         A comment is sent at least every {} seconds. A reader that reconnects with `Last-Event-ID`, as browsers do, gets each \
+         record once. At most {TAIL_CLIENTS_MAX} clients follow at once, {TAIL_CLIENTS_PER_TENANT_MAX} per tenant.",
+        TAIL_QUIET_MAX.as_secs()
+    );
+    let operation = Operation::get(&signal_path(signal, "tail"), "Records as they arrive, as server-sent events")
+        .description(&description)
+        .query::<TailParams>()
+        .header("Last-Event-ID", "The `id` of the last event received; overrides `after`.")
+        .text(200, EVENT_STREAM, "The stream; it ends with the process.")
+        .examples(log_examples(signal, &[EXAMPLE]))
+        .errors(QUESTION_ERRORS);
+    routes.add(operation, by_get);
+}
+
+async fn by_get(
     State(state): State<ApiState>,
     access: Access,
     headers: HeaderMap,
@@ -93,8 +128,8 @@ pub(crate) async fn by_get(
         (None, Some(after)) => Start::Behind(sequence("after", after)?),
         (None, None) => Start::Now,
     };
-    let place = state.tails.admit(access.tenant())?;
-    let (text, present) = (params.q, state.clock.now().into());
+    let slot = state.tails.admit(access.tenant())?;
+    let (text, present) = (params.q, state.present(None)?);
     let read = move |guard: &QueryGuard| {
         let (filter, regex_bytes) = (parse_filter(&text, present)?, search_lang::regex_bytes(&text, present));
         // Refused here, since a stream whose looks never get their memory would stay silent.
@@ -104,7 +139,7 @@ pub(crate) async fn by_get(
     let follower = Follower {
         state,
         access,
-        place,
+        slot,
         filter: Arc::new(filter),
         regex_bytes,
         start,
@@ -114,7 +149,7 @@ pub(crate) async fn by_get(
     };
     let body = Body::new(TailBody { step: Some(Box::pin(follower.next())) });
     let headers = [
-        (header::CONTENT_TYPE, "text/event-stream"),
+        (header::CONTENT_TYPE, EVENT_STREAM),
         (header::CACHE_CONTROL, "no-store"),
         // Proxies in front are not to collect events.
         (header::HeaderName::from_static("x-accel-buffering"), "no"),
@@ -142,7 +177,7 @@ enum Start {
 struct Follower {
     state: ApiState,
     access: Access,
-    place: Place,
+    slot: Slot,
     filter: Arc<Filter>,
     /// Reserved during each look.
     regex_bytes: usize,
@@ -192,7 +227,7 @@ impl Follower {
                     self.after = after;
                     self.start = Start::Past;
                     let shown = after.map(|after| after.to_string());
-                    return Some((self, event("begin", after, &json!({ "after": shown })).into()));
+                    return Some((self, event(after, &Event::Begin { after: shown }).into()));
                 }
                 Look::Arrived { text, next, has_more } => {
                     self.after = next;
@@ -207,7 +242,7 @@ impl Follower {
             }
             if self.quiet >= TAIL_QUIET_MAX {
                 self.quiet = Duration::ZERO;
-                // A comment, and how far the stream came: whoever connects again need not be told of all that before.
+                // A comment with the stream's position, so a client that reconnects resumes from there.
                 let id = self.after.map(|after| format!("id: {after}\n")).unwrap_or_default();
                 return Some((self, format!(":\n{id}\n").into()));
             }
@@ -219,23 +254,23 @@ impl Follower {
         }
     }
 
-    fn ended(mut self, reason: &str) -> (Follower, Bytes) {
+    fn ended(mut self, reason: &'static str) -> (Follower, Bytes) {
         self.has_ended = true;
-        let text = event("end", self.after, &json!({ "reason": reason }));
+        let text = event(self.after, &Event::End { reason });
         (self, text.into())
     }
 
     async fn look(&self) -> Look {
-        let tenant = self.state.ingest.tenants().find(&self.place.tenant);
+        let tenant = self.state.ingest.tenants().find(&self.slot.tenant);
         let (store, start, after) = (self.state.store.clone(), self.start, self.after);
         let pool = &self.state.pool;
-        let (filter, memory) = (self.filter.clone(), pool.text_memory(&self.place.tenant));
+        let (filter, memory) = (self.filter.clone(), pool.text_memory(&self.slot.tenant));
         let regex_bytes = self.regex_bytes;
         let work = move |guard: &QueryGuard| {
             let regexes = guard.for_series();
             hold_regexes(&regexes, regex_bytes).map(|()| look(&store, tenant, start, after, &filter, memory, guard))
         };
-        let asker = Asker { within: TAIL_ROUND_MAX, ..pool.asker(&self.place.tenant) };
+        let asker = Asker { within: TAIL_ROUND_MAX, ..pool.asker(&self.slot.tenant) };
         // What there was no turn for is looked at with the next one.
         let nothing = |_| Look::Arrived { text: None, next: self.after, has_more: false };
         pool.run(asker, work).await.unwrap_or_else(nothing)
@@ -267,7 +302,7 @@ fn look(
         TailRequest { filter: filter.clone(), after, records_max: TAIL_RECORDS, backlog_max: TAIL_BACKLOG_RECORDS };
     match query::tail(&snapshot, &request, guard) {
         Ok(answer) => arrived(answer, memory),
-        // Nobody is there, or a filter that was fine before is not: the stream goes on as it was.
+        // The client has gone, or the filter failed this time: the stream keeps its position.
         Err(_) => Look::Arrived { text: None, next: after, has_more: false },
     }
 }
@@ -276,37 +311,41 @@ fn look(
 fn arrived(answer: TailAnswer, memory: MemoryBudget) -> Look {
     let mut text = Text { bytes: Vec::new(), memory: memory.try_reserve(0) };
     if let Some(reason) = answer.cut_short {
-        let missed = json!({ "records": null, "reason": CutShort::name(reason) });
-        text.put(&event("missed", answer.next, &missed));
+        text.put(&event(answer.next, &Event::Missed { reason: reason.name(), records: None }));
         return Look::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more };
     }
     if answer.has_damage {
-        text.put(&event("missed", None, &json!({ "records": null, "reason": CutShort::name(CutShort::Damaged) })));
+        text.put(&event(None, &Event::Missed { reason: CutShort::Damaged.name(), records: None }));
     }
     if answer.missed > 0 {
-        text.put(&event("missed", None, &json!({ "records": answer.missed, "reason": "too_slow" })));
+        text.put(&event(None, &Event::Missed { reason: "too_slow", records: Some(answer.missed) }));
     }
     let last = answer.records.len().saturating_sub(1);
-    for (place, record) in answer.records.iter().enumerate() {
+    for (index, record) in answer.records.iter().enumerate() {
         let sequence = record.position.sequence;
-        let shown = format!("id: {sequence}\ndata: {}\n\n", render::record(record));
+        let shown = format!("id: {sequence}\ndata: {}\n\n", text_of(&render::record(record)));
         if !text.put(&shown) {
             // There is no memory for it now. It comes with the next look, or is counted when that is too late.
-            let before = place.checked_sub(1).and_then(|before| answer.records.get(before));
+            let before = index.checked_sub(1).and_then(|before| answer.records.get(before));
             let next = before.map_or(sequence.checked_sub(1), |before| Some(before.position.sequence));
             return Look::Arrived { text: text.into_bytes(), next, has_more: false };
         }
-        if text.bytes.len() >= TAIL_CHUNK_BYTES && place < last {
+        if text.bytes.len() >= TAIL_CHUNK_BYTES && index < last {
             return Look::Arrived { text: text.into_bytes(), next: Some(sequence), has_more: true };
         }
     }
     Look::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more }
 }
 
-/// An event; `id` is how far whoever has it came.
-fn event(name: &str, id: Option<u64>, data: &serde_json::Value) -> String {
+/// Formats an event; `id` is the sequence up to which its reader is then complete.
+fn event(id: Option<u64>, event: &Event) -> String {
+    let name = match event {
+        Event::Begin { .. } => "begin",
+        Event::Missed { .. } => "missed",
+        Event::End { .. } => "end",
+    };
     let id = id.map(|id| format!("id: {id}\n")).unwrap_or_default();
-    format!("event: {name}\n{id}data: {data}\n\n")
+    format!("event: {name}\n{id}data: {}\n\n", text_of(event))
 }
 
 /// A chunk of the stream, charged until it is sent.

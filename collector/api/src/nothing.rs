@@ -1,12 +1,59 @@
 //! Why nothing was found, as JSON.
 
+use crate::json::{CutShortReason, Time};
 use crate::limits::UNKNOWN_FIELDS_MAX;
 use crate::named_fields;
 use insights::{Counted, Near, NothingAnswer, NothingRequest};
 use model::{Field, Filter, Signal, TimeRange, Value};
 use query::{Cell, PipelineAnswer, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest};
-use serde_json::{Value as Json, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 use signals::Snapshot;
+
+/// With `why=true`: why nothing was found.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Nothing {
+    /// The conditions that must all hold, each counted alone in the range.
+    conditions: Vec<CountedQuery>,
+    cut_short: CutShortReason,
+    /// The oldest match after the range.
+    first_after: Option<Time>,
+    /// The newest match before the range.
+    last_before: Option<Time>,
+    /// Words, values and fields in the newest records of the range that resemble one without matches.
+    near: Vec<NearMatch>,
+    /// Fields of the query or its pipes that no record in the range has.
+    unknown_fields: Vec<UnknownField>,
+    /// If each condition matches alone: the query without each of them.
+    without: Vec<CountedQuery>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Counted")]
+struct CountedQuery {
+    /// Counting stopped, so there may be more.
+    is_more: bool,
+    matched: u64,
+    /// The query; null if the search language cannot express it.
+    q: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct NearMatch {
+    asked: Box<str>,
+    /// The condition that contains `asked`.
+    condition: Option<String>,
+    found: Box<str>,
+    /// The whole query with `found` in place of `asked`.
+    q: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct UnknownField {
+    name: String,
+    /// Existing fields with similar names.
+    near: Vec<Box<str>>,
+}
 
 /// Looks into a search that was answered with nothing.
 pub(crate) fn look(
@@ -14,7 +61,7 @@ pub(crate) fn look(
     filter: &Filter,
     range: TimeRange,
     guard: &QueryGuard,
-) -> Result<Json, QueryError> {
+) -> Result<Nothing, QueryError> {
     let answer = insights::nothing(snapshot, &NothingRequest { filter: filter.clone(), range }, guard)?;
     let mut fields = Vec::new();
     for unmet in answer.conditions.iter().filter(|condition| condition.records == 0) {
@@ -31,7 +78,7 @@ pub(crate) fn look_behind_pipes(
     request: &PipelineRequest,
     answer: &PipelineAnswer,
     guard: &QueryGuard,
-) -> Result<Option<Json>, QueryError> {
+) -> Result<Option<Nothing>, QueryError> {
     if answer.cut_short.is_some() || !has_gap(&answer.rows) {
         return Ok(None);
     }
@@ -67,7 +114,7 @@ fn unknown_fields(
     mut fields: Vec<Field>,
     range: TimeRange,
     guard: &QueryGuard,
-) -> Result<Vec<Json>, QueryError> {
+) -> Result<Vec<UnknownField>, QueryError> {
     fields.truncate(UNKNOWN_FIELDS_MAX);
     if fields.is_empty() {
         return Ok(Vec::new());
@@ -77,36 +124,32 @@ fn unknown_fields(
     let counted = fields.iter().zip(&answer.conditions).enumerate();
     let unknown = counted.filter(|(_, (_, condition))| condition.records == 0).map(|(place, (field, _))| {
         let near = answer.near.iter().filter(|near| near.condition == place);
-        json!({ "name": search_lang::field_name(field, snapshot.signal()), "near": near.map(|near| &near.found).collect::<Vec<_>>() })
+        let near = near.map(|near| near.found.clone()).collect();
+        UnknownField { name: search_lang::field_name(field, snapshot.signal()), near }
     });
     Ok(unknown.collect())
 }
 
-fn told(answer: &NothingAnswer, unknown_fields: Vec<Json>, signal: Signal) -> Json {
-    let near = answer.near.iter().map(|near| shown_near(near, answer.conditions.get(near.condition), signal));
-    let counted = |counted| counted_as_json(counted, signal);
-    json!({
-        "conditions": answer.conditions.iter().map(counted).collect::<Vec<Json>>(),
-        "without": answer.without.iter().map(counted).collect::<Vec<Json>>(),
-        "unknown_fields": unknown_fields,
-        "near": near.collect::<Vec<Json>>(),
-        "last_before": answer.last_before.map(|time| time.to_string()),
-        "first_after": answer.first_after.map(|time| time.to_string()),
-        "cut_short": answer.cut_short.map(query::CutShort::name),
-    })
-}
-
-fn counted_as_json(counted: &Counted, signal: Signal) -> Json {
-    json!({ "q": search_lang::render(&counted.filter, signal), "matched": counted.records, "is_more": counted.is_more })
-}
-
-fn shown_near(near: &Near, condition: Option<&Counted>, signal: Signal) -> Json {
-    // Null for what the language has no words for.
+fn told(answer: &NothingAnswer, unknown_fields: Vec<UnknownField>, signal: Signal) -> Nothing {
     let text = |filter: &Filter| search_lang::render(filter, signal);
-    json!({
-        "condition": condition.map(|condition| text(&condition.filter)),
-        "asked": near.asked,
-        "found": near.found,
-        "q": text(&near.filter),
-    })
+    let counted = |counted: &Counted| CountedQuery {
+        is_more: counted.is_more,
+        matched: counted.records,
+        q: text(&counted.filter),
+    };
+    let near = |near: &Near| NearMatch {
+        asked: near.asked.clone(),
+        condition: answer.conditions.get(near.condition).and_then(|condition| text(&condition.filter)),
+        found: near.found.clone(),
+        q: text(&near.filter),
+    };
+    Nothing {
+        conditions: answer.conditions.iter().map(counted).collect(),
+        cut_short: CutShortReason::of(answer.cut_short),
+        first_after: answer.first_after.map(Time::of),
+        last_before: answer.last_before.map(Time::of),
+        near: answer.near.iter().map(near).collect(),
+        unknown_fields,
+        without: answer.without.iter().map(counted).collect(),
+    }
 }

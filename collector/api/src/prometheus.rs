@@ -1,12 +1,12 @@
-//! The query API of Prometheus (`/api/v1/query`, `/api/v1/labels` and their kin, also under `/prometheus`), so that Grafana's data
+//! The query API of Prometheus (`/api/v1/query`, `/api/v1/labels` and others, also under `/prometheus`), so that Grafana's data
 //! source and every other tool that asks a Prometheus works on the metrics here.
 //!
 //! Always true:
-//! - answers and errors have the frame that Prometheus gives them, whoever refuses the request;
+//! - answers and errors use Prometheus' envelope, wherever the request is refused;
 //! - times are in seconds, values are texts, and labels stand in the order of their names;
 //! - an answer that is not whole is an error, and says which limit it met.
 //!
-//! Start at [`routes`].
+//! Start at [`declare`].
 
 mod answer;
 mod error;
@@ -18,14 +18,18 @@ mod queries;
 mod rules;
 
 use crate::answer_text::Answer;
+use crate::json::Labels;
 use crate::question::Question;
-use crate::routes::{Access, ApiState};
-use axum::Router;
-use axum::routing::get;
-use error::PrometheusError;
+use crate::routes::{Access, ApiState, Routes};
+use answer::Success;
+use axum::handler::Handler;
+use error::PrometheusErrorBody;
+use http::Method;
 use params::Params;
+use schemars::JsonSchema;
+use service::openapi::Operation;
 
-pub(crate) use answer::labels as labels_as_json;
+pub(crate) use error::PrometheusError;
 
 /// Answers a question of this API, whose errors have its frame too.
 async fn ask(
@@ -39,18 +43,78 @@ async fn ask(
     Ok(state.ask(access, route, params, work).await?)
 }
 
-/// All of its routes.
-pub(crate) fn routes() -> Router<ApiState> {
-    Router::new()
-        .route("/query", get(queries::instant).post(queries::instant))
-        .route("/query_range", get(queries::range).post(queries::range))
-        .route("/query_exemplars", get(queries::exemplars).post(queries::exemplars))
-        .route("/series", get(listings::series).post(listings::series))
-        .route("/labels", get(listings::labels).post(listings::labels))
-        .route("/label/{name}/values", get(listings::label_values))
-        .route("/metadata", get(listings::metadata))
-        .route("/status/buildinfo", get(listings::build_info))
-        .route("/rules", get(rules::rules))
-        .route("/alerts", get(rules::alerts))
-        .method_not_allowed_fallback(async || PrometheusError::wrong_method())
+/// A parameter: its name and its description.
+type Parameter = (&'static str, &'static str);
+
+const QUERY: Parameter = ("query", "The PromQL expression.");
+const START: Parameter = ("start", "Seconds since 1970, or RFC 3339.");
+const END: Parameter = ("end", "Seconds since 1970, or RFC 3339.");
+const LOOKBACK: Parameter = ("lookback_delta", "How long a series keeps the value of its last sample; 5m when absent.");
+const MATCH: Parameter = ("match[]", "A series selector; may be repeated.");
+const LIMIT: Parameter = ("limit", "Most results; 0 for all.");
+
+const GET: &[Method] = &[Method::GET];
+const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
+
+/// An endpoint of Prometheus' API; `path` is relative to `/api/v1/`.
+struct Endpoint {
+    methods: &'static [Method],
+    path: &'static str,
+    summary: &'static str,
+    parameters: &'static [Parameter],
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let endpoint = |methods, path, summary, parameters| Endpoint { methods, path, summary, parameters };
+    let time = &[QUERY, ("time", "Seconds since 1970, or RFC 3339; now when absent."), LOOKBACK];
+    endpoint(GET_OR_POST, "query", "Prometheus: an instant query", time)
+        .add::<answer::QueryResult, _>(routes, queries::instant);
+    let steps =
+        &[QUERY, START, END, ("step", "Seconds, or a duration such as `5m`; about 240 steps when absent."), LOOKBACK];
+    endpoint(GET_OR_POST, "query_range", "Prometheus: a range query", steps)
+        .add::<answer::QueryResult, _>(routes, queries::range);
+    endpoint(GET_OR_POST, "query_exemplars", "Prometheus: the exemplars of a query's series", &[QUERY, START, END])
+        .add::<Vec<queries::SeriesExemplars<'_>>, _>(routes, queries::exemplars);
+    let selection = &[MATCH, START, END, LIMIT];
+    endpoint(GET_OR_POST, "series", "Prometheus: the labels of the matching series", selection)
+        .add::<Vec<Labels<'_>>, _>(routes, listings::series);
+    endpoint(GET_OR_POST, "labels", "Prometheus: label names", selection).add::<Vec<&str>, _>(routes, listings::labels);
+    endpoint(GET, "label/{name}/values", "Prometheus: the values of a label", selection)
+        .add::<Vec<&str>, _>(routes, listings::label_values);
+    endpoint(GET, "metadata", "Prometheus: type, help and unit of metrics", &[("metric", "Only this metric."), LIMIT])
+        .add::<listings::MetadataByName, _>(routes, listings::metadata);
+    endpoint(GET, "status/buildinfo", "Prometheus: the version of this API", &[])
+        .add::<listings::BuildInfo, _>(routes, listings::build_info);
+    endpoint(GET, "rules", "Prometheus: rules and their state", &[("type", "`alert` or `record`.")])
+        .add::<rules::RuleGroups<'_>, _>(routes, rules::rules);
+    endpoint(GET, "alerts", "Prometheus: active alerts", &[]).add::<rules::ActiveAlerts<'_>, _>(routes, rules::alerts);
+}
+
+impl Endpoint {
+    /// Routes it under both prefixes. `D` is the `data` of its answer.
+    fn add<D: JsonSchema, T: 'static>(&self, routes: &mut Routes, handler: impl Handler<T, ApiState>) {
+        for operation in self.operations() {
+            routes.add(operation.json::<Success<D>>(200, "The answer, as Prometheus gives it."), handler.clone());
+        }
+    }
+
+    fn operations(&self) -> Vec<Operation> {
+        let mut operations = Vec::new();
+        for prefix in ["/api/v1", "/prometheus/api/v1"] {
+            for method in self.methods {
+                let mut operation = Operation::new(method.clone(), &format!("{prefix}/{}", self.path), self.summary)
+                    .json::<PrometheusErrorBody>(400, "A parameter is invalid.")
+                    .json::<PrometheusErrorBody>(422, "The query cannot be evaluated.")
+                    .json::<PrometheusErrorBody>(503, "The query timed out, or the collector is overloaded.");
+                if method == Method::POST {
+                    operation = operation.description("The parameters may also be sent as a form.");
+                }
+                for (name, description) in self.parameters {
+                    operation = operation.query_parameter(name, description);
+                }
+                operations.push(operation);
+            }
+        }
+        operations
+    }
 }

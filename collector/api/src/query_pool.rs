@@ -33,7 +33,7 @@ pub(crate) struct QueryPool {
     memory: Shares,
     /// For the texts of answers, which wait for their readers, and for questions that wait.
     text_memory: Shares,
-    /// A part of that for exports: those that nobody reads leave room for other answers.
+    /// The share of exports, so that unread ones leave memory for other answers.
     export_memory: Shares,
     settings: ApiSettings,
     /// Questions that several callers may wait for, until their work begins.
@@ -141,7 +141,7 @@ impl QueryPool {
         self.turns.threads()
     }
 
-    /// Somebody with the usual patience.
+    /// Returns a caller with the default timeout.
     pub(crate) fn asker<'a>(&self, tenant: &'a TenantName) -> Asker<'a> {
         Asker { tenant, within: self.settings.query_timeout, worked: Duration::ZERO }
     }
@@ -154,10 +154,11 @@ impl QueryPool {
     ) -> Result<T, ApiError> {
         let (sender, mut receiver) = oneshot::channel();
         let is_cancelled = Arc::new(AtomicBool::new(false));
-        let number = self.enter(asker, 0, &is_cancelled, move |begun| {
-            // Nobody may wait for it any more.
+        let work = Box::new(move |begun: &Begun| {
+            // The caller may have gone.
             drop(sender.send(work(&begun.guard(begun.memory.clone()))));
-        })?;
+        });
+        let number = self.enter(asker, 0, &is_cancelled, work)?;
         let _leave = Leave { turns: &self.turns, number, is_cancelled };
         let answer = match tokio::time::timeout(asker.within, &mut receiver).await {
             Ok(answer) => answer,
@@ -214,8 +215,7 @@ impl QueryPool {
         let (is_cancelled, has_begun) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
         let (all, begins, own_key) = (self.unbegun.clone(), has_begun.clone(), key.clone());
         let text_bytes = key.1.len() as u64 * WAITING_TEXT_COPIES;
-        // It cannot begin before it is among the others: their lock is held.
-        let number = self.enter(self.asker(tenant), text_bytes, &is_cancelled, move |begun| {
+        let work = Box::new(move |begun: &Begun| {
             let mut unbegun = lock(&all);
             begins.store(true, Ordering::Release);
             if unbegun.get(&own_key).is_some_and(|known| Arc::ptr_eq(&known.has_begun, &begins)) {
@@ -225,25 +225,26 @@ impl QueryPool {
             let made = begun.retrying(work);
             *lock(&place) = Some(made);
             sender.send_replace(true);
-        })?;
+        });
+        // It cannot begin before it is among the others: their lock is held.
+        let number = self.enter(self.asker(tenant), text_bytes, &is_cancelled, work)?;
         let callers = AtomicUsize::new(1);
         let together = Arc::new(Together { number, asked: now, callers, has_begun, is_cancelled, answer, is_answered });
         unbegun.insert(key, together.clone());
         Ok(together)
     }
 
-    /// Puts work into the line; its number there.
+    /// Enqueues work, and returns its number.
     fn enter(
         &self,
         asker: Asker<'_>,
         text_bytes: u64,
         is_cancelled: &Arc<AtomicBool>,
-        work: impl FnOnce(&Begun) + Send + 'static,
+        work: Box<dyn FnOnce(&Begun) + Send>,
     ) -> Result<u64, ApiError> {
         let waiting = self.text_memory.of(asker.tenant).try_reserve(WAITING_BYTES + text_bytes);
         let waiting = waiting.ok_or_else(|| {
-            let message =
-                "the memory of queries is in use by those that wait and by answers that nobody reads; try again";
+            let message = "the memory of queries is in use by waiting queries and unread answers; try again";
             ApiError::new(ErrorClass::Overloaded, message)
         })?;
         let deadline = self.clock.monotonic().saturating_add(asker.within);
@@ -299,7 +300,7 @@ fn no_turn() -> ApiError {
 
 fn panicked() -> ApiError {
     tracing::error!("a query panicked");
-    ApiError::new(ErrorClass::Internal, "the query failed; this is a bug, and it stands in the log")
+    ApiError::new(ErrorClass::Internal, "the query failed; this is a bug, and the process log has the details")
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -3,24 +3,33 @@
 //! On the event loop only parameters are taken apart. Reading the text of a query, looking, and writing the answer is work of a
 //! query thread, whose time is limited and shared.
 //!
-//! Start at [`ApiState::ask`].
+//! Start at [`add_question`] and [`ApiState::ask`].
 
 use crate::answer_text::{Answer, AnswerText};
 use crate::error::ApiError;
-use crate::logs_search::parse_filter;
-use crate::params::snapshot_of;
-use crate::render;
-use crate::routes::{Access, ApiState};
+use crate::json::{self, CutShortReason};
+use crate::params::{QuestionParams, closed, given, parse_filter, snapshot_of};
+use crate::routes::{Access, ApiState, Routes};
+use crate::work::{Effort, Explanation};
 use axum::body::{Body, Bytes};
+use axum::extract::{Query, State};
+use axum::http::Uri;
 use basics::{ErrorClass, MemoryBudget, TenantId};
-use model::{Filter, Present, QuestionWatch};
-use query::{QueryGuard, SeriesGuard};
+use model::{Filter, Present, QuestionWatch, TimeRange};
+use query::{CutShort, QueryGuard, SeriesGuard};
+use schemars::JsonSchema;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
+use service::openapi::Operation;
 use service::server::collect;
 use service::{BodyLimits, Scope, paid};
 use signals::Snapshot;
 use std::fmt::Debug;
+use std::sync::Arc;
 use std::time::Duration;
+
+/// The error statuses of a route that takes a query: invalid, too long, overloaded.
+pub(crate) const QUESTION_ERRORS: &[u16] = &[400, 413, 503];
 
 /// A question while it is worked on.
 pub(crate) struct Question<'g> {
@@ -35,6 +44,57 @@ pub(crate) struct Question<'g> {
     text_memory: MemoryBudget,
 }
 
+/// A question with its parameters. It is not generic, so the query pool is compiled once instead of once per route.
+struct Asked {
+    /// Equal for questions that have the same answer.
+    key: String,
+    work: Box<Work>,
+}
+
+type Work = dyn Fn(&Question<'_>) -> Result<Answer, ApiError> + Send;
+type ReadUri = dyn Fn(&Uri) -> Result<Asked, ApiError> + Send + Sync;
+
+/// The shared parameters of a question, checked.
+pub(crate) struct Selection {
+    pub(crate) present: Present,
+    pub(crate) filter: Filter,
+    /// Open-ended unless the caller gave an end.
+    pub(crate) range: TimeRange,
+    /// Ends now unless the caller gave an end; for buckets and rates.
+    pub(crate) closed_range: TimeRange,
+    pub(crate) is_explained: bool,
+}
+
+/// Routes a question whose input is its query string, and documents `P` as its parameters. `name` must be unique, as for
+/// [`ApiState::ask`].
+pub(crate) fn add_question<P: DeserializeOwned + JsonSchema + Clone + Debug + Send + 'static>(
+    routes: &mut Routes,
+    operation: Operation,
+    name: &'static str,
+    work: fn(&Question<'_>, P) -> Result<Answer, ApiError>,
+) {
+    let read = move |uri: &Uri| Ok(Asked::new(name, given::<P>(Query::try_from_uri(uri))?, work));
+    add_handler(routes, operation.query::<P>().errors(&[400, 503]), Arc::new(read));
+}
+
+/// Is not generic, so axum's machinery is compiled once for all these routes.
+fn add_handler(routes: &mut Routes, operation: Operation, read: Arc<ReadUri>) {
+    let handler = move |State(state): State<ApiState>, access: Access, uri: Uri| async move {
+        state.answer(&access, read(&uri)?).await
+    };
+    routes.add(operation, handler);
+}
+
+impl Asked {
+    fn new<P: Clone + Debug + Send + 'static>(
+        route: &'static str,
+        params: P,
+        work: impl Fn(&Question<'_>, P) -> Result<Answer, ApiError> + Send + 'static,
+    ) -> Asked {
+        Asked { key: format!("{route} {params:?}"), work: Box::new(move |question| work(question, params.clone())) }
+    }
+}
+
 impl ApiState {
     /// Reads the body of a request, and charges it to the caller's tenant as it comes.
     pub(crate) async fn read_body(&self, access: &Access, body: Body, bytes_max: usize) -> Result<Bytes, ApiError> {
@@ -46,39 +106,55 @@ impl ApiState {
 
     /// Answers a question about the caller's tenant. `route` and `params` say all that the answer depends on, since equal questions that
     /// wait are answered together.
-    pub(crate) async fn ask<P: Clone + Debug + Send + 'static>(
+    pub(crate) fn ask<P: Clone + Debug + Send + 'static>(
         &self,
         access: &Access,
         route: &'static str,
         params: P,
         work: impl Fn(&Question<'_>, P) -> Result<Answer, ApiError> + Send + 'static,
-    ) -> Result<Answer, ApiError> {
+    ) -> impl Future<Output = Result<Answer, ApiError>> {
+        self.answer(access, Asked::new(route, params, work))
+    }
+
+    async fn answer(&self, access: &Access, Asked { key, work }: Asked) -> Result<Answer, ApiError> {
         access.require(Scope::Query)?;
-        let question = format!("{} {route} {params:?}", self.store.signal().name());
+        let key = format!("{} {key}", self.store.signal().name());
         let (state, tenant) = (self.clone(), access.tenant().clone());
         let asked = state.clock.monotonic();
         let run = move |guard: &QueryGuard| {
             let text_memory = state.pool.text_memory(&tenant);
             let tenant = state.ingest.tenants().find(&tenant);
-            work(
-                &Question { state: state.clone(), tenant, guard, regexes: guard.for_series(), asked, text_memory },
-                params.clone(),
-            )
+            work(&Question { state: state.clone(), tenant, guard, regexes: guard.for_series(), asked, text_memory })
         };
-        self.pool.answer(access.tenant(), question, run).await
+        self.pool.answer(access.tenant(), key, run).await
     }
 }
 
 /// Reserves `bytes` for compiled regular expressions until `holder` is dropped.
 pub(crate) fn hold_regexes(holder: &SeriesGuard, bytes: usize) -> Result<(), ApiError> {
     let message =
-        "the memory of searches has no room for the regular expressions; try again, or use fewer and smaller ones";
+        "the memory of searches is too small for the regular expressions; try again, or use fewer and smaller ones";
     holder
         .holds(isize::try_from(bytes).unwrap_or(isize::MAX))
         .map_err(|_| ApiError::new(ErrorClass::Overloaded, message))
 }
 
 impl<'g> Question<'g> {
+    /// Checks the parameters that all questions about records share.
+    pub(crate) fn select(&self, params: &QuestionParams) -> Result<Selection, ApiError> {
+        let present = self.state.present(params.tz.as_deref())?;
+        let filter = self.filter(&params.q, present)?;
+        let range = params.range(present)?;
+        let closed_range = closed(range, params.end.is_some(), present.now);
+        Ok(Selection { present, filter, range, closed_range, is_explained: params.is_explained()? })
+    }
+
+    /// Returns the fields that end an answer; `explained` is the work, if the caller asked for it.
+    pub(crate) fn effort(&self, scanned: u64, cut_short: Option<CutShort>, explained: Option<&query::Work>) -> Effort {
+        let (cut_short, explain) = (CutShortReason::of(cut_short), explained.map(Explanation::of));
+        Effort { cut_short, explain, scanned, took_ms: self.took_ms() }
+    }
+
     /// Parses a filter, and reserves the memory of its regular expressions.
     pub(crate) fn filter(&self, text: &str, present: Present) -> Result<Filter, ApiError> {
         let filter = parse_filter(text, present)?;
@@ -100,9 +176,9 @@ impl<'g> Question<'g> {
         self.state.clock.monotonic().saturating_sub(self.asked)
     }
 
-    /// The same in milliseconds.
+    /// Like [`Question::took`], in milliseconds.
     pub(crate) fn took_ms(&self) -> f64 {
-        render::milliseconds(self.took())
+        json::milliseconds(self.took())
     }
 
     /// An empty text for the answer.

@@ -1,17 +1,60 @@
-//! `GET /api/v1/ingest/refused`: the newest requests that were turned away whole, and what mends each.
+//! `GET /api/v1/ingest/refused`: the newest requests that were refused, and how to fix each.
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
+use crate::json::Time;
 use crate::question::Question;
-use crate::routes::{Access, ApiState};
+use crate::routes::{Access, ApiState, Routes};
 use axum::extract::State;
 use basics::TenantName;
 use ingest::RefusedLine;
-use serde_json::{Value as Json_, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 use service::Scope;
+use service::openapi::Operation;
+
+#[derive(Serialize, JsonSchema)]
+struct RefusedRequests<'a> {
+    refused: Vec<RefusedRequest<'a>>,
+}
+
+/// Refused requests that differ only in their time.
+#[derive(Serialize, JsonSchema)]
+struct RefusedRequest<'a> {
+    /// The address that they came from.
+    address: &'a str,
+    /// The sender's user agent.
+    agent: &'a str,
+    first_time: Time,
+    /// What the sender was told.
+    message: &'a str,
+    /// Without the query string.
+    path: &'a str,
+    #[schemars(extend("enum" = ["http", "grpc"]))]
+    protocol: &'static str,
+    /// The reason in the ledger, or why they did not get that far.
+    reason: &'static str,
+    /// How to fix it.
+    remedy: &'static str,
+    requests: u64,
+    tenant: &'a str,
+    /// When the last one arrived.
+    time: Time,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/ingest/refused", "The newest refused requests, and how to fix each")
+        .description(
+            "At most 50 entries per tenant, kept in memory. A request that is refused before its tenant is known, for example \
+             for a missing token, is listed under the tenant `default`.",
+        )
+        .json::<RefusedRequests<'_>>(200, "Newest first: those of the caller's tenant, or of all tenants with scope admin.")
+        .errors(&[503]);
+    routes.add(operation, show);
+}
 
 /// Shows those of the caller's tenant; those of all tenants to a caller with scope admin.
-pub(crate) async fn show(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
+async fn show(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
     let own = (!access.allows(Scope::Admin)).then(|| access.tenant().clone());
     state.ask(&access, "refused", own, |question, own| newest(question, own.as_ref())).await
 }
@@ -20,24 +63,24 @@ fn newest(question: &Question<'_>, own: Option<&TenantName>) -> Result<Answer, A
     let lines = question.state.ingest.ledger().refused_requests().newest(own);
     let shown = lines.iter().map(|(tenant, line)| {
         let RefusedLine { request, first, last, requests } = line;
-        json!({
-            "time": last.to_string(),
-            "first_time": first.to_string(),
-            "requests": requests,
-            "tenant": tenant.as_str(),
-            "protocol": request.protocol,
-            "path": request.path,
-            "address": request.address,
-            "agent": request.agent,
-            "reason": request.reason,
-            "message": request.message,
-            "remedy": remedy(request.reason),
-        })
+        RefusedRequest {
+            address: &request.address,
+            agent: &request.agent,
+            first_time: Time::of(*first),
+            message: &request.message,
+            path: &request.path,
+            protocol: request.protocol,
+            reason: request.reason,
+            remedy: remedy(request.reason),
+            requests: *requests,
+            tenant: tenant.as_str(),
+            time: Time::of(*last),
+        }
     });
-    question.json(&json!({ "refused": shown.collect::<Vec<Json_>>() }))
+    question.json(&RefusedRequests { refused: shown.collect() })
 }
 
-/// What mends a request that was refused for this reason; the message says what was wrong with it.
+/// How to fix a request that was refused for this reason; the message says what was wrong with it.
 fn remedy(reason: &str) -> &'static str {
     match reason {
         "malformed" => "send OTLP as protobuf or JSON, with the content type that fits",
@@ -50,7 +93,7 @@ fn remedy(reason: &str) -> &'static str {
         "wrong_port" => "send OTLP to port 4317 (gRPC) or 4318 (HTTP), unless others are configured",
         "quota" => "raise the quota of the tenant, or send less",
         "memory" | "log_busy" | "store_busy" | "stopping" | "new_tenant" => "senders try again by themselves",
-        "log_full" => "free some room on the disk, or keep records for fewer days",
+        "log_full" => "free disk space, or keep records for fewer days",
         "read_only" => "look at the disk and at the log of the process, then start it again",
         "incomplete" => "look for timeouts and proxies between the sender and this server",
         "no_credential" | "unknown_credential" | "forbidden" | "scope" => {

@@ -1,24 +1,29 @@
-//! Which path is answered by what, and who may ask.
+//! The route table of the API, the state of its handlers, and the caller's access.
+//!
+//! Each file declares its operations beside its handlers. The router and the OpenAPI document both come from these declarations.
+//!
+//! Start at [`tables`].
 
 use crate::alert_sender::{self, AlertReceivers};
 use crate::error::ApiError;
 use crate::limits::{ApiSettings, VIEW_CHANGES_MAX};
 use crate::logs_export::Exports;
 use crate::logs_tail::Tails;
+use crate::names::{self, NameIndexes};
 use crate::params::present;
-use crate::places::Places;
+use crate::prometheus::PrometheusError;
 use crate::query_pool::QueryPool;
 use crate::rule_book::RuleBook;
+use crate::slots::Slots;
 use crate::view_store::ViewStore;
 use crate::{
-    backup, findings, fleet, ingest_page, jaeger, journey, logs_context, logs_delete, logs_export, logs_field_values,
-    logs_fields, logs_histogram, logs_patterns, logs_query, logs_search, logs_tail, openapi, prometheus,
+    backup, bridges, findings, fleet, ingest_page, jaeger, journey, logs_context, logs_delete, logs_export,
+    logs_field_values, logs_fields, logs_histogram, logs_patterns, logs_query, logs_search, logs_tail, prometheus,
     refused_requests, saved_views, services, traces,
 };
 use axum::Router;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use axum::routing::{get, post};
 use basics::{Clock, ErrorClass, MemoryBudget, TenantName};
 use bytes::Bytes;
 use fleet_metrics::FleetMetrics;
@@ -27,6 +32,8 @@ use http_body_util::BodyExt;
 use ingest::{DataBackup, Ingest};
 use metric_store::MetricStore;
 use model::{Present, Signal};
+use serde_json::Value;
+use service::openapi::{Document, Example, Operation};
 use service::telemetry::AUDIT_TARGET;
 use service::{BoxError, Caller, ResponseBody, Scope, Shutdown};
 use signals::{RecordStore, RetentionSettings};
@@ -34,18 +41,20 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use tower_service::Service;
 
-/// The rooms of one signal.
+pub(crate) type Routes = service::openapi::Routes<ApiState>;
+
+/// The store and the ingestion of one signal.
 #[derive(Clone)]
 pub struct SignalRooms {
     /// The store that is asked.
     pub store: Arc<RecordStore>,
     /// The way in, whose ledger is shown.
     pub ingest: Arc<Ingest>,
-    /// How long its records are kept, to tell how long the room lasts.
+    /// The retention, for estimating when the disk is full.
     pub retention: RetentionSettings,
 }
 
-/// What the routes stand on.
+/// The state of the handlers.
 #[derive(Clone)]
 pub struct ApiState {
     /// Of the signal that a route is about.
@@ -64,14 +73,15 @@ pub struct ApiState {
     pub(crate) rules: Option<Arc<RuleBook>>,
     pub(crate) alert_receivers: AlertReceivers,
     pub(crate) views: Option<Arc<ViewStore>>,
-    pub(crate) view_changes: Arc<Places>,
+    pub(crate) view_changes: Arc<Slots>,
     pub(crate) tails: Arc<Tails>,
     pub(crate) exports: Arc<Exports>,
+    pub(crate) names: Arc<NameIndexes>,
     stop: Shutdown,
 }
 
 impl ApiState {
-    /// Connects the rooms of the signals.
+    /// Creates the state for logs and spans.
     pub fn new(
         logs: SignalRooms,
         spans: SignalRooms,
@@ -98,14 +108,15 @@ impl ApiState {
             rules: None,
             alert_receivers: AlertReceivers::default(),
             views: None,
-            view_changes: Arc::new(Places::new(VIEW_CHANGES_MAX, VIEW_CHANGES_MAX / 2)),
+            view_changes: Arc::new(Slots::new(VIEW_CHANGES_MAX, VIEW_CHANGES_MAX / 2)),
             tails,
             exports,
+            names: Arc::new(NameIndexes::new(budget, stop.clone())),
             stop,
         }
     }
 
-    /// The same for routes about a signal.
+    /// Returns the state for routes about a signal.
     pub(crate) fn about(&self, signal: Signal) -> ApiState {
         let SignalRooms { store, ingest, .. } = match signal {
             Signal::Logs => self.logs.clone(),
@@ -119,13 +130,13 @@ impl ApiState {
         present(self.clock.now(), self.store.signal(), zone)
     }
 
-    /// The same, able to make backups.
+    /// Enables backups.
     #[must_use]
     pub fn with_backup(self, backup: Arc<DataBackup>) -> ApiState {
         ApiState { backup: Some(backup), ..self }
     }
 
-    /// The same, with metrics to scrape.
+    /// Adds the latest values of metrics, for scraping.
     #[must_use]
     pub fn with_metrics(self, metrics: Arc<FleetMetrics>) -> ApiState {
         ApiState { metrics: Some(metrics), ..self }
@@ -137,13 +148,13 @@ impl ApiState {
         ApiState { series: Some(series), metrics_ingest: Some(ingest), ..self }
     }
 
-    /// The same, with rules and the receivers of their alerts to show.
+    /// Adds rules and the receivers of their alerts.
     #[must_use]
     pub fn with_rules(self, rules: Arc<RuleBook>, alert_receivers: AlertReceivers) -> ApiState {
         ApiState { rules: Some(rules), alert_receivers, ..self }
     }
 
-    /// The same, able to save views.
+    /// Enables saved views.
     #[must_use]
     pub fn with_views(self, views: Arc<ViewStore>) -> ApiState {
         ApiState { views: Some(views), ..self }
@@ -158,9 +169,15 @@ pub struct Api {
 }
 
 impl Api {
-    /// The API over these rooms.
-    pub fn new(state: ApiState) -> Api {
-        Api { stop: state.stop.clone(), router: routes(state) }
+    /// Creates the API. `document` generates what `/api/v1/openapi.json` serves: [`document`] of all operations on the port.
+    pub fn new(state: ApiState, document: fn() -> Value) -> Api {
+        let [general, of_spans, prometheus] = tables(document).map(|routes| routes.into_parts().0);
+        let router = general
+            .merge(of_spans.with_state(state.about(Signal::Spans)))
+            .merge(prometheus.method_not_allowed_fallback(async || PrometheusError::wrong_method()))
+            .fallback(not_found)
+            .method_not_allowed_fallback(wrong_method);
+        Api { stop: state.stop.clone(), router: router.with_state(state) }
     }
 
     /// Ends the answers that go on for as long as their readers like, and takes no more of them: the first step of a stop.
@@ -183,54 +200,63 @@ impl Api {
     }
 }
 
-/// All routes of the native API.
-fn routes(state: ApiState) -> Router {
-    let about = |signal: Signal| records().with_state(state.about(signal));
-    Router::new()
-        .nest("/api/v1/logs", about(Signal::Logs))
-        .nest("/api/v1/spans", about(Signal::Spans))
-        .route("/api/v1/traces/search", get(traces::search))
-        .route("/api/v1/traces/{trace_id}", get(traces::one))
-        .route("/api/v1/traces/{trace_id}/journey", get(journey::show))
-        .route("/api/v1/services", get(services::all))
-        .route("/api/v1/services/graph", get(services::graph))
-        .route("/api/v1/services/{service}/operations", get(services::operations))
-        .route("/api/services", get(jaeger::services))
-        .route("/api/services/{service}/operations", get(jaeger::operation_names))
-        .route("/api/operations", get(jaeger::operations))
-        .route("/api/traces", get(jaeger::traces))
-        .route("/api/traces/{trace_id}", get(jaeger::trace))
-        .route("/api/dependencies", get(jaeger::dependencies))
-        .route("/metrics/fleet", get(fleet::scrape))
-        .merge(Router::new().nest("/api/v1", prometheus::routes()).nest("/prometheus/api/v1", prometheus::routes()))
-        .route("/api/v1/alerts/receivers", get(alert_sender::refused::show))
-        .route("/api/v1/alerts/retry", post(alert_sender::refused::retry))
-        .route("/api/v1/findings", get(findings::show))
-        .route("/api/v1/ingest", get(ingest_page::show))
-        .route("/api/v1/ingest/refused", get(refused_requests::show))
-        .route("/api/v1/views", get(saved_views::list).post(saved_views::save).delete(saved_views::delete))
-        .route("/api/v1/backup", post(backup::by_post))
-        .route("/api/v1/openapi.json", get(openapi::show))
-        .fallback(not_found)
-        .method_not_allowed_fallback(wrong_method)
-        .with_state(state)
+/// Lists all operations of [`Api`] and [`Bridges`](crate::Bridges).
+pub fn operations() -> Vec<Operation> {
+    tables(Value::default).into_iter().flat_map(|routes| routes.into_parts().1).collect()
 }
 
-/// What every signal's records are asked.
-fn records() -> Router<ApiState> {
-    Router::new()
-        .route("/search", get(logs_search::by_get).post(logs_search::by_post))
-        .route("/query", get(logs_query::by_get).post(logs_query::by_post))
-        .route("/histogram", get(logs_histogram::by_get))
-        .route("/delete", post(logs_delete::by_post))
-        .route("/fields", get(logs_fields::by_get))
-        .route("/field-values", get(logs_field_values::by_get))
-        .route("/patterns", get(logs_patterns::by_get))
-        .route("/context", get(logs_context::by_get))
-        .route("/tail", get(logs_tail::by_get))
-        .route("/export", get(logs_export::by_get))
-        .fallback(not_found)
-        .method_not_allowed_fallback(wrong_method)
+/// Generates the OpenAPI document of operations that answer errors in the form of this API.
+pub fn document(operations: &[Operation]) -> Value {
+    let document = Document {
+        title: "Outrigger collector",
+        description: "Searches logs, traces and metrics, and reports on their ingestion. A caller sees the tenant of its token, \
+                      or the tenant `default` without a token.",
+        error_description: "What is wrong, where, and what may have been meant.",
+    };
+    document.generate::<ApiError>(operations)
+}
+
+/// Declares all routes in three tables: the general one, one whose state is about spans, and Prometheus' with its own errors.
+fn tables(document: fn() -> Value) -> [Routes; 3] {
+    let [mut general, mut of_spans, mut of_prometheus] = [Scope::Query; 3].map(Routes::new);
+    for (routes, signal) in [(&mut general, Signal::Logs), (&mut of_spans, Signal::Spans)] {
+        logs_search::declare(routes, signal);
+        logs_query::declare(routes, signal);
+        logs_histogram::declare(routes, signal);
+        logs_fields::declare(routes, signal);
+        logs_field_values::declare(routes, signal);
+        logs_patterns::declare(routes, signal);
+        logs_context::declare(routes, signal);
+        logs_tail::declare(routes, signal);
+        logs_export::declare(routes, signal);
+        logs_delete::declare(routes, signal);
+    }
+    traces::declare(&mut of_spans);
+    journey::declare(&mut of_spans);
+    services::declare(&mut of_spans);
+    jaeger::declare(&mut of_spans);
+    prometheus::declare(&mut of_prometheus);
+    fleet::declare(&mut general);
+    alert_sender::refused::declare(&mut general);
+    names::declare(&mut general);
+    findings::declare(&mut general);
+    ingest_page::declare(&mut general);
+    refused_requests::declare(&mut general);
+    saved_views::declare(&mut general);
+    backup::declare(&mut general);
+    bridges::declare(&mut general);
+    general.add_document("/api/v1/openapi.json", document);
+    [general, of_spans, of_prometheus]
+}
+
+/// Returns the path of a route that logs and spans both have.
+pub(crate) fn signal_path(signal: Signal, route: &str) -> String {
+    format!("/api/v1/{}/{route}", signal.name())
+}
+
+/// Returns the examples for logs and none for spans, since their targets are paths of logs.
+pub(crate) fn log_examples(signal: Signal, examples: &[Example]) -> &[Example] {
+    if signal == Signal::Logs { examples } else { &[] }
 }
 
 async fn not_found() -> ApiError {
@@ -295,3 +321,6 @@ impl<S: Send + Sync> FromRequestParts<S> for Access {
         caller.map(Access).ok_or_else(|| ApiError::new(ErrorClass::Forbidden, "credentials are needed"))
     }
 }
+
+#[cfg(test)]
+pub(crate) mod tests;

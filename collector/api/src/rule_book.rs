@@ -1,4 +1,4 @@
-//! How rules and alerts stand, for whoever asks: written by who evaluates them.
+//! The state of rules and alerts: written by their evaluator, read by the API.
 
 use basics::TenantName;
 use rules::GroupView;

@@ -1,46 +1,85 @@
 //! `/api/v1/views`: names for addresses of the page, kept for everybody of a tenant.
 //!
-//! Whoever may search may save, rename and delete: a view is a bookmark that a team shares, and shows nothing to anybody who
-//! could not ask for it.
+//! The scope `query` may also save, rename and delete: a view is a shared bookmark, and reveals no data.
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
-use crate::limits::BODY_BYTES_MAX;
-use crate::logs_search::is_json;
-use crate::params::{Params, given};
+use crate::limits::{BODY_BYTES_MAX, VIEW_NAME_CHARS_MAX, VIEW_PATH_BYTES_MAX};
+use crate::params::{Params, given, is_json};
 use crate::question::Question;
-use crate::routes::{Access, ApiState};
+use crate::routes::{Access, ApiState, Routes};
 use crate::view_store::{ViewError, ViewName, ViewPath, ViewStore, Views};
 use axum::extract::{Request, State};
 use basics::{ErrorClass, TenantName, error_chain};
-use serde::Deserialize;
-use serde_json::{Value as Json_, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use service::Scope;
+use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
 use std::sync::Arc;
 
 /// A view to save.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Saved {
+    #[schemars(length(min = 1, max = VIEW_NAME_CHARS_MAX))]
     name: String,
-    /// As the address bar has it, from `/ui/` on.
+    /// As in the address bar, from `/ui/` on: `/ui/logs?q=level%3Aerror&since=1h`. A relative range stays relative.
+    #[schemars(length(max = VIEW_PATH_BYTES_MAX))]
     path: String,
-    /// The name of the view that this one takes the place of: its own to replace it, another to rename that.
+    /// The view that this one replaces: the same name to overwrite it, another to rename it. Without this, a name that is
+    /// taken is refused.
     replaces: Option<String>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Named {
+struct Named {
+    /// The name of the view.
     name: String,
 }
 
-pub(crate) async fn list(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Views")]
+struct ViewList<'a> {
+    views: Vec<View<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct View<'a> {
+    name: &'a str,
+    /// An address below `/ui/` on the same port.
+    path: &'a str,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    const PATH: &str = "/api/v1/views";
+    let operation = Operation::get(PATH, "The saved views of the caller's tenant")
+        .json::<ViewList<'_>>(200, "All views, by name.")
+        .errors(&[404, 500, 503]);
+    routes.add(operation, list);
+
+    let operation = Operation::post(PATH, "Saves, replaces or renames a view")
+        .description(
+            "A view is a named address of the page, shared within a tenant. It is durable before the answer is sent.",
+        )
+        .body::<Saved>()
+        .json::<ViewList<'_>>(200, "All views, including this one.")
+        .errors(&[400, 404, 413, 500, 503]);
+    routes.add(operation, save);
+
+    let operation = Operation::delete(PATH, "Deletes a view")
+        .query::<Named>()
+        .json::<ViewList<'_>>(200, "The remaining views.")
+        .errors(&[400, 404, 500, 503]);
+    routes.add(operation, delete);
+}
+
+async fn list(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
     shown(&state, &access).await
 }
 
-pub(crate) async fn save(State(state): State<ApiState>, access: Access, request: Request) -> Result<Answer, ApiError> {
+async fn save(State(state): State<ApiState>, access: Access, request: Request) -> Result<Answer, ApiError> {
     access.require(Scope::Query)?;
     let Saved { name, path, replaces } = read(&state, &access, request).await?;
     access.require_still(Scope::Query)?;
@@ -56,11 +95,7 @@ pub(crate) async fn save(State(state): State<ApiState>, access: Access, request:
     .await
 }
 
-pub(crate) async fn delete(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<Named>,
-) -> Result<Answer, ApiError> {
+async fn delete(State(state): State<ApiState>, access: Access, params: Params<Named>) -> Result<Answer, ApiError> {
     access.require(Scope::Query)?;
     let name = ViewName::parse(&given(params)?.name).map_err(|error| ApiError::parameter("name", error.to_string()))?;
     change(&state, &access, "deleted", name.clone(), move |store, tenant| store.delete(tenant, &name)).await
@@ -84,10 +119,10 @@ async fn change(
     alter: impl FnOnce(&ViewStore, &TenantName) -> Result<Views, ViewError> + Send + 'static,
 ) -> Result<Answer, ApiError> {
     let busy = || ApiError::new(ErrorClass::Overloaded, "many changes of views wait for the disk; try again");
-    let (store, place) = (store_of(state)?, state.view_changes.take(access.tenant()).ok_or_else(busy)?);
+    let (store, slot) = (store_of(state)?, state.view_changes.take(access.tenant()).ok_or_else(busy)?);
     let task = state.pool.threads().spawn(move || {
-        let outcome = alter(&store, &place.tenant).map(drop);
-        drop(place);
+        let outcome = alter(&store, &slot.tenant).map(drop);
+        drop(slot);
         outcome
     });
     match task.await {
@@ -99,7 +134,10 @@ async fn change(
         Ok(Err(error)) => Err(refused(&error)),
         Err(error) => {
             tracing::error!(error = %error, "a change of the saved views panicked");
-            Err(ApiError::new(ErrorClass::Internal, "the view was not saved; this is a bug, and it stands in the log"))
+            Err(ApiError::new(
+                ErrorClass::Internal,
+                "the view was not saved; this is a bug, and the process log has the details",
+            ))
         }
     }
 }
@@ -112,8 +150,8 @@ fn store_of(state: &ApiState) -> Result<Arc<ViewStore>, ApiError> {
 async fn shown(state: &ApiState, access: &Access) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, tenant: TenantName| {
         let views = store_of(&question.state)?.of(&tenant).map_err(|error| refused(&error))?;
-        let views = views.iter().map(|(name, path)| json!({ "name": name.as_str(), "path": path.as_str() }));
-        question.json(&json!({ "views": views.collect::<Vec<Json_>>() }))
+        let views = views.iter().map(|(name, path)| View { name: name.as_str(), path: path.as_str() });
+        question.json(&ViewList { views: views.collect() })
     };
     state.ask(access, "views", access.tenant().clone(), work).await
 }

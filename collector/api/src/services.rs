@@ -2,147 +2,199 @@
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
-use crate::logs_search::parse_range;
-use crate::params::{Params, closed, flag, given};
-use crate::question::Question;
-use crate::routes::{Access, ApiState};
-use crate::work;
+use crate::json::{Range, Time};
+use crate::params::{Params, QuestionParams, given};
+use crate::question::{QUESTION_ERRORS, Question, Selection, add_question};
+use crate::routes::{Access, ApiState, Routes};
+use crate::work::Effort;
 use axum::extract::{Path, State};
-use insights::{Figures, GroupFigures, ServicesRequest};
-use model::{Signal, TimeRange};
-use query::{CutShort, QueryError, Work};
-use serde::Deserialize;
-use serde_json::{Value as Json_, json};
-use signals::Snapshot;
+use insights::{Figures, GroupFigures, NodeKind, ServicesRequest};
+use model::TimeRange;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
 
-/// What a caller may say.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ServicesParams {
-    /// Which spans count.
-    #[serde(default)]
-    q: String,
-    since: Option<String>,
-    start: Option<String>,
-    end: Option<String>,
-    /// Whose days and times without a zone are meant.
-    tz: Option<String>,
-    explain: Option<String>,
+struct ServicesParams {
+    #[serde(flatten)]
+    question: QuestionParams,
 }
 
-pub(crate) async fn all(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<ServicesParams>,
-) -> Result<Answer, ApiError> {
-    let work = |question: &Question<'_>, params| {
-        answer(question, &params, |snapshot, request, seconds| {
-            let answer = insights::services(snapshot, request, question.guard)?;
-            let services: Vec<Json_> = answer.groups.iter().map(|group| shown_group(group, seconds)).collect();
-            Ok((json!({ "services": services }), answer.scanned, answer.cut_short, answer.work))
-        })
-    };
-    state.about(Signal::Spans).ask(&access, "services", given(params)?, work).await
+#[derive(Serialize, JsonSchema)]
+struct Services<'a> {
+    services: Vec<ServiceFigures<'a>>,
+    range: Range,
+    #[serde(flatten)]
+    effort: Effort,
 }
 
-pub(crate) async fn operations(
+#[derive(Serialize, JsonSchema)]
+struct ServiceFigures<'a> {
+    service: &'a str,
+    /// All spans, whether requests or not.
+    spans: u64,
+    /// When the last span started.
+    last_time: Time,
+    #[serde(flatten)]
+    requests: RequestFigures,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Operations<'a> {
+    operations: Vec<OperationFigures<'a>>,
+    range: Range,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct OperationFigures<'a> {
+    name: &'a str,
+    /// The span kind; empty if unspecified.
+    kind: &'static str,
+    #[serde(flatten)]
+    figures: ServiceFigures<'a>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct ServiceGraph<'a> {
+    nodes: Vec<GraphNode<'a>>,
+    edges: Vec<GraphEdge<'a>>,
+    range: Range,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct GraphNode<'a> {
+    name: &'a str,
+    kind: NodeKindName,
+    #[serde(flatten)]
+    requests: RequestFigures,
+}
+
+/// Calls from one node to another, as the caller saw them.
+#[derive(Serialize, JsonSchema)]
+struct GraphEdge<'a> {
+    from: &'a str,
+    to: &'a str,
+    #[serde(flatten)]
+    requests: RequestFigures,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct RequestFigures {
+    requests: u64,
+    errors: u64,
+    rate_per_s: f64,
+    /// Percentiles are accurate to half a per cent, and null without requests.
+    p50_nano: Option<i64>,
+    p95_nano: Option<i64>,
+    p99_nano: Option<i64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline, extend("enum" = ["service", "database", "cache", "queue", "external"]))]
+pub(crate) struct NodeKindName(&'static str);
+
+impl NodeKindName {
+    pub(crate) fn of(kind: NodeKind) -> NodeKindName {
+        NodeKindName(kind.name())
+    }
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/services", "Requests, errors and durations of each service")
+        .description("A request is a span of kind server or consumer, or a span without a parent. `q` selects spans.")
+        .json::<Services<'_>>(200, "The services.")
+        .examples(&[Example::new("all", "/api/v1/services?since=1h", include_str!("examples/services.json"))]);
+    add_question(routes, operation.errors(QUESTION_ERRORS), "services", services);
+
+    let operation =
+        Operation::get("/api/v1/services/{service}/operations", "The figures of each operation of a service")
+            .query::<ServicesParams>()
+            .json::<Operations<'_>>(200, "The operations; each of their spans counts as a request.");
+    routes.add(operation.errors(QUESTION_ERRORS), get_operations);
+
+    let operation = Operation::get("/api/v1/services/graph", "Which service calls which")
+        .json::<ServiceGraph<'_>>(200, "Services, with the databases, caches, queues and servers that they call.")
+        .examples(&[Example::new(
+            "all",
+            "/api/v1/services/graph?since=1h",
+            include_str!("examples/services-graph.json"),
+        )]);
+    add_question(routes, operation.errors(QUESTION_ERRORS), "graph", graph);
+}
+
+fn services(question: &Question<'_>, params: ServicesParams) -> Result<Answer, ApiError> {
+    let Selection { filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
+    let answer = insights::services(&question.snapshot(), &ServicesRequest { filter, range }, question.guard)?;
+    question.json(&Services {
+        services: answer.groups.iter().map(|group| service_figures(group, range)).collect(),
+        range: Range::of(range),
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    })
+}
+
+async fn get_operations(
     State(state): State<ApiState>,
     access: Access,
     Path(service): Path<String>,
     params: Params<ServicesParams>,
 ) -> Result<Answer, ApiError> {
-    let work = |question: &Question<'_>, (service, params): (String, _)| {
-        answer(question, &params, |snapshot, request, seconds| {
-            let answer = insights::operations(snapshot, &service, request, question.guard)?;
-            let operations = answer.groups.iter().map(|group| {
-                let mut shown = shown_group(group, seconds);
-                if let Some(operation) = &group.operation {
-                    shown["name"] = json!(operation.name);
-                    shown["kind"] = json!(operation.kind.name());
-                }
-                shown
-            });
-            let operations: Vec<Json_> = operations.collect();
-            Ok((json!({ "operations": operations }), answer.scanned, answer.cut_short, answer.work))
-        })
-    };
-    state.about(Signal::Spans).ask(&access, "operations", (service, given(params)?), work).await
+    state.ask(&access, "operations", (service, given(params)?), operations).await
 }
 
-pub(crate) async fn graph(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<ServicesParams>,
-) -> Result<Answer, ApiError> {
-    let work = |question: &Question<'_>, params| {
-        answer(question, &params, |snapshot, request, seconds| {
-            let graph = insights::service_graph(snapshot, request, question.guard)?;
-            let nodes = graph.nodes.iter().map(|node| {
-                let mut shown = figures(&node.figures, seconds);
-                shown["name"] = json!(node.name);
-                shown["kind"] = json!(node.kind.name());
-                shown
-            });
-            let edges = graph.edges.iter().map(|edge| {
-                let mut shown = figures(&edge.figures, seconds);
-                shown["from"] = json!(edge.from);
-                shown["to"] = json!(edge.to);
-                shown
-            });
-            let shown = json!({ "nodes": nodes.collect::<Vec<Json_>>(), "edges": edges.collect::<Vec<Json_>>() });
-            Ok((shown, graph.scanned, graph.cut_short, graph.work))
-        })
-    };
-    state.about(Signal::Spans).ask(&access, "graph", given(params)?, work).await
-}
-
-/// What was found, how many spans were looked at, why not all, and what it took.
-type Found = (Json_, u64, Option<CutShort>, Work);
-
-fn answer(
-    question: &Question<'_>,
-    params: &ServicesParams,
-    look: impl FnOnce(&Snapshot, &ServicesRequest, f64) -> Result<Found, QueryError>,
-) -> Result<Answer, ApiError> {
-    let present = question.state.present(params.tz.as_deref())?;
-    let filter = question.filter(&params.q, present)?;
-    let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
-    let range = closed(range, params.end.is_some(), present.now);
-    let is_explained = flag("explain", params.explain.as_deref())?;
+fn operations(question: &Question<'_>, (service, params): (String, ServicesParams)) -> Result<Answer, ApiError> {
+    let Selection { filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
     let request = ServicesRequest { filter, range };
-    let (mut shown, scanned, cut_short, took) = look(&question.snapshot(), &request, seconds_of(range))?;
-    shown["range"] = json!({ "start": range.start.to_string(), "end": range.end.to_string() });
-    shown["scanned"] = json!(scanned);
-    shown["took_ms"] = json!(question.took_ms());
-    shown["cut_short"] = json!(cut_short.map(CutShort::name));
-    if is_explained {
-        shown["explain"] = work::render(&took);
-    }
-    question.json(&shown)
-}
-
-fn seconds_of(range: TimeRange) -> f64 {
-    range.end.since(range.start).as_secs_f64()
-}
-
-fn shown_group(group: &GroupFigures, seconds: f64) -> Json_ {
-    let mut shown = figures(&group.figures, seconds);
-    shown["service"] = json!(group.service);
-    shown["spans"] = json!(group.spans);
-    shown["last_time"] = json!(group.last.to_string());
-    shown
-}
-
-fn figures(figures: &Figures, seconds: f64) -> Json_ {
-    let Figures { requests, errors, p50_nanos, p95_nanos, p99_nanos } = *figures;
-    // Counts of spans are far below 2^53.
-    let rate = if seconds > 0.0 { requests as f64 / seconds } else { 0.0 };
-    json!({
-        "requests": requests,
-        "errors": errors,
-        "rate_per_s": rate,
-        "p50_nano": p50_nanos,
-        "p95_nano": p95_nanos,
-        "p99_nano": p99_nanos,
+    let answer = insights::operations(&question.snapshot(), &service, &request, question.guard)?;
+    let operations = answer.groups.iter().filter_map(|group| {
+        let operation = group.operation.as_ref()?;
+        Some(OperationFigures {
+            name: &operation.name,
+            kind: operation.kind.name(),
+            figures: service_figures(group, range),
+        })
+    });
+    question.json(&Operations {
+        operations: operations.collect(),
+        range: Range::of(range),
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
     })
+}
+
+fn graph(question: &Question<'_>, params: ServicesParams) -> Result<Answer, ApiError> {
+    let Selection { filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
+    let graph = insights::service_graph(&question.snapshot(), &ServicesRequest { filter, range }, question.guard)?;
+    let nodes = graph.nodes.iter().map(|node| GraphNode {
+        name: &node.name,
+        kind: NodeKindName::of(node.kind),
+        requests: request_figures(&node.figures, range),
+    });
+    let edges = graph.edges.iter().map(|edge| GraphEdge {
+        from: &edge.from,
+        to: &edge.to,
+        requests: request_figures(&edge.figures, range),
+    });
+    question.json(&ServiceGraph {
+        nodes: nodes.collect(),
+        edges: edges.collect(),
+        range: Range::of(range),
+        effort: question.effort(graph.scanned, graph.cut_short, is_explained.then_some(&graph.work)),
+    })
+}
+
+fn service_figures(group: &GroupFigures, range: TimeRange) -> ServiceFigures<'_> {
+    let requests = request_figures(&group.figures, range);
+    ServiceFigures { service: &group.service, spans: group.spans, last_time: Time::of(group.last), requests }
+}
+
+fn request_figures(figures: &Figures, range: TimeRange) -> RequestFigures {
+    let Figures { requests, errors, p50_nanos, p95_nanos, p99_nanos } = *figures;
+    let seconds = range.end.since(range.start).as_secs_f64();
+    // Counts of spans are far below 2^53.
+    let rate_per_s = if seconds > 0.0 { requests as f64 / seconds } else { 0.0 };
+    RequestFigures { requests, errors, rate_per_s, p50_nano: p50_nanos, p95_nano: p95_nanos, p99_nano: p99_nanos }
 }

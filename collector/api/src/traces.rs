@@ -3,99 +3,159 @@
 
 use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
 use crate::error::ApiError;
+use crate::json::{self, CutShortReason, Text, Time};
 use crate::limits::{TRACE_LOGS_MAX, TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
-use crate::logs_search::parse_range;
-use crate::params::{Params, flag, given, number, snapshot_of};
-use crate::question::Question;
-use crate::render;
-use crate::routes::{Access, ApiState};
-use crate::work;
+use crate::params::{Params, QuestionParams, flag, given, number, snapshot_of};
+use crate::question::{QUESTION_ERRORS, Question, Selection, add_question};
+use crate::render::{self, LogRecord, Source, SpanRecord};
+use crate::routes::{Access, ApiState, Routes};
+use crate::work::Effort;
 use axum::extract::{Path, State};
 use basics::ErrorClass;
-use model::{Record, Signal, Stream, TraceId};
-use query::{CutShort, TraceAnswer, TraceSummary, TracesOrder, TracesRequest};
-use serde::Deserialize;
-use serde_json::{Value as Json_, json};
+use model::{SpanId, Stream, TraceId};
+use query::{CutShort, TraceAnswer, TracesOrder, TracesRequest};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
 use std::collections::HashMap;
 use std::io::Write;
 use std::sync::Arc;
 
-/// What a caller may say.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct TracesParams {
-    /// What a span of the trace must match.
-    #[serde(default)]
-    q: String,
-    since: Option<String>,
-    start: Option<String>,
-    end: Option<String>,
-    /// Whose days and times without a zone are meant.
-    tz: Option<String>,
+struct TracesParams {
+    #[serde(flatten)]
+    question: QuestionParams,
+    /// Most traces in the answer.
+    #[schemars(with = "Option<usize>", range(min = 1, max = TRACES_MAX), extend("default" = TRACES_DEFAULT))]
     limit: Option<String>,
-    /// `newest` or `slowest`.
+    /// `slowest` returns the longest matches of the whole range.
+    #[schemars(extend("enum" = ["newest", "slowest"], "default" = "newest"))]
     order: Option<String>,
-    explain: Option<String>,
 }
 
-pub(crate) async fn search(
-    State(state): State<ApiState>,
-    access: Access,
-    params: Params<TracesParams>,
-) -> Result<Answer, ApiError> {
-    state.about(Signal::Spans).ask(&access, "traces", given(params)?, found).await
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct TraceParams {
+    /// Lists each resource and scope once, in `sources`; spans refer to them by index.
+    #[schemars(with = "Option<bool>")]
+    compact: Option<String>,
 }
 
-fn found(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiError> {
-    let present = question.state.present(params.tz.as_deref())?;
-    let request = TracesRequest {
-        filter: question.filter(&params.q, present)?,
-        range: parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?,
-        order: match params.order.as_deref() {
-            None | Some("newest") => TracesOrder::Newest,
-            Some("slowest") => TracesOrder::Slowest,
-            Some(_) => return Err(ApiError::parameter("order", "order is newest or slowest")),
-        },
-        limit: number("limit", params.limit.as_deref(), 1..=TRACES_MAX, TRACES_DEFAULT)?,
+#[derive(Serialize, JsonSchema)]
+struct Traces<'a> {
+    traces: Vec<TraceSummary<'a>>,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct TraceSummary<'a> {
+    /// From the start of its first span to the end of its last.
+    duration_nano: i64,
+    /// Spans that failed.
+    errors: u64,
+    /// In a search: the spans that match the query.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    matched: Option<u64>,
+    /// Its first span without a parent; null while that is missing.
+    root: Option<RootSpan<'a>>,
+    services: Vec<TraceService<'a>>,
+    spans: u64,
+    /// When its first span started.
+    time: Time,
+    time_unix_nano: Text<i64>,
+    /// 32 hexadecimal digits.
+    trace_id: Text<TraceId>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct RootSpan<'a> {
+    name: &'a str,
+    service: &'a str,
+    span_id: Option<Text<SpanId>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct TraceService<'a> {
+    errors: u64,
+    service: &'a str,
+    spans: u64,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `write` streams")]
+struct Trace {
+    /// Null if only log records were found.
+    trace: Option<TraceSummary<'static>>,
+    spans: Vec<SpanRecord<'static>>,
+    logs: Vec<LogRecord<'static>>,
+    /// With `compact=true`: the resources and scopes of the spans.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sources: Option<Vec<Source<'static>>>,
+    #[serde(flatten)]
+    end: TraceEnd,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct TraceEnd {
+    cut_short: CutShortReason,
+    /// The oldest log records are missing.
+    has_more_logs: bool,
+    /// The oldest spans are missing.
+    has_more_spans: bool,
+    took_ms: f64,
+}
+
+const EXAMPLE: Example =
+    Example::new("failed", "/api/v1/traces/search?q=status:error", include_str!("examples/traces-search.json"));
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/traces/search", "Traces with a matching span")
+        .json::<Traces<'_>>(200, "The traces.")
+        .examples(&[EXAMPLE])
+        .errors(QUESTION_ERRORS);
+    add_question(routes, operation, "traces", search);
+
+    let operation = Operation::get("/api/v1/traces/{trace_id}", "One trace with its logs, whatever its age")
+        .query::<TraceParams>()
+        .json::<Trace>(200, "Its spans and log records, oldest first.")
+        .errors(&[400, 404, 503]);
+    routes.add(operation, one);
+}
+
+fn search(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiError> {
+    let Selection { filter, range, is_explained, .. } = question.select(&params.question)?;
+    let order = match params.order.as_deref() {
+        None | Some("newest") => TracesOrder::Newest,
+        Some("slowest") => TracesOrder::Slowest,
+        Some(_) => return Err(ApiError::parameter("order", "order is newest or slowest")),
     };
-    let is_explained = flag("explain", params.explain.as_deref())?;
-    let answer = query::traces(&question.snapshot(), &request, question.guard)?;
-    let traces = answer.traces.iter().map(|trace| {
-        let mut shown = summary(trace);
-        shown["matched"] = json!(trace.matched);
-        shown
-    });
-    let mut shown = json!({
-        "traces": traces.collect::<Vec<Json_>>(),
-        "scanned": answer.scanned,
-        "took_ms": question.took_ms(),
-        "cut_short": answer.cut_short.map(CutShort::name),
-    });
-    if is_explained {
-        shown["explain"] = work::render(&answer.work);
-    }
-    question.json(&shown)
+    let limit = number("limit", params.limit.as_deref(), 1..=TRACES_MAX, TRACES_DEFAULT)?;
+    let answer = query::traces(&question.snapshot(), &TracesRequest { filter, range, order, limit }, question.guard)?;
+    let traces = answer.traces.iter().map(|trace| TraceSummary { matched: Some(trace.matched), ..summary(trace) });
+    question.json(&Traces {
+        traces: traces.collect(),
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    })
 }
 
-/// A trace in one line.
-fn summary(trace: &TraceSummary) -> Json_ {
-    let root = trace.root.as_ref().map(
-        |root| json!({ "service": root.service, "name": root.name, "span_id": root.span_id.map(|id| id.to_string()) }),
-    );
-    let services = trace
-        .services
-        .iter()
-        .map(|share| json!({ "service": share.service, "spans": share.spans, "errors": share.errors }));
-    json!({
-        "trace_id": trace.trace_id.to_string(),
-        "time": trace.start.to_string(),
-        "time_unix_nano": trace.start.0.to_string(),
-        "duration_nano": trace.end.0.saturating_sub(trace.start.0),
-        "root": root,
-        "spans": trace.spans,
-        "errors": trace.errors,
-        "services": services.collect::<Vec<Json_>>(),
-    })
+fn summary(trace: &query::TraceSummary) -> TraceSummary<'_> {
+    let root = trace.root.as_ref();
+    let services = trace.services.iter();
+    TraceSummary {
+        duration_nano: trace.end.0.saturating_sub(trace.start.0),
+        errors: trace.errors,
+        matched: None,
+        root: root.map(|root| RootSpan { name: &root.name, service: &root.service, span_id: root.span_id.map(Text) }),
+        services: services
+            .map(|of| TraceService { errors: of.errors, service: &of.service, spans: of.spans })
+            .collect(),
+        spans: trace.spans,
+        time: Time::of(trace.start),
+        time_unix_nano: Text(trace.start.0),
+        trace_id: Text(trace.trace_id),
+    }
 }
 
 /// The id of a trace as people and programs write it. Some leave out zeros at its beginning.
@@ -107,37 +167,20 @@ pub(crate) fn parse_trace_id(text: &str) -> Result<TraceId, ApiError> {
     })
 }
 
-/// What a caller may say about the answer.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct TraceParams {
-    /// Resources and scopes stand in a list of their own, since thousands of spans share a few.
-    compact: Option<String>,
-}
-
 /// The streams of an answer, each once.
 #[derive(Default)]
 struct Sources<'r> {
-    places: HashMap<*const Stream, usize>,
-    first_records: Vec<&'r Record>,
+    indexes: HashMap<*const Stream, usize>,
+    streams: Vec<&'r Stream>,
 }
 
 impl<'r> Sources<'r> {
-    /// Replaces resource and scope of a record with their place in the list.
-    fn take_from(&mut self, record: &'r Record, shown: &mut Json_) {
-        take_source(shown);
-        let place = *self.places.entry(Arc::as_ptr(&record.stream)).or_insert_with(|| {
-            self.first_records.push(record);
-            self.first_records.len() - 1
-        });
-        shown["source"] = json!(place);
+    fn index_of(&mut self, stream: &'r Arc<Stream>) -> usize {
+        *self.indexes.entry(Arc::as_ptr(stream)).or_insert_with(|| {
+            self.streams.push(stream);
+            self.streams.len() - 1
+        })
     }
-}
-
-/// Takes resource and scope out of a rendered record.
-fn take_source(shown: &mut Json_) -> Json_ {
-    let names = ["resource", "resource_repeated", "scope"].into_iter();
-    names.filter_map(|name| Some((name, shown.as_object_mut()?.remove(name)?))).collect()
 }
 
 /// What belongs to a trace.
@@ -146,7 +189,7 @@ struct Whole {
     logs: TraceAnswer,
 }
 
-pub(crate) async fn one(
+async fn one(
     State(state): State<ApiState>,
     access: Access,
     Path(trace_id): Path<String>,
@@ -191,50 +234,35 @@ fn write(
     mut text: AnswerText<'_>,
     took: impl FnOnce() -> f64,
 ) -> Result<Answer, ApiError> {
-    let trace = TraceSummary::of(trace_id, &whole.spans.records).map(|trace| summary(&trace));
-    let begin = json!({ "trace": trace }).to_string();
-    let begin = begin.strip_suffix('}').unwrap_or(&begin);
-    let mut sources = is_compact.then(Sources::default);
-    put(&mut text, &format!("{begin},\"spans\":["), &whole.spans.records, &mut sources)?;
-    put(&mut text, "],\"logs\":[", &whole.logs.records, &mut None)?;
-    if let Some(sources) = sources {
-        text.piece(|text| text.write_all(b"],\"sources\":["))?;
-        for (place, record) in sources.first_records.into_iter().enumerate() {
-            put_one(&mut text, place, &take_source(&mut render::record(record)))?;
-        }
-    }
-    let rest = json!({
-        "has_more_spans": whole.spans.has_more,
-        "has_more_logs": whole.logs.has_more,
-        "took_ms": took(),
-        "cut_short": whole.cut_short().map(CutShort::name),
+    let trace = query::TraceSummary::of(trace_id, &whole.spans.records);
+    let begin = format!("{{\"trace\":{},\"spans\":[", json::text_of(&trace.as_ref().map(summary)));
+    let mut sources = Sources::default();
+    let spans = whole.spans.records.iter().map(|span| match is_compact {
+        true => render::compact_record(span, sources.index_of(&span.stream)),
+        false => render::record(span),
     });
-    let rest = rest.to_string();
-    drop(whole);
-    let end = format!("],{}", rest.strip_prefix('{').unwrap_or(&rest));
-    Ok(text.into_answer(JSON, end))
+    put_list(&mut text, &begin, spans)?;
+    put_list(&mut text, "],\"logs\":[", whole.logs.records.iter().map(render::record))?;
+    if is_compact {
+        put_list(&mut text, "],\"sources\":[", sources.streams.into_iter().map(render::source))?;
+    }
+    let end = TraceEnd {
+        cut_short: CutShortReason::of(whole.cut_short()),
+        has_more_logs: whole.logs.has_more,
+        has_more_spans: whole.spans.has_more,
+        took_ms: took(),
+    };
+    Ok(text.into_answer(JSON, json::end_after_list(&end)))
 }
 
-fn put<'r>(
-    text: &mut AnswerText<'_>,
-    begin: &str,
-    records: &'r [Record],
-    sources: &mut Option<Sources<'r>>,
-) -> Result<(), ApiError> {
+/// Writes `begin`, then the items with commas between them.
+fn put_list(text: &mut AnswerText<'_>, begin: &str, items: impl Iterator<Item: Serialize>) -> Result<(), Stopped> {
     text.piece(|text| text.write_all(begin.as_bytes()))?;
-    for (place, record) in records.iter().enumerate() {
-        let mut shown = render::record(record);
-        if let Some(sources) = sources {
-            sources.take_from(record, &mut shown);
-        }
-        put_one(text, place, &shown)?;
+    for (index, item) in items.enumerate() {
+        text.piece(|text| {
+            text.write_all(if index > 0 { b"," } else { b"" })?;
+            Ok(serde_json::to_writer(&mut *text, &item)?)
+        })?;
     }
     Ok(())
-}
-
-fn put_one(text: &mut AnswerText<'_>, place: usize, shown: &Json_) -> Result<(), Stopped> {
-    text.piece(|text| {
-        text.write_all(if place > 0 { b"," } else { b"" })?;
-        Ok(serde_json::to_writer(&mut *text, shown)?)
-    })
 }

@@ -1,17 +1,17 @@
 //! Threads that work on questions, and the turns they need for it.
 //!
-//! There are as many turns as questions may work at once, and a spare. Whoever works looks now and then whether somebody waits ([`Crew::pause`],
-//! which every guard of a query calls): then it parks until its next turn. While nobody waits, a question may have the other turns
-//! too, for threads that help it; those give them back at once when somebody comes.
+//! There is one turn for each question that may run at once, and a spare. A running thread regularly checks for waiters
+//! ([`Crew::pause`], which every query guard calls), and parks until its next turn if there are any. While none wait, a question
+//! may borrow the free turns for helper threads, which yield them as soon as another question arrives.
 //!
 //! Always true:
-//! - a thread that works on a question holds one turn, and one that is parked or waits for others holds none;
-//! - who is next is said by [`Line`] alone.
+//! - a running thread holds one turn, and a parked or waiting thread holds none;
+//! - only the [`Scheduler`] decides who is next.
 //!
 //! Start at [`Turns::ask`].
 
 use crate::limits::QUESTIONS_BEGUN_MAX;
-use crate::line::{LONG, Line, SLICE, Waiting};
+use crate::scheduler::{LONG, SLICE, Scheduler, Waiting};
 use basics::{Clock, TenantName};
 use query::{Crew, Piece};
 use service::BackgroundThreads;
@@ -24,8 +24,8 @@ use std::time::Duration;
 
 /// See the module.
 pub(crate) struct Turns {
-    line: Mutex<Line<Wake>>,
-    /// How many are in the line, for those who look often.
+    scheduler: Mutex<Scheduler<Wake>>,
+    /// The length of the queue, readable without the lock.
     waiting: AtomicUsize,
     asked: AtomicU64,
     threads: BackgroundThreads,
@@ -73,7 +73,7 @@ struct HeldTurn;
 impl Turns {
     pub(crate) fn new(count: usize, clock: Arc<dyn Clock>) -> Turns {
         Turns {
-            line: Mutex::new(Line::new(count.max(1), QUESTIONS_BEGUN_MAX)),
+            scheduler: Mutex::new(Scheduler::new(count.max(1), QUESTIONS_BEGUN_MAX)),
             waiting: AtomicUsize::new(0),
             asked: AtomicU64::new(1),
             threads: BackgroundThreads::new("query"),
@@ -98,24 +98,26 @@ impl Turns {
         let (rank, worked_micros) = (AtomicU64::new(number), AtomicU64::new(micros(worked)));
         let question = Arc::new(Question { turns: self.clone(), tenant: tenant.clone(), number, rank, worked_micros });
         let wake = Wake::Begin(question, Box::new(work));
-        self.change(|line| line.wait(tenant, Waiting { number, rank: number, worked, has_begun: false, wake }));
+        self.change(|scheduler| {
+            scheduler.wait(tenant, Waiting { number, rank: number, worked, has_begun: false, wake })
+        });
         number
     }
 
-    /// Nobody waits for the answer any more. True when its work had not begun, and never will.
+    /// Cancels a question. Returns true if its work had not begun; then it never will.
     pub(crate) fn leave(&self, number: u64) -> bool {
         // What it holds goes when the lock is free again.
-        let left = self.change(|line| line.leave(number));
+        let left = self.change(|scheduler| scheduler.leave(number));
         left.is_some()
     }
 
-    /// Changes the line, and gives free turns away.
-    fn change<T>(&self, change: impl FnOnce(&mut Line<Wake>) -> T) -> T {
-        let mut line = self.line.lock().unwrap_or_else(PoisonError::into_inner);
-        let result = change(&mut line);
-        let next: Vec<Wake> = std::iter::from_fn(|| line.next()).map(|next| next.wake).collect();
-        self.waiting.store(line.len(), Ordering::Relaxed);
-        drop(line);
+    /// Changes the scheduler, and assigns free turns.
+    fn change<T>(&self, change: impl FnOnce(&mut Scheduler<Wake>) -> T) -> T {
+        let mut scheduler = self.scheduler.lock().unwrap_or_else(PoisonError::into_inner);
+        let result = change(&mut scheduler);
+        let next: Vec<Wake> = std::iter::from_fn(|| scheduler.next()).map(|next| next.wake).collect();
+        self.waiting.store(scheduler.len(), Ordering::Relaxed);
+        drop(scheduler);
         for next in next {
             match next {
                 Wake::Begin(question, work) => drop(self.threads.spawn(move || {
@@ -137,7 +139,7 @@ impl Question {
     pub(crate) fn go_last(&self) {
         self.rank.store(self.turns.asked.fetch_add(1, Ordering::Relaxed), Ordering::Relaxed);
         self.worked_micros.fetch_max(micros(LONG), Ordering::Relaxed);
-        self.wait(LONG, Line::wait_again);
+        self.wait(LONG, Scheduler::wait_again);
     }
 
     /// The calling thread has a turn now.
@@ -153,12 +155,12 @@ impl Question {
         Duration::from_micros(self.worked_micros.fetch_add(more, Ordering::Relaxed).saturating_add(more))
     }
 
-    /// Waits for the next turn. `enter` puts the thread into the line.
-    fn wait(&self, worked: Duration, enter: impl FnOnce(&mut Line<Wake>, &TenantName, Waiting<Wake>)) {
+    /// Waits for the next turn. `enter` enqueues the thread.
+    fn wait(&self, worked: Duration, enter: impl FnOnce(&mut Scheduler<Wake>, &TenantName, Waiting<Wake>)) {
         let parked = Arc::new(Parked { thread: thread::current(), has_turn: AtomicBool::new(false) });
         let (wake, rank) = (Wake::GoOn(parked.clone()), self.rank.load(Ordering::Relaxed));
-        self.turns.change(|line| {
-            enter(line, &self.tenant, Waiting { number: self.number, rank, worked, has_begun: true, wake });
+        self.turns.change(|scheduler| {
+            enter(scheduler, &self.tenant, Waiting { number: self.number, rank, worked, has_begun: true, wake });
         });
         while !parked.has_turn.load(Ordering::Acquire) {
             thread::park();
@@ -175,7 +177,7 @@ impl Turn {
             return;
         }
         let worked = self.question.note_worked(self.since, now);
-        self.question.wait(worked, Line::wait_again);
+        self.question.wait(worked, Scheduler::wait_again);
         self.since = turns.clock.monotonic();
     }
 }
@@ -183,8 +185,8 @@ impl Turn {
 impl Drop for HeldTurn {
     fn drop(&mut self) {
         let Some(Turn { question, is_lent, .. }) = TURN.take() else { return };
-        let release = if is_lent { Line::give_back } else { Line::end };
-        question.turns.change(|line| release(line, &question.tenant));
+        let release = if is_lent { Scheduler::give_back } else { Scheduler::end };
+        question.turns.change(|scheduler| release(scheduler, &question.tenant));
     }
 }
 
@@ -193,9 +195,9 @@ fn without_turn<T>(work: impl FnOnce() -> T) -> T {
     let Some(mut turn) = TURN.take() else { return work() };
     let question = turn.question.clone();
     let worked = question.note_worked(turn.since, question.turns.clock.monotonic());
-    question.turns.change(|line| line.give_back(&question.tenant));
+    question.turns.change(|scheduler| scheduler.give_back(&question.tenant));
     let result = work();
-    question.wait(worked, Line::wait);
+    question.wait(worked, Scheduler::wait);
     turn.since = question.turns.clock.monotonic();
     TURN.replace(Some(turn));
     result
@@ -207,8 +209,8 @@ pub(crate) struct Helpers(pub(crate) Arc<Question>);
 
 impl Crew for Helpers {
     fn free(&self, most: usize) -> usize {
-        let line = self.0.turns.line.lock().unwrap_or_else(PoisonError::into_inner);
-        most.min(1 + line.free())
+        let scheduler = self.0.turns.scheduler.lock().unwrap_or_else(PoisonError::into_inner);
+        most.min(1 + scheduler.free())
     }
 
     fn pause(&self, now: Duration) {
@@ -223,7 +225,7 @@ impl Crew for Helpers {
         thread::scope(|scope| {
             let mut helpers = Vec::new();
             for piece in &others {
-                if !question.turns.change(|line| line.take_free(&question.tenant)) {
+                if !question.turns.change(|scheduler| scheduler.take_free(&question.tenant)) {
                     break;
                 }
                 let help = move || {
@@ -231,10 +233,10 @@ impl Crew for Helpers {
                     let _turn = question.hold(true);
                     do_once(piece);
                 };
-                match thread::Builder::new().name("query hand".to_owned()).spawn_scoped(scope, help) {
+                match thread::Builder::new().name("query helper".to_owned()).spawn_scoped(scope, help) {
                     Ok(helper) => helpers.push(helper),
                     Err(_) => {
-                        question.turns.change(|line| line.give_back(&question.tenant));
+                        question.turns.change(|scheduler| scheduler.give_back(&question.tenant));
                         break;
                     }
                 }

@@ -2,7 +2,7 @@
 //!
 //! Always true:
 //! - a view is durable before its caller hears yes, and the views before it are never half replaced;
-//! - an address leads into the page and nowhere else, whoever wrote the file;
+//! - an address leads into the page and nowhere else, even if the file was tampered with;
 //! - a damaged file costs the saved views, not the start: it is left as it is, and every call says what to do.
 //!
 //! Start at [`ViewStore::save`].
@@ -241,7 +241,7 @@ fn parse(bytes: &[u8]) -> Result<AllViews, ViewError> {
         let (name, path) = (ViewName::parse(name), ViewPath::parse(path));
         let (Ok(name), Ok(path)) = (name, path) else { return Err(damaged("an entry holds no view")) };
         if all.entry(tenant).or_default().insert(name, path).is_some() {
-            return Err(damaged("a name stands twice"));
+            return Err(damaged("a name occurs twice"));
         }
     }
     if input.0.is_empty() { Ok(all) } else { Err(damaged("bytes follow the last entry")) }

@@ -1,9 +1,15 @@
 //! What operators see of destinations, and the wish to send refused requests again.
 
+mod schema;
+
+pub use schema::operations;
+
 use crate::ForwardRoute;
 use crate::limits::SHOWN_MAX;
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
-use serde_json::{Value, json};
+use schema::{ForwardRouteStatus, ForwardStatus, KeptRequest, RetriedRequests};
+use serde::Serialize;
+use serde_json::json;
 use service::{Body, ResponseBody, full};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -29,7 +35,7 @@ impl ForwardApi {
         match (request.method(), rest) {
             (&Method::GET, "") => answer(
                 StatusCode::OK,
-                &json!({ "routes": self.routes.iter().map(|route| shown(route)).collect::<Vec<_>>() }),
+                &ForwardStatus { routes: self.routes.iter().map(|route| shown(route)).collect() },
             ),
             (&Method::POST, "/retry") => self.retry(request.uri().query().unwrap_or_default()),
             _ => {
@@ -55,33 +61,41 @@ impl ForwardApi {
             route.is_retry_wanted.store(true, Ordering::Release);
         }
         let requests: usize = chosen.iter().map(|route| route.kept().len()).sum();
-        answer(StatusCode::ACCEPTED, &json!({ "retried": requests }))
+        answer(StatusCode::ACCEPTED, &RetriedRequests { retried: requests })
     }
 }
 
-fn shown(route: &ForwardRoute) -> Value {
+fn shown(route: &ForwardRoute) -> ForwardRouteStatus {
     let (kept, stats) = (route.kept(), route.stats());
     let count = |count: &std::sync::atomic::AtomicU64| count.load(Ordering::Relaxed);
     // The newest first: they tell what is wrong today.
-    let refused = kept.iter().rev().take(SHOWN_MAX).map(|kept| {
-        json!({
-            "position": kept.position, "tenant": kept.tenant, "time": kept.refused_at.to_string(), "reason": kept.reason,
-            "bytes": kept.body_bytes,
-        })
+    let refused = kept.iter().rev().take(SHOWN_MAX).map(|kept| KeptRequest {
+        position: kept.position,
+        tenant: kept.tenant.clone(),
+        time: kept.refused_at.to_string(),
+        reason: kept.reason.clone(),
+        bytes: kept.body_bytes,
     });
-    json!({
-        "destination": route.destination(), "signal": route.signal().name(), "waiting": count(&stats.lag), "sent": count(&stats.sent),
-        "refused": count(&stats.refused), "skipped": count(&stats.skipped), "expired": count(&stats.expired), "kept": kept.len(),
-        "kept_requests": refused.collect::<Vec<_>>(), "waiting_for": route.waiting_for().clone(),
-    })
+    ForwardRouteStatus {
+        destination: route.destination().to_owned(),
+        signal: route.signal().name(),
+        waiting: count(&stats.lag),
+        waiting_for: route.waiting_for().clone(),
+        sent: count(&stats.sent),
+        refused: count(&stats.refused),
+        skipped: count(&stats.skipped),
+        expired: count(&stats.expired),
+        kept: kept.len(),
+        kept_requests: refused.collect(),
+    }
 }
 
 fn error(status: StatusCode, class: &str, message: &str) -> Response<ResponseBody> {
     answer(status, &json!({ "error": { "class": class, "message": message } }))
 }
 
-fn answer(status: StatusCode, body: &Value) -> Response<ResponseBody> {
-    let mut response = Response::new(full(body.to_string()));
+fn answer(status: StatusCode, body: &impl Serialize) -> Response<ResponseBody> {
+    let mut response = Response::new(full(json!(body).to_string()));
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     response

@@ -28,11 +28,23 @@ fn a_path_that_nobody_declared_is_closed_even_beside_a_declared_one() {
 }
 
 #[test]
-fn the_published_api_is_declared_path_by_path() {
-    let published = include_str!("../../api/src/openapi.json");
-    let document: serde_json::Value = serde_json::from_str(published).unwrap();
-    for (path, _) in document["paths"].as_object().unwrap() {
-        assert_ne!(asked(web, path), Access::Denied, "{path} is published and closed");
+fn every_operation_needs_the_scope_of_its_data() {
+    let document = crate::openapi_document();
+    for (path, operations) in document["paths"].as_object().unwrap() {
+        let is_under = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
+        let want = match path.as_str() {
+            "/api/v1/openapi.json" => Access::Open,
+            _ if is_under(&["/api/v1/caches"]) => Access::Needs(Scope::Cache),
+            _ if is_under(&["/api/v1/queues"]) => Access::Needs(Scope::Queue),
+            // These delete records, or show data of all tenants.
+            "/api/v1/logs/delete" | "/api/v1/spans/delete" | "/api/v1/backup" => Access::Needs(Scope::Admin),
+            _ if is_under(&["/api/v1/forward", "/api/v1/alerts/"]) => Access::Needs(Scope::Admin),
+            _ => Access::Needs(Scope::Query),
+        };
+        let methods = operations.as_object().unwrap().keys().map(|method| method.to_uppercase().parse().unwrap());
+        for method in methods.chain([Method::HEAD, Method::PATCH]) {
+            assert_eq!(web(&method, &path.replace(['{', '}'], "")), want, "{method} {path}");
+        }
     }
 }
 

@@ -1,20 +1,22 @@
-//! openapi.json: each of its examples is asked, and each answer is as the example and its schema say.
+//! The OpenAPI document: each example is asked and must be answered as written, and real answers must fit their schemas.
 //!
 //! An example has `x-target`, and `x-body` where it is posted. What differs from run to run (times, sequences, durations,
 //! bytes) is compared by its kind only.
 
 use super::harness::{Harness, JSON, PROTOBUF, attribute, encoded_request, post, record, text};
+use super::prometheus;
 use basics::Clock;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use serde_json::{Map, Value, json};
 use service::SystemClock;
 use std::fmt::Write;
-use std::path::Path;
+use testkit::openapi::{mistakes, resolved};
 
-const DOCUMENT: &str = "api/src/openapi.json";
+const TRACE_ID: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 
 /// What varies, by its key.
-const VARIABLE: [&str; 17] = [
+const VARIABLE: [&str; 18] = [
+    "id",
     "time",
     "time_unix_nano",
     "observed_time",
@@ -63,11 +65,17 @@ async fn stored() -> Harness {
 
 /// A trace of two services, of which the second failed.
 fn spans(base: u64) -> String {
+    let attributes = json!([{ "key": "attempt", "value": { "intValue": "1" } }]);
     let span = |id: &str, parent: &str, kind: u8, status: u8, start: u64, end: u64| {
         let time = |millis: u64| (base + millis * 1_000_000).to_string();
         json!({
-            "traceId": "4bf92f3577b34da6a3ce929d0e0e4736", "spanId": id, "parentSpanId": parent, "name": "pay", "kind": kind,
+            "traceId": TRACE_ID, "spanId": id, "parentSpanId": parent, "name": "pay", "kind": kind,
             "startTimeUnixNano": time(start), "endTimeUnixNano": time(end), "status": { "code": status },
+            "events": [{ "timeUnixNano": time(start), "name": "tried", "attributes": attributes, "droppedAttributesCount": 1 }],
+            "links": [{
+                "traceId": "f".repeat(32), "spanId": id, "traceState": "a=b", "attributes": attributes,
+                "droppedAttributesCount": 1, "flags": 1,
+            }],
         })
     };
     let of = |service: &str, spans: Vec<Value>| {
@@ -108,96 +116,23 @@ fn steady_lines(text: &str) -> Vec<Value> {
     text.lines().map(line).collect()
 }
 
-/// What is wrong with a value by a schema, as far as this document uses schemas.
-fn mistakes(document: &Value, schema: &Value, value: &Value, place: &str, out: &mut String) {
-    if let Some(reference) = schema["$ref"].as_str() {
-        let pointer = reference.trim_start_matches('#');
-        return mistakes(document, document.pointer(pointer).expect("what is referred to is there"), value, place, out);
-    }
-    for part in schema["allOf"].as_array().into_iter().flatten() {
-        let mut found = String::new();
-        mistakes(document, part, value, place, &mut found);
-        // What one part does not describe another one does.
-        found
-            .lines()
-            .filter(|line| !line.ends_with("is not described"))
-            .for_each(|line| writeln!(out, "{line}").unwrap());
-    }
-    if let Some(choices) = schema["oneOf"].as_array() {
-        let fits = |choice: &&Value| {
-            let mut found = String::new();
-            mistakes(document, choice, value, place, &mut found);
-            found.is_empty()
-        };
-        if choices.iter().filter(fits).count() == 0 {
-            writeln!(out, "{place} is none of its choices").unwrap();
-        }
-    }
-    let types: Vec<&str> = match &schema["type"] {
-        Value::String(name) => vec![name],
-        Value::Array(names) => names.iter().filter_map(Value::as_str).collect(),
-        _ => Vec::new(),
-    };
-    let is_of = |name: &&str| match *name {
-        "object" => value.is_object(),
-        "array" => value.is_array(),
-        "string" => value.is_string(),
-        "integer" => value.is_u64() || value.is_i64(),
-        "number" => value.is_number(),
-        "boolean" => value.is_boolean(),
-        "null" => value.is_null(),
-        other => panic!("a type that this test does not know: {other}"),
-    };
-    if !types.is_empty() && !types.iter().any(is_of) {
-        writeln!(out, "{place} is no {types:?}: {value}").unwrap();
-    }
-    if let Some(known) = schema["enum"].as_array().filter(|known| !known.contains(value)) {
-        writeln!(out, "{place} is none of {known:?}: {value}").unwrap();
-    }
-    if let Value::Object(entries) = value {
-        for name in schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-            if !entries.contains_key(name) {
-                writeln!(out, "{place} lacks {name}").unwrap();
-            }
-        }
-        for (name, entry) in entries {
-            let of =
-                schema["properties"].get(name).or(schema.get("additionalProperties").filter(|rest| rest.is_object()));
-            match of {
-                Some(of) => mistakes(document, of, entry, &format!("{place}.{name}"), out),
-                None if schema["properties"].is_object() => writeln!(out, "{place}.{name} is not described").unwrap(),
-                None => {}
-            }
-        }
-    }
-    for (number, item) in value.as_array().into_iter().flatten().enumerate() {
-        if schema["items"].is_object() {
-            mistakes(document, &schema["items"], item, &format!("{place}[{number}]"), out);
-        }
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn every_example_is_answered_as_it_says() {
     let house = stored().await;
-    let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(DOCUMENT)).unwrap();
-    let document: Value = serde_json::from_str(&text).unwrap();
+    let (_, document) = house.get("/api/v1/openapi.json").await;
     let disk = house.record("disk").await;
-    let position = format!("{}_{}", disk["time_unix_nano"].as_str().unwrap(), disk["sequence"].as_str().unwrap());
+    let id = disk["id"].as_str().unwrap();
     let (mut asked, mut wrong) = (0, String::new());
     let mut seen_paths = std::collections::BTreeSet::new();
     for (path, methods) in document["paths"].as_object().unwrap() {
         for operation in methods.as_object().unwrap().values() {
-            let mut ok = &operation["responses"]["200"];
-            if let Some(reference) = ok["$ref"].as_str() {
-                ok = document.pointer(reference.trim_start_matches('#')).unwrap();
-            }
+            let ok = &operation["responses"]["200"];
             // What is only begun has no answer yet.
             for (kind, content) in ok["content"].as_object().into_iter().flatten() {
                 for (name, example) in content["examples"].as_object().into_iter().flatten() {
                     asked += 1;
                     seen_paths.insert(path.clone());
-                    let target = example["x-target"].as_str().unwrap().replace("{position of disk}", &position);
+                    let target = example["x-target"].as_str().unwrap().replace("{id of disk}", id);
                     let label = format!("{path} {name}");
                     assert!(target.starts_with(path.as_str()), "{label} is an example of another path");
                     match kind.as_str() {
@@ -207,7 +142,9 @@ async fn every_example_is_answered_as_it_says() {
                                 None => house.get(&target).await,
                             };
                             assert_eq!(status, 200, "{label}: {answer}");
-                            mistakes(&document, &content["schema"], &answer, &label, &mut wrong);
+                            for mistake in mistakes(&document, &content["schema"], &answer, &label) {
+                                writeln!(wrong, "{mistake}").unwrap();
+                            }
                             if steady("", &answer) != steady("", &example["value"]) {
                                 writeln!(wrong, "EXAMPLE\t{path}\t{name}\t{answer}").unwrap();
                             }
@@ -238,5 +175,76 @@ async fn every_example_is_answered_as_it_says() {
         .filter(|(path, item)| path.contains("/logs/") && item["get"].is_object() && !seen_paths.contains(*path))
         .map(|(path, _)| path)
         .collect();
-    assert!(asked >= 14 && without.is_empty(), "{asked} examples, none of {without:?}");
+    assert!(asked >= 18 && without.is_empty(), "{asked} examples, none of {without:?}");
+}
+
+/// The query strings with which a path is asked. Together they reach each form of the answers that are streamed.
+fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
+    let now = prometheus::now_ms() / 1_000;
+    let range = format!("query=up&start={}&end={now}", now - 600);
+    let id = format!("id={}", ids[usize::from(path.contains("/spans/"))]);
+    let texts: &[&str] = match path.trim_start_matches("/prometheus") {
+        "/api/v1/query" => &["query=up", "query=up[5m]", "query=1", "query=%22text%22", "query=rate(up[5m])"],
+        "/api/v1/query_range" | "/api/v1/query_exemplars" => &[&range],
+        "/api/v1/series" => &["match[]=up"],
+        "/api/v1/labels" => &["", "limit=1"],
+        "/api/v1/traces/{trace_id}" => &["", "compact=true"],
+        "/api/operations" | "/api/traces" => &["service=bank"],
+        _ if path.ends_with("/search") && !path.contains("/traces/") => &["explain=true", "q=absent+usr:anna&why=true"],
+        _ if path.ends_with("/query") => {
+            &["", "q=*|top+5+service&explain=true", "q=absent|limit+5&why=true", "q=*|limit+5"]
+        }
+        _ if path.ends_with("/field-values") => &["field=service&explain=true"],
+        _ if path.ends_with("/context") => &[&id],
+        _ => &[""],
+    };
+    texts.iter().map(|text| text.replace('|', "%7C")).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_json_answer_fits_the_schema_of_its_operation() {
+    let house = stored().await;
+    let samples = [(prometheus::now_ms() - 120_000, 1.0), (prometheus::now_ms() - 60_000, 2.0)];
+    prometheus::write(&house, &prometheus::series(&[("__name__", "up"), ("job", "shop")], &samples)).await;
+    prometheus::ask(&house, "up").await;
+    let document = crate::openapi_document();
+    let check = |method: &str, path: &str, want: u16, (status, answer): (http::StatusCode, Value)| {
+        assert_eq!(status, want, "{method} {path}: {answer}");
+        let response = resolved(&document, &document["paths"][path][method]["responses"][status.as_str()]);
+        let schema = &response["content"]["application/json"]["schema"];
+        assert!(!schema.is_null(), "{method} {path} does not declare {status}");
+        assert_eq!(mistakes(&document, schema, &answer, path), [""; 0]);
+    };
+    let view = json!({ "name": "errors", "path": "/ui/logs?q=level:error" });
+    check("post", "/api/v1/views", 200, house.ask_by_post("/api/v1/views", &view).await);
+    let delete = json!({ "q": "*", "dry_run": true });
+    check("post", "/api/v1/logs/delete", 200, house.ask_by_post("/api/v1/logs/delete", &delete).await);
+    check("get", "/api/v1/logs/search", 400, house.get("/api/v1/logs/search?q=level:eror").await);
+    check("get", "/api/v1/query", 400, house.get("/api/v1/query").await);
+
+    let position = |record: &Value| format!("{}_{}", record["time_unix_nano"], record["sequence"]).replace('"', "");
+    let span = house.get("/api/v1/spans/search").await.1["records"][0].clone();
+    let ids = [house.record("disk").await, span].map(|record| record["id"].as_str().unwrap().to_owned());
+    let mut asked = 0;
+    for (path, methods) in document["paths"].as_object().unwrap() {
+        // Bridges and forwarding are answered outside the router that this harness has.
+        let is_routed =
+            !["/api/v1/caches", "/api/v1/queues", "/api/v1/forward"].iter().any(|begin| path.starts_with(begin));
+        if !is_routed || methods["get"]["responses"]["200"]["content"]["application/json"].is_null() {
+            continue;
+        }
+        let target = path.replace("{trace_id}", TRACE_ID).replace("{service}", "bank").replace("{name}", "job");
+        for query in query_strings(path, &ids) {
+            check("get", path, 200, house.get(&format!("{target}?{query}")).await);
+            asked += 1;
+        }
+    }
+    assert!(asked >= 70, "{asked} requests");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_tail_of_spans_understands_the_fields_of_spans() {
+    let house = stored().await;
+    let frames = house.first_frames("/api/v1/spans/tail?q=status:error&after=start", 2).await;
+    assert!(frames.contains("\"span_id\":\"00000000000000b1\""), "{frames}");
 }

@@ -8,7 +8,7 @@ use testkit::faulty_disk::{FaultyDisk, Unsynced};
 
 const MINUTE_MS: i64 = 60_000;
 
-fn now_ms() -> i64 {
+pub(super) fn now_ms() -> i64 {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap();
     i64::try_from(since.as_millis()).unwrap()
 }
@@ -18,7 +18,7 @@ fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
 }
 
 /// A series with its samples, as remote write has it.
-fn series(labels: &[(&str, &str)], samples: &[(i64, f64)]) -> Vec<u8> {
+pub(super) fn series(labels: &[(&str, &str)], samples: &[(i64, f64)]) -> Vec<u8> {
     let mut message = Vec::new();
     for (name, value) in labels {
         message.extend(field(1, &[field(1, name.as_bytes()), field(2, value.as_bytes())].concat()));
@@ -41,7 +41,7 @@ fn series(labels: &[(&str, &str)], samples: &[(i64, f64)]) -> Vec<u8> {
     .concat()
 }
 
-async fn write(house: &Harness, body: &[u8]) -> (u16, String) {
+pub(super) async fn write(house: &Harness, body: &[u8]) -> (u16, String) {
     let packed = snap::raw::Encoder::new().compress_vec(body).unwrap();
     let headers = [("content-type", "application/x-protobuf"), ("content-encoding", "snappy")];
     let answer = house.otlp(post("/api/v1/write", &headers, packed)).await;
@@ -49,7 +49,7 @@ async fn write(house: &Harness, body: &[u8]) -> (u16, String) {
 }
 
 /// The series of an answer with their values; waits until there are some.
-async fn ask(house: &Harness, query: &str) -> Value {
+pub(super) async fn ask(house: &Harness, query: &str) -> Value {
     for _ in 0..500 {
         let (status, answer) =
             house.get(&format!("/api/v1/query?query={}", testkit::http_client::percent_encoded(query))).await;

@@ -3,16 +3,19 @@
 //! Always true: only the newest state of an alert is kept, and only until the receiver takes a state of it. So sending again never
 //! revives an alert that is over.
 
-use super::{AlertReceivers, Receiver, annotations, moment, object};
+use super::{AlertCounts, AlertReceivers, Receiver};
 use crate::error::ApiError;
-use crate::routes::{Access, ApiState};
+use crate::json::Time;
+use crate::routes::{Access, ApiState, Routes};
 use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
 use rules::Alert;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 use service::Scope;
-use std::collections::VecDeque;
+use service::openapi::Operation;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 /// Memory for the refused alerts of one receiver. Beyond it the oldest expire, and are counted.
@@ -82,33 +85,80 @@ impl AlertReceivers {
     }
 }
 
-/// `GET /api/v1/alerts/receivers`
-pub(crate) async fn show(State(state): State<ApiState>, access: Access) -> Result<Json<Value>, ApiError> {
-    access.require(Scope::Admin)?;
-    let receivers: Vec<Value> = state.alert_receivers.0.iter().map(|receiver| shown(receiver)).collect();
-    Ok(Json(json!({ "receivers": receivers })))
+#[derive(Serialize, JsonSchema)]
+struct AlertReceiverList {
+    receivers: Vec<AlertReceiver>,
 }
 
-/// `POST /api/v1/alerts/retry`
-pub(crate) async fn retry(
-    State(state): State<ApiState>,
-    access: Access,
-) -> Result<(StatusCode, Json<Value>), ApiError> {
-    access.require(Scope::Admin)?;
-    Ok((StatusCode::ACCEPTED, Json(json!({ "retried": state.alert_receivers.retry() }))))
+#[derive(Serialize, JsonSchema)]
+struct AlertReceiver {
+    /// Its number, Alertmanagers first, and its address without the path.
+    receiver: String,
+    /// Alerts that are not sent yet.
+    waiting: u64,
+    /// Since the start of the process, like `refused`, `dropped` and `expired`.
+    sent: u64,
+    refused: u64,
+    /// Not queued because too many others were waiting.
+    dropped: u64,
+    /// Refused alerts that were removed for their age or their memory.
+    expired: u64,
+    /// Refused alerts that are kept now.
+    kept: u64,
+    /// The newest 100 of them.
+    kept_alerts: Vec<RefusedAlert>,
 }
 
-fn shown(receiver: &Receiver) -> Value {
-    let one = |Kept { alert, reason, .. }: &Kept| {
-        json!({
-            "labels": object(&alert.labels), "annotations": annotations(alert), "state": alert.state.name(),
-            "time": moment(alert.told_ms()), "reason": reason,
-        })
+#[derive(Serialize, JsonSchema)]
+struct RefusedAlert {
+    labels: BTreeMap<String, String>,
+    annotations: BTreeMap<String, String>,
+    #[schemars(extend("enum" = ["firing", "inactive"]))]
+    state: &'static str,
+    time: Time,
+    reason: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct RetriedAlerts {
+    retried: usize,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation =
+        Operation::get("/api/v1/alerts/receivers", "Alertmanagers and webhooks, and the alerts they refused")
+            .description("Refused alerts are kept in memory for 30 days, up to 1 MiB per receiver.")
+            .json::<AlertReceiverList>(200, "All receivers.");
+    routes.add(operation.needs(Scope::Admin), show);
+
+    let operation = Operation::post("/api/v1/alerts/retry", "Sends refused alerts again")
+        .description(
+            "Each goes to the receiver that refused it. An alert that is refused again is kept, with the new reason.",
+        )
+        .json::<RetriedAlerts>(202, "They are queued.");
+    routes.add(operation.needs(Scope::Admin), retry);
+}
+
+async fn show(State(state): State<ApiState>, access: Access) -> Result<Json<AlertReceiverList>, ApiError> {
+    access.require(Scope::Admin)?;
+    Ok(Json(AlertReceiverList { receivers: state.alert_receivers.0.iter().map(|receiver| shown(receiver)).collect() }))
+}
+
+async fn retry(State(state): State<ApiState>, access: Access) -> Result<(StatusCode, Json<RetriedAlerts>), ApiError> {
+    access.require(Scope::Admin)?;
+    Ok((StatusCode::ACCEPTED, Json(RetriedAlerts { retried: state.alert_receivers.retry() })))
+}
+
+fn shown(receiver: &Receiver) -> AlertReceiver {
+    let one = |Kept { alert, reason, .. }: &Kept| RefusedAlert {
+        labels: alert.labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
+        annotations: alert.annotations.iter().cloned().collect(),
+        state: alert.state.name(),
+        time: Time::of_unix_ms(alert.told_ms()),
+        reason: reason.clone(),
     };
     let mut untold = receiver.untold();
-    let counts = untold.counts();
-    json!({
-        "receiver": receiver.name, "waiting": counts.waiting, "sent": counts.sent, "refused": counts.refused, "dropped": counts.dropped,
-        "expired": counts.expired, "kept": counts.kept, "kept_alerts": untold.refused.0.iter().rev().take(SHOWN_MAX).map(one).collect::<Value>(),
-    })
+    let AlertCounts { sent, refused, dropped, expired, waiting, kept } = untold.counts();
+    let kept_alerts = untold.refused.0.iter().rev().take(SHOWN_MAX).map(one).collect();
+    AlertReceiver { receiver: receiver.name.clone(), waiting, sent, refused, dropped, expired, kept, kept_alerts }
 }

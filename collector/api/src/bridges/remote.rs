@@ -1,6 +1,6 @@
 //! A bridge in another process, reached by HTTP at the address of the configuration.
 
-use super::Trouble;
+use super::BridgeFailure;
 use basics::error_chain;
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
@@ -30,7 +30,7 @@ type HttpClient = Client<HttpsConnector<HttpConnector>, Full<Bytes>>;
 
 /// A bridge in another process.
 pub struct RemoteBridge {
-    /// Without authorities to trust there is none; whoever asks hears why.
+    /// Without authorities to trust there is none; requests then fail with the reason.
     client: Result<HttpClient, TlsError>,
     /// Without a slash at its end.
     url: String,
@@ -49,13 +49,18 @@ impl RemoteBridge {
     }
 
     /// Asks for a path of the bridge, with the method, the body and the credential of a request.
-    pub(super) async fn ask(&self, target: &str, request: Request<Body>) -> Result<Response<ResponseBody>, Trouble> {
+    pub(super) async fn ask(
+        &self,
+        target: &str,
+        request: Request<Body>,
+    ) -> Result<Response<ResponseBody>, BridgeFailure> {
         let (parts, body) = request.into_parts();
         let body = Limited::new(body, REQUEST_BYTES_MAX).collect().await;
-        let body =
-            body.map_err(|error| if error.is::<LengthLimitError>() { Trouble::TooLarge } else { Trouble::Unclear })?;
+        let body = body.map_err(|error| {
+            if error.is::<LengthLimitError>() { BridgeFailure::TooLarge } else { BridgeFailure::Unclear }
+        })?;
         let mut asked = Request::builder().method(parts.method).uri(format!("{}{target}", self.url));
-        let caller = parts.extensions.get::<Caller>().ok_or(Trouble::Unclear)?;
+        let caller = parts.extensions.get::<Caller>().ok_or(BridgeFailure::Unclear)?;
         asked = asked.header(TENANT, caller.tenant.as_str());
         if let Some(kind) = parts.headers.get(CONTENT_TYPE) {
             asked = asked.header(CONTENT_TYPE, kind);
@@ -64,9 +69,9 @@ impl RemoteBridge {
         if let Some(credential) = parts.extensions.get::<ShownCredential>() {
             asked = asked.header(AUTHORIZATION, credential.expose());
         }
-        let asked = asked.body(Full::new(body.to_bytes())).map_err(|_| Trouble::Unclear)?;
-        let client = self.client.as_ref().map_err(|error| Trouble::Away(error_chain(error)))?;
-        let answer = client.request(asked).await.map_err(|error| Trouble::Away(error_chain(&error)))?;
+        let asked = asked.body(Full::new(body.to_bytes())).map_err(|_| BridgeFailure::Unclear)?;
+        let client = self.client.as_ref().map_err(|error| BridgeFailure::Away(error_chain(error)))?;
+        let answer = client.request(asked).await.map_err(|error| BridgeFailure::Away(error_chain(&error)))?;
         Ok(answer.map(|body| body.map_err(BoxError::from).boxed_unsync()))
     }
 }

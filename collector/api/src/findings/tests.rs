@@ -1,33 +1,11 @@
-use super::*;
+use super::{fault, pattern, release};
+use crate::routes::tests::check_schema;
 use basics::Timestamp;
-use insights::{Called, Caller, FaultKind, Figures, NodeKind};
-
-/// Every name that is shown is a property of the schema, at any depth, and everything the schema requires is shown.
-fn check(shown: &Json_, schema: &Json_, document: &Json_) {
-    let schema = match schema["$ref"].as_str() {
-        Some(reference) => document.pointer(reference.trim_start_matches('#')).unwrap(),
-        None => schema["oneOf"].get(0).map_or(schema, |first| match first["$ref"].as_str() {
-            Some(reference) => document.pointer(reference.trim_start_matches('#')).unwrap(),
-            None => first,
-        }),
-    };
-    for item in shown.as_array().into_iter().flatten() {
-        check(item, &schema["items"], document);
-    }
-    let Some(entries) = shown.as_object() else { return };
-    for (name, value) in entries {
-        let described = schema["properties"].get(name).unwrap_or_else(|| panic!("{name} is shown and not described"));
-        check(value, described, document);
-    }
-    for name in schema["required"].as_array().into_iter().flatten() {
-        assert!(entries.contains_key(name.as_str().unwrap()), "{name} is promised and not shown");
-    }
-}
+use insights::{Called, Caller, Fault, FaultFigures, FaultKind, Figures, NewPattern, NodeKind, Release, Shared};
+use serde_json::json;
 
 #[test]
 fn a_finding_with_everything_is_described() {
-    let document: Json_ = serde_json::from_str(include_str!("../openapi.json")).unwrap();
-    let findings = &document["components"]["schemas"]["Findings"]["properties"];
     let came = Release {
         service: "pay".into(),
         version: "2".into(),
@@ -52,8 +30,7 @@ fn a_finding_with_everything_is_described() {
         shared: vec![same.clone()],
         query: "service=pay status:error".to_owned(),
     };
-    let shown = fault(&found);
-    check(&shown, &findings["faults"]["items"], &document);
+    let shown = check_schema("Fault", &fault(&found));
     assert_eq!((&shown["calls"]["kind"], &shown["during"]["errors"]), (&json!("cache"), &json!(3)));
     let said = NewPattern {
         service: "pay".into(),
@@ -67,6 +44,6 @@ fn a_finding_with_everything_is_described() {
         shared: vec![same],
         query: "service=pay".to_owned(),
     };
-    check(&pattern(&said), &findings["patterns"]["items"], &document);
-    check(&release(&came), &findings["releases"]["items"], &document);
+    check_schema("NewPattern", &pattern(&said));
+    check_schema("Release", &release(&came));
 }

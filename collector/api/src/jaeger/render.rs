@@ -1,8 +1,11 @@
 //! A trace as Jaeger shows it: spans with tags, and a process for each resource.
 
+use crate::json::{Text, text_of};
 use model::{AddedAttribute, Record, SpanStatus, Stream, TraceId, Value};
 use query::TraceAnswer;
-use serde_json::{Value as Json, json};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value as Json;
 use std::collections::HashMap;
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -10,6 +13,67 @@ use std::sync::Arc;
 /// What is said of a service that did not say its name.
 const UNNAMED_SERVICE: &str = "unknown_service";
 const NANOS_PER_MICRO: i64 = 1_000;
+
+/// A trace in Jaeger's format. Times and durations are microseconds.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `write_trace` streams")]
+pub(super) struct JaegerTrace {
+    spans: Vec<JaegerSpan<'static>>,
+    processes: HashMap<String, JaegerProcess<'static>>,
+    #[serde(rename = "traceID")]
+    trace_id: String,
+    warnings: Option<Vec<String>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct JaegerProcess<'a> {
+    service_name: &'a str,
+    tags: Vec<JaegerTag<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct JaegerSpan<'a> {
+    duration: i64,
+    flags: u32,
+    logs: Vec<JaegerLog<'a>>,
+    operation_name: String,
+    #[serde(rename = "processID")]
+    process_id: String,
+    references: Vec<JaegerReference>,
+    #[serde(rename = "spanID")]
+    span_id: String,
+    start_time: i64,
+    tags: Vec<JaegerTag<'a>>,
+    #[serde(rename = "traceID")]
+    trace_id: Text<TraceId>,
+    warnings: (),
+}
+
+#[derive(Serialize, JsonSchema)]
+struct JaegerReference {
+    #[serde(rename = "refType")]
+    kind: &'static str,
+    #[serde(rename = "spanID")]
+    span_id: String,
+    #[serde(rename = "traceID")]
+    trace_id: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct JaegerLog<'a> {
+    fields: Vec<JaegerTag<'a>>,
+    timestamp: i64,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct JaegerTag<'a> {
+    key: &'a str,
+    #[serde(rename = "type")]
+    kind: &'static str,
+    value: Json,
+}
 
 /// Writes a trace.
 pub(super) fn write_trace(id: TraceId, trace: &TraceAnswer, out: &mut impl Write) -> io::Result<()> {
@@ -24,7 +88,7 @@ pub(super) fn write_trace(id: TraceId, trace: &TraceAnswer, out: &mut impl Write
         write!(out, "{}\"p{number}\":{text}", if place > 0 { "," } else { "" })?;
     }
     let warnings = trace.cut_short.map(|reason| vec![format!("spans may be missing: {}", reason.name())]);
-    write!(out, "}},\"traceID\":\"{id}\",\"warnings\":{}}}", json!(warnings))
+    write!(out, "}},\"traceID\":\"{id}\",\"warnings\":{}}}", text_of(&warnings))
 }
 
 /// The processes of a trace, which are numbered from 1 on.
@@ -39,30 +103,31 @@ impl Processes {
     fn number_of(&mut self, stream: &Arc<Stream>) -> usize {
         *self.by_stream.entry(Arc::as_ptr(stream)).or_insert_with(|| {
             let next = self.by_text.len() + 1;
-            *self.by_text.entry(process(stream).to_string()).or_insert(next)
+            *self.by_text.entry(text_of(&process(stream))).or_insert(next)
         })
     }
 }
 
-fn process(stream: &Stream) -> Json {
+fn process(stream: &Stream) -> JaegerProcess<'_> {
     let tags = stream.resource.iter().filter(|(key, _)| &**key != "service.name").map(|(key, value)| tag(key, value));
-    json!({
-        "serviceName": stream.service().unwrap_or(UNNAMED_SERVICE),
-        "tags": tags.collect::<Vec<Json>>(),
-    })
+    JaegerProcess { service_name: stream.service().unwrap_or(UNNAMED_SERVICE), tags: tags.collect() }
 }
 
-fn span(trace_id: TraceId, record: &Record, process: usize) -> Json {
+fn span(trace_id: TraceId, record: &Record, process: usize) -> JaegerSpan<'_> {
     let mut name = String::new();
     record.body.plain_text(&mut name);
-    let mut tags: Vec<Json> = record.sent_attributes().iter().map(|(key, value)| tag(key, value)).collect();
+    let mut tags: Vec<_> = record.sent_attributes().iter().map(|(key, value)| tag(key, value)).collect();
     let mut logs = Vec::new();
     let mut references = Vec::new();
     let mut duration = 0;
     if let Some(span) = record.span {
         duration = span.duration_nanos.max(0);
         if let Some(parent) = span.parent_span_id {
-            references.push(reference("CHILD_OF", &trace_id.to_string(), &parent.to_string()));
+            references.push(JaegerReference {
+                kind: "CHILD_OF",
+                span_id: parent.to_string(),
+                trace_id: trace_id.to_string(),
+            });
         }
         tags.extend(named("span.kind", span.kind.name()));
         tags.extend(named("otel.status_code", &span.status.name().to_ascii_uppercase()));
@@ -77,11 +142,7 @@ fn span(trace_id: TraceId, record: &Record, process: usize) -> Json {
             (AddedAttribute::StatusMessage, value) => tags.push(tag("otel.status_description", value)),
             (AddedAttribute::TraceState, value) => tags.push(tag("w3c.tracestate", value)),
             (AddedAttribute::Events, Value::Array(events)) => logs.extend(events.iter().map(log)),
-            (AddedAttribute::Links, Value::Array(links)) => references.extend(
-                links
-                    .iter()
-                    .map(|link| reference("FOLLOWS_FROM", &text_at(link, "trace_id"), &text_at(link, "span_id"))),
-            ),
+            (AddedAttribute::Links, Value::Array(links)) => references.extend(links.iter().map(link)),
             (
                 AddedAttribute::Events
                 | AddedAttribute::Links
@@ -91,33 +152,33 @@ fn span(trace_id: TraceId, record: &Record, process: usize) -> Json {
             ) => {}
         }
     }
-    json!({
-        "traceID": trace_id.to_string(),
-        "spanID": record.span_id.map_or_else(String::new, |id| id.to_string()),
-        "flags": record.flags & 0xff,
-        "operationName": name,
-        "references": references,
-        "startTime": record.position.time.0.div_euclid(NANOS_PER_MICRO),
-        "duration": duration / NANOS_PER_MICRO,
-        "tags": tags,
-        "logs": logs,
-        "processID": format!("p{process}"),
-        "warnings": null,
-    })
+    JaegerSpan {
+        duration: duration / NANOS_PER_MICRO,
+        flags: record.flags & 0xff,
+        logs,
+        operation_name: name,
+        process_id: format!("p{process}"),
+        references,
+        span_id: record.span_id.map_or_else(String::new, |id| id.to_string()),
+        start_time: record.position.time.0.div_euclid(NANOS_PER_MICRO),
+        tags,
+        trace_id: Text(trace_id),
+        warnings: (),
+    }
 }
 
-fn reference(kind: &str, trace_id: &str, span_id: &str) -> Json {
-    json!({ "refType": kind, "traceID": trace_id, "spanID": span_id })
+fn link(link: &Value) -> JaegerReference {
+    JaegerReference { kind: "FOLLOWS_FROM", span_id: text_at(link, "span_id"), trace_id: text_at(link, "trace_id") }
 }
 
 /// An event.
-fn log(event: &Value) -> Json {
-    let mut fields: Vec<Json> = named("event", &text_at(event, "name")).into_iter().collect();
+fn log(event: &Value) -> JaegerLog<'_> {
+    let mut fields: Vec<_> = named("event", &text_at(event, "name")).into_iter().collect();
     if let Some(Value::Map(attributes)) = at(event, "attributes") {
         fields.extend(attributes.iter().map(|(key, value)| tag(key, value)));
     }
     let time = basics::Timestamp::parse_rfc3339(&text_at(event, "time")).map_or(0, |time| time.0);
-    json!({ "timestamp": time.div_euclid(NANOS_PER_MICRO), "fields": fields })
+    JaegerLog { fields, timestamp: time.div_euclid(NANOS_PER_MICRO) }
 }
 
 fn at<'v>(value: &'v Value, key: &str) -> Option<&'v Value> {
@@ -134,20 +195,20 @@ fn text_at(value: &Value, key: &str) -> String {
     }
 }
 
-fn named(key: &str, value: &str) -> Option<Json> {
-    (!value.is_empty()).then(|| json!({ "key": key, "type": "string", "value": value }))
+fn named(key: &'static str, value: &str) -> Option<JaegerTag<'static>> {
+    (!value.is_empty()).then(|| JaegerTag { key, kind: "string", value: value.into() })
 }
 
-fn tag(key: &str, value: &Value) -> Json {
+fn tag<'a>(key: &'a str, value: &Value) -> JaegerTag<'a> {
     let (kind, shown) = match value {
-        Value::Bool(flag) => ("bool", json!(flag)),
-        Value::Int(number) => ("int64", json!(number)),
-        Value::Double(number) if number.is_finite() => ("float64", json!(number)),
+        Value::Bool(flag) => ("bool", Json::from(*flag)),
+        Value::Int(number) => ("int64", Json::from(*number)),
+        Value::Double(number) if number.is_finite() => ("float64", Json::from(*number)),
         Value::Empty | Value::Str(_) | Value::Double(_) | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => {
             let mut text = String::new();
             value.plain_text(&mut text);
-            ("string", json!(text))
+            ("string", Json::from(text))
         }
     };
-    json!({ "key": key, "type": kind, "value": shown })
+    JaegerTag { key, kind, value: shown }
 }

@@ -1,4 +1,5 @@
 use super::*;
+use serde_json::json;
 
 fn query(params: TracesParams) -> Option<String> {
     search_lang::render(&filter_of(&params).ok()?, model::Signal::Spans)
@@ -35,9 +36,9 @@ fn a_mistake_names_the_parameter_and_what_it_should_be() {
 
 #[test]
 fn an_answer_that_is_not_whole_says_so_beside_its_data() {
-    let whole = frame_around(json!(["cart"]), None);
-    assert_eq!((&whole["total"], &whole["errors"]), (&json!(1), &Json_::Null));
-    let cut = frame_around(json!(["cart"]), Some(CutShort::Deadline));
+    let whole = json!(envelope(vec!["cart"], None));
+    assert_eq!((&whole["total"], &whole["errors"]), (&json!(1), &Value::Null));
+    let cut = json!(envelope(vec!["cart"], Some(CutShort::Deadline)));
     assert_eq!((&cut["data"], &cut["errors"][0]["code"]), (&json!(["cart"]), &json!(503)));
     assert!(cut["errors"][0]["msg"].as_str().unwrap().contains("deadline"), "{cut}");
 }

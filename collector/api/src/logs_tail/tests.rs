@@ -4,7 +4,7 @@ use model::{Record, RecordPosition, Severity, Stream, Value};
 
 fn record(sequence: u64, body: &str) -> Record {
     Record {
-        position: RecordPosition { time: Timestamp(1), sequence },
+        position: RecordPosition { time: Timestamp(1), sequence, collector: model::CollectorId(0) },
         observed: Timestamp(1),
         severity: Severity(9),
         severity_text: "".into(),

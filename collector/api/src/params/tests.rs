@@ -1,4 +1,5 @@
 use super::*;
+use axum::response::IntoResponse;
 
 #[test]
 fn numbers_and_flags_are_read_within_their_bounds() {
@@ -41,4 +42,60 @@ fn an_unknown_parameter_is_named_with_those_that_there_are() {
     }
     let refusal = Query::<Two>::try_from_uri(&http::Uri::from_static("/search?query=x")).unwrap_err();
     assert_eq!(mistake_in(&refusal.body_text()), "unknown parameter `query`; allowed: `q` or `limit`");
+}
+
+#[test]
+fn shared_parameters_are_as_strict_as_those_of_the_route() {
+    #[derive(Debug, Deserialize, JsonSchema)]
+    #[serde(deny_unknown_fields)]
+    struct Own {
+        #[serde(flatten)]
+        question: QuestionParams,
+        limit: Option<String>,
+    }
+    let read =
+        |uri| given::<Own>(Query::try_from_uri(&http::Uri::from_static(uri))).map_err(|error| error.into_parts().1);
+    let own = read("/?q=disk&end=5&explain=true&limit=3").unwrap();
+    assert_eq!((&*own.question.q, own.question.end.as_deref(), own.limit.as_deref()), ("disk", Some("5"), Some("3")));
+    assert!(own.question.is_explained().unwrap());
+    let want = "unknown parameter `query`; allowed: `end`, `explain`, `limit`, `q`, `since`, `start`, `tz`";
+    assert_eq!(read("/?q=a&query=x").unwrap_err(), want);
+    assert_eq!(read("/?q=a&q=b").unwrap_err(), "duplicate field `q`");
+}
+
+/// What is refused about a range.
+fn range_refused(since: Option<&str>, start: Option<&str>) -> String {
+    let refused = parse_range(since, start, None, Timestamp::from_seconds(1_700_000_000).into()).unwrap_err();
+    serde_json::to_value(&refused).unwrap()["error"]["message"].as_str().unwrap().to_owned()
+}
+
+#[test]
+fn a_time_that_is_none_is_told_as_it_was_typed_with_what_is_allowed() {
+    let allowed =
+        "is not a duration; allowed: whole numbers, each with a unit of ns us ms s m h d w, such as 15m, 1h30m or 7d";
+    for since in ["15", "", "15x", "-15", "1h30", "2026-11-24", "m"] {
+        assert_eq!(range_refused(Some(since), None), format!("{since:?} {allowed}"));
+    }
+    assert!(range_refused(None, Some("15 o'clock")).starts_with("\"15 o'clock\" is not a time; allowed: 15m"));
+}
+
+#[test]
+fn a_length_of_time_reaches_back_with_and_without_a_minus() {
+    let now = Timestamp::from_seconds(1_700_000_000);
+    for since in ["15m", "-15m", " 15m ", "10m300s"] {
+        let range = parse_range(Some(since), None, None, now.into()).unwrap();
+        assert_eq!(range.start, Timestamp::from_seconds(1_700_000_000 - 900), "{since}");
+    }
+}
+
+#[track_caller]
+fn check(query: &str, status: u16) {
+    let refused = parse_filter(query, Timestamp::from_seconds(1_700_000_000).into()).unwrap_err();
+    assert_eq!(refused.into_response().status().as_u16(), status, "{} bytes", query.len());
+}
+
+#[test]
+fn a_query_that_is_too_long_is_told_apart_from_one_that_is_wrong() {
+    check(&"x".repeat(64 * 1024), 413);
+    check("level:eror", 400);
 }

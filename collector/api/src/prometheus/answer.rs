@@ -4,15 +4,62 @@ use super::error::PrometheusError;
 use super::numbers::{push_time, push_value};
 use crate::answer_text::{Answer, AnswerText, JSON};
 use crate::error::ApiError;
+use crate::json::{Labels, text_of};
 use crate::question::Question;
 use model::LabelSet;
 use promql::Value;
+use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::{Value as Json_, json};
 use std::io::Write;
 
-/// A series is written in pieces of so many samples.
+/// A series is written in pieces of this many samples.
 const SAMPLES_AT_ONCE: usize = 1_000;
+
+/// The envelope of every successful answer.
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+pub(super) struct Success<T> {
+    /// Always `success`.
+    status: &'static str,
+    data: T,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    infos: Vec<String>,
+}
+
+impl<T> Success<T> {
+    pub(super) fn of(data: T) -> Success<T> {
+        Success { status: "success", data, warnings: Vec::new(), infos: Vec::new() }
+    }
+}
+
+/// The result of a PromQL query. A sample is a time in seconds and a value as text.
+#[derive(JsonSchema)]
+#[serde(tag = "resultType", content = "result", rename_all = "lowercase")]
+#[expect(dead_code, reason = "describes what `write` streams")]
+pub(super) enum QueryResult {
+    Scalar(Sample),
+    String(Sample),
+    Vector(Vec<InstantSeries>),
+    Matrix(Vec<RangeSeries>),
+}
+
+type Sample = (f64, String);
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `write` streams")]
+pub(super) struct InstantSeries {
+    metric: Labels<'static>,
+    value: Sample,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `write` streams")]
+pub(super) struct RangeSeries {
+    metric: Labels<'static>,
+    values: Vec<Sample>,
+}
 
 /// Writes the answer to a query, piece by piece.
 pub(super) fn write(answer: &promql::Answer, mut text: AnswerText<'_>) -> Result<Answer, ApiError> {
@@ -69,7 +116,7 @@ pub(super) fn write(answer: &promql::Answer, mut text: AnswerText<'_>) -> Result
     line.push('}');
     for (name, notes) in [("warnings", &answer.warnings), ("infos", &answer.infos)] {
         if !notes.is_empty() {
-            line.push_str(&format!(",\"{name}\":{}", json!(notes)));
+            line.push_str(&format!(",\"{name}\":{}", text_of(notes)));
         }
     }
     line.push('}');
@@ -79,19 +126,14 @@ pub(super) fn write(answer: &promql::Answer, mut text: AnswerText<'_>) -> Result
 
 /// Some value as the answer.
 pub(super) fn data(question: &Question<'_>, data: impl Serialize) -> Result<Answer, PrometheusError> {
-    #[derive(Serialize)]
-    struct Frame<T> {
-        status: &'static str,
-        data: T,
-    }
-    Ok(question.json(&Frame { status: "success", data })?)
+    Ok(question.json(&Success::of(data))?)
 }
 
 /// A list that may be cut: then a warning says so. It may be long, so it is written one item at a time: as values of JSON all of them
 /// would take many times their text.
 pub(super) fn list(
     question: &Question<'_>,
-    items: impl ExactSizeIterator<Item = Json_>,
+    items: impl ExactSizeIterator<Item: Serialize>,
     limit: usize,
 ) -> Result<Answer, PrometheusError> {
     let end = if items.len() > limit { "],\"warnings\":[\"results truncated due to limit\"]}" } else { "]}" };
@@ -105,18 +147,9 @@ pub(super) fn list(
     };
     write("{\"status\":\"success\",\"data\":[", "")?;
     for (index, item) in items.take(limit).enumerate() {
-        write(if index > 0 { "," } else { "" }, &item.to_string())?;
+        write(if index > 0 { "," } else { "" }, &text_of(&item))?;
     }
     Ok(text.into_answer(JSON, end.to_owned()))
-}
-
-/// Labels as an object.
-pub(crate) fn labels(labels: &LabelSet) -> Json_ {
-    labels
-        .iter()
-        .map(|(name, value)| (name.to_string(), Json_::from(&**value)))
-        .collect::<serde_json::Map<_, _>>()
-        .into()
 }
 
 fn begin_series(line: &mut String, index: usize, labels: &LabelSet) {
@@ -141,5 +174,5 @@ fn push_sample(line: &mut String, time_ms: i64, value: f64) {
 }
 
 fn push_text(line: &mut String, text: &str) {
-    line.push_str(&Json_::from(text).to_string());
+    line.push_str(&text_of(&text));
 }

@@ -2,12 +2,14 @@
 
 use crate::answer_text::{Answer, JSON};
 use crate::error::{ApiError, shortened};
+use crate::json::text_of;
 use axum::Json;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
 use promql::PromqlError;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 /// Why a request is not answered, in a word that its clients know.
 #[derive(Debug)]
@@ -15,6 +17,17 @@ pub(crate) struct PrometheusError {
     status: StatusCode,
     kind: &'static str,
     message: String,
+}
+
+/// An error in Prometheus' format.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "PrometheusError")]
+pub(super) struct PrometheusErrorBody {
+    error: String,
+    error_type: &'static str,
+    /// Always `error`.
+    status: &'static str,
 }
 
 impl PrometheusError {
@@ -53,12 +66,12 @@ impl PrometheusError {
         if self.kind == UNAVAILABLE {
             return Err(ApiError::new(ErrorClass::Overloaded, self.message));
         }
-        let text = self.shown().to_string();
+        let text = text_of(&self.shown());
         Ok(Answer { status: self.status, content_type: JSON, chunks: vec![text.into()] })
     }
 
-    fn shown(&self) -> Value {
-        json!({ "status": "error", "errorType": self.kind, "error": shortened(&self.message) })
+    fn shown(&self) -> PrometheusErrorBody {
+        PrometheusErrorBody { error: shortened(&self.message), error_type: self.kind, status: "error" }
     }
 }
 

@@ -4,6 +4,7 @@ use super::error::PrometheusError;
 use super::params::Params;
 use super::{answer, ask};
 use crate::answer_text::Answer;
+use crate::json::labels_of;
 use crate::question::Question;
 use crate::routes::{Access, ApiState};
 use axum::Json;
@@ -12,8 +13,8 @@ use basics::{ErrorClass, TenantId};
 use metric_store::{MetricStore, SeriesSnapshot};
 use model::{SeriesError, SeriesSelection, SeriesSource};
 use query::SeriesGuard;
+use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::{Value as Json_, json};
 use service::Scope;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,7 +22,7 @@ use std::sync::Arc;
 /// Whose query API this is: tools read it to know what they may ask.
 const PROMETHEUS_VERSION: &str = "3.0.0";
 /// Stands for a tenant that never sent anything: it has no number, and no series. The directory never gives this one.
-pub(super) const NOBODY: TenantId = TenantId(u32::MAX);
+pub(super) const UNKNOWN_TENANT: TenantId = TenantId(u32::MAX);
 
 impl ApiState {
     /// The history of metrics.
@@ -49,7 +50,7 @@ pub(crate) async fn series(
         for selection in &selections {
             found.extend(source.find(selection, &limits)?.into_iter().map(|series| series.labels));
         }
-        answer::list(question, found.iter().map(answer::labels), limit)
+        answer::list(question, found.iter().map(labels_of), limit)
     };
     ask(&state, &access, "series", params, work).await
 }
@@ -97,15 +98,18 @@ fn listed(
     for selection in &selections {
         texts.extend(look(&source, selection, &limits)?);
     }
-    answer::list(question, texts.iter().map(|text| Json_::from(&**text)), limit)
+    answer::list(question, texts.iter(), limit)
 }
 
 fn source_of(question: &Question<'_>) -> Result<SeriesSnapshot, PrometheusError> {
-    Ok(question.state.series()?.snapshot(question.tenant.unwrap_or(NOBODY)))
+    Ok(question.state.series()?.snapshot(question.tenant.unwrap_or(UNKNOWN_TENANT)))
 }
 
-#[derive(Serialize)]
-struct Metadata {
+pub(super) type MetadataByName = BTreeMap<Box<str>, [Metadata; 1]>;
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "MetricMetadata")]
+pub(super) struct Metadata {
     r#type: &'static str,
     help: Box<str>,
     unit: Box<str>,
@@ -119,7 +123,7 @@ pub(crate) async fn metadata(
 ) -> Result<Answer, PrometheusError> {
     let work = |question: &Question<'_>, params: &Params| {
         let (limit, wanted) = (params.limit()?, params.text("metric"));
-        let mut shown = BTreeMap::new();
+        let mut shown = MetadataByName::new();
         if let (Some(metrics), Some(tenant)) = (&question.state.metrics, question.tenant) {
             let families = metrics.families(tenant).into_iter();
             for family in families.filter(|family| wanted.is_none_or(|wanted| *wanted == *family.name)).take(limit) {
@@ -131,14 +135,25 @@ pub(crate) async fn metadata(
     ask(&state, &access, "metadata", params, work).await
 }
 
-/// `GET /api/v1/status/buildinfo`. Without `features`: those would make Grafana ask for more than there is.
-pub(crate) async fn build_info(access: Access) -> Result<Json<Json_>, PrometheusError> {
+// It has no `features`: those would make Grafana ask for more than there is.
+#[derive(Default, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct BuildInfo {
+    branch: &'static str,
+    build_date: &'static str,
+    build_user: &'static str,
+    go_version: &'static str,
+    /// The version of Outrigger.
+    revision: &'static str,
+    /// The version of Prometheus whose API this is.
+    version: &'static str,
+}
+
+/// `GET /api/v1/status/buildinfo`
+pub(super) async fn build_info(access: Access) -> Result<Json<answer::Success<BuildInfo>>, PrometheusError> {
     access.require(Scope::Query)?;
-    let version = format!("outrigger-{}", env!("CARGO_PKG_VERSION"));
-    let data = json!({
-        "version": PROMETHEUS_VERSION, "revision": version, "branch": "", "buildUser": "", "buildDate": "", "goVersion": "",
-    });
-    Ok(Json(json!({ "status": "success", "data": data })))
+    let revision = concat!("outrigger-", env!("CARGO_PKG_VERSION"));
+    Ok(Json(answer::Success::of(BuildInfo { revision, version: PROMETHEUS_VERSION, ..BuildInfo::default() })))
 }
 
 /// The name of a label that came as `U__http_2e_route`: clients write what does not fit a path like this, with each other letter as

@@ -61,7 +61,7 @@ impl Params {
     pub(crate) fn time(&self, name: &str, now: Timestamp) -> Result<Option<i64>, PrometheusError> {
         let Some(text) = self.text(name) else { return Ok(None) };
         let mistake = || {
-            let message = format!("\"{text}\" is no time; allowed: seconds since 1970, or 2026-12-24T18:00:00Z");
+            let message = format!("\"{text}\" is not a time; allowed: seconds since 1970, or 2026-12-24T18:00:00Z");
             PrometheusError::parameter(name, message)
         };
         time_ms(text, now).map(Some).ok_or_else(mistake)
@@ -75,7 +75,7 @@ impl Params {
     pub(crate) fn duration(&self, name: &str) -> Result<Option<i64>, PrometheusError> {
         let Some(text) = self.text(name) else { return Ok(None) };
         let mistake = || {
-            let message = format!("\"{text}\" is no length of time above 0; allowed: seconds, or 5m and its kin");
+            let message = format!("\"{text}\" is not a duration above 0; allowed: seconds, or a duration such as 5m");
             PrometheusError::parameter(name, message)
         };
         duration_ms(text).map(Some).ok_or_else(mistake)

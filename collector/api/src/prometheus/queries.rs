@@ -1,11 +1,12 @@
 //! `query`, `query_range` and `query_exemplars`.
 
 use super::error::PrometheusError;
-use super::listings::NOBODY;
+use super::listings::UNKNOWN_TENANT;
 use super::otel_names::NamedSeries;
 use super::params::Params;
 use super::{answer, ask};
 use crate::answer_text::Answer;
+use crate::json::{Labels, labels_of};
 use crate::limits::{LOOKBACK_MS, RANGE_STEPS_MAX, STEPS_USUAL};
 use crate::question::Question;
 use crate::routes::{Access, ApiState};
@@ -13,9 +14,31 @@ use axum::extract::State;
 use metric_store::metric_of;
 use model::{LabelMatcher, QuestionWatch};
 use promql::{Engine, PromqlError, Query, Settings, Steps};
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 use std::collections::HashSet;
 use std::time::Duration;
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SeriesExemplars<'a> {
+    exemplars: Vec<Exemplar>,
+    series_labels: Labels<'a>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Exemplar {
+    labels: ExemplarLabels,
+    /// Seconds since 1970.
+    timestamp: f64,
+    value: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct ExemplarLabels {
+    span_id: String,
+    trace_id: String,
+}
 
 /// `GET` and `POST /api/v1/query`
 pub(crate) async fn instant(
@@ -41,7 +64,7 @@ pub(crate) async fn range(
         let now = question.state.clock.now();
         let (first_ms, last_ms) = (params.needed_time("start", now)?, params.needed_time("end", now)?);
         if last_ms < first_ms {
-            return Err(PrometheusError::parameter("end", "it lies before start"));
+            return Err(PrometheusError::parameter("end", "it is before start"));
         }
         let step_ms = params.duration("step")?.unwrap_or_else(|| usual_step(last_ms.saturating_sub(first_ms)));
         if last_ms.saturating_sub(first_ms) / step_ms > RANGE_STEPS_MAX {
@@ -94,11 +117,11 @@ fn examples(question: &Question<'_>, params: &Params) -> Result<Answer, Promethe
         let exemplars = of_series.exemplars.iter().map(|exemplar| {
             let mut value = String::new();
             super::numbers::push_value(&mut value, exemplar.value);
-            let labels = json!({ "trace_id": hex(&exemplar.trace_id), "span_id": hex(&exemplar.span_id) });
-            let seconds = Duration::from_millis(exemplar.time_unix_nano / 1_000_000).as_secs_f64();
-            json!({ "labels": labels, "value": value, "timestamp": seconds })
+            let labels = ExemplarLabels { span_id: hex(&exemplar.span_id), trace_id: hex(&exemplar.trace_id) };
+            let timestamp = Duration::from_millis(exemplar.time_unix_nano / 1_000_000).as_secs_f64();
+            Exemplar { labels, timestamp, value }
         });
-        json!({ "seriesLabels": answer::labels(&of_series.labels), "exemplars": exemplars.collect::<Vec<_>>() })
+        SeriesExemplars { exemplars: exemplars.collect(), series_labels: labels_of(&of_series.labels) }
     });
     answer::list(question, shown, usize::MAX)
 }
@@ -138,7 +161,7 @@ fn answered(
     // What it holds is charged until the answer is written.
     let limits = question.guard.for_series();
     let (query, settings) = read(params, step_ms, &limits)?;
-    let series = state.series()?.snapshot(question.tenant.unwrap_or(NOBODY));
+    let series = state.series()?.snapshot(question.tenant.unwrap_or(UNKNOWN_TENANT));
     let of_tenant = state.metrics.as_ref().zip(question.tenant);
     let families = || of_tenant.map(|(metrics, tenant)| metrics.families(tenant)).unwrap_or_default();
     let source = NamedSeries { series: &series, families: &families };

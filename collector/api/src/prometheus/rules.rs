@@ -5,12 +5,82 @@ use super::numbers::push_value;
 use super::params::Params;
 use super::{answer, ask};
 use crate::answer_text::Answer;
+use crate::json::{Labels, Time, labels_of, text_pairs};
 use crate::question::Question;
 use crate::routes::{Access, ApiState};
 use axum::extract::State;
-use basics::{TenantName, Timestamp};
-use rules::{Alert, GroupView, RuleKind, RuleView};
-use serde_json::{Value as Json_, json};
+use basics::TenantName;
+use rules::{Alert, RuleKind, RuleView, Template};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct RuleGroups<'a> {
+    groups: Vec<RuleGroup<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct RuleGroup<'a> {
+    /// Always 0.
+    evaluation_time: u32,
+    file: &'a str,
+    /// In seconds.
+    interval: f64,
+    last_evaluation: Time,
+    /// Always 0.
+    limit: u32,
+    name: &'a str,
+    rules: Vec<Rule<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Rule<'a> {
+    /// Always 0.
+    evaluation_time: u32,
+    #[schemars(extend("enum" = ["ok", "err", "unknown"]))]
+    health: &'static str,
+    labels: Labels<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_error: Option<&'a str>,
+    last_evaluation: Time,
+    name: &'a str,
+    query: &'a str,
+    #[serde(flatten)]
+    details: RuleDetails<'a>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(tag = "type", rename_all = "lowercase", rename_all_fields = "camelCase")]
+enum RuleDetails<'a> {
+    Recording,
+    Alerting {
+        alerts: Vec<ActiveAlert<'a>>,
+        annotations: Labels<'a>,
+        /// The rule's `for`, in seconds.
+        duration: f64,
+        /// In seconds.
+        keep_firing_for: f64,
+        state: &'static str,
+    },
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct ActiveAlerts<'a> {
+    alerts: Vec<ActiveAlert<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct ActiveAlert<'a> {
+    active_at: Time,
+    annotations: Labels<'a>,
+    labels: Labels<'a>,
+    /// `pending` or `firing`.
+    state: &'static str,
+    value: String,
+}
 
 /// `GET /api/v1/rules`
 pub(crate) async fn rules(
@@ -32,17 +102,18 @@ fn shown_rules(question: &Question<'_>, params: &Params, tenant: &TenantName) ->
         RuleKind::Record(_) => kind != Some("alert"),
         RuleKind::Alert(_) => kind != Some("record"),
     };
-    let group = |group: &GroupView| {
-        let rules: Vec<Json_> =
-            group.rules.iter().filter(is_meant).map(|rule| shown(rule, group.evaluated_ms)).collect();
-        json!({
-            "name": group.name, "file": group.file, "interval": group.interval.as_secs_f64(), "limit": 0, "rules": rules,
-            "evaluationTime": 0, "lastEvaluation": moment(group.evaluated_ms),
-        })
-    };
     let groups = question.state.rules.as_ref().map(|book| book.groups(tenant)).unwrap_or_default();
-    let groups = groups.iter().map(group).filter(|group| kind.is_none() || group["rules"] != json!([]));
-    answer::data(question, json!({ "groups": groups.collect::<Vec<_>>() }))
+    let groups = groups.iter().map(|group| RuleGroup {
+        evaluation_time: 0,
+        file: &group.file,
+        interval: group.interval.as_secs_f64(),
+        last_evaluation: Time::of_unix_ms(group.evaluated_ms),
+        limit: 0,
+        name: &group.name,
+        rules: group.rules.iter().filter(is_meant).map(|rule| shown(rule, group.evaluated_ms)).collect(),
+    });
+    let groups = groups.filter(|group| kind.is_none() || !group.rules.is_empty());
+    answer::data(question, RuleGroups { groups: groups.collect() })
 }
 
 /// `GET /api/v1/alerts`
@@ -55,52 +126,51 @@ pub(crate) async fn alerts(
     let work = move |question: &Question<'_>, _: &Params| {
         let groups = question.state.rules.as_ref().map(|book| book.groups(&tenant)).unwrap_or_default();
         let alerts = groups.iter().flat_map(|group| &group.rules).flat_map(|rule| &rule.alerts).map(alert);
-        answer::data(question, json!({ "alerts": alerts.collect::<Vec<_>>() }))
+        answer::data(question, ActiveAlerts { alerts: alerts.collect() })
     };
     ask(&state, &access, "alerts", params, work).await
 }
 
-fn shown(view: &RuleView, evaluated_ms: i64) -> Json_ {
-    let texts = |texts: &[(String, rules::Template)]| {
-        texts.iter().map(|(name, text)| (name.clone(), Json_::from(text.text()))).collect::<serde_json::Map<_, _>>()
-    };
+fn shown(view: &RuleView, evaluated_ms: i64) -> Rule<'_> {
     let health = match (&view.error, evaluated_ms) {
         (Some(_), _) => "err",
         (None, 0) => "unknown",
         (None, _) => "ok",
     };
-    let mut rule = json!({
-        "name": view.rule.name(), "query": view.rule.query.text(), "labels": texts(&view.rule.labels), "health": health,
-        "evaluationTime": 0, "lastEvaluation": moment(evaluated_ms),
-    });
-    if let Some(error) = &view.error {
-        rule["lastError"] = json!(error);
+    let details = match &view.rule.kind {
+        RuleKind::Record(_) => RuleDetails::Recording,
+        RuleKind::Alert(of) => RuleDetails::Alerting {
+            alerts: view.alerts.iter().map(alert).collect(),
+            annotations: template_texts(&of.annotations),
+            duration: of.hold.as_secs_f64(),
+            keep_firing_for: of.keep_firing.as_secs_f64(),
+            state: view.alerts.iter().map(|alert| alert.state.name()).min().unwrap_or("inactive"),
+        },
+    };
+    Rule {
+        evaluation_time: 0,
+        health,
+        labels: template_texts(&view.rule.labels),
+        last_error: view.error.as_deref(),
+        last_evaluation: Time::of_unix_ms(evaluated_ms),
+        name: view.rule.name(),
+        query: view.rule.query.text(),
+        details,
     }
-    match &view.rule.kind {
-        RuleKind::Record(_) => rule["type"] = json!("recording"),
-        RuleKind::Alert(of) => {
-            let state = view.alerts.iter().map(|alert| alert.state.name()).min().unwrap_or("inactive");
-            rule["type"] = json!("alerting");
-            rule["state"] = json!(state);
-            rule["duration"] = json!(of.hold.as_secs_f64());
-            rule["keepFiringFor"] = json!(of.keep_firing.as_secs_f64());
-            rule["annotations"] = texts(&of.annotations).into();
-            rule["alerts"] = view.alerts.iter().map(alert).collect();
-        }
-    }
-    rule
 }
 
-fn alert(alert: &Alert) -> Json_ {
+fn template_texts(templates: &[(String, Template)]) -> Labels<'_> {
+    templates.iter().map(|(name, template)| (&**name, template.text())).collect()
+}
+
+fn alert(alert: &Alert) -> ActiveAlert<'_> {
     let mut value = String::new();
     push_value(&mut value, alert.value);
-    let annotations = alert.annotations.iter().map(|(name, text)| (name.clone(), Json_::from(text.as_str())));
-    json!({
-        "labels": answer::labels(&alert.labels), "annotations": annotations.collect::<serde_json::Map<_, _>>(),
-        "state": alert.state.name(), "activeAt": moment(alert.active_ms), "value": value,
-    })
-}
-
-fn moment(time_ms: i64) -> String {
-    Timestamp(time_ms.saturating_mul(1_000_000)).to_string()
+    ActiveAlert {
+        active_at: Time::of_unix_ms(alert.active_ms),
+        annotations: text_pairs(&alert.annotations),
+        labels: labels_of(&alert.labels),
+        state: alert.state.name(),
+        value,
+    }
 }

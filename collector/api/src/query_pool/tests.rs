@@ -178,8 +178,9 @@ async fn those_who_wait_are_limited_by_the_memory_that_they_take() {
     let busy = move |_: &Begun| {
         second.wait();
     };
-    pool.enter(pool.asker(&greedy), 0, &Arc::default(), busy).unwrap();
-    let waiting = (0..200).filter(|_| pool.enter(pool.asker(&greedy), 0, &Arc::default(), |_| ()).is_ok()).count();
+    pool.enter(pool.asker(&greedy), 0, &Arc::default(), Box::new(busy)).unwrap();
+    let waiting =
+        (0..200).filter(|_| pool.enter(pool.asker(&greedy), 0, &Arc::default(), Box::new(|_| ())).is_ok()).count();
     assert!((100..200).contains(&waiting), "{waiting}");
     pool.run(pool.asker(&modest), |_| Ok::<_, ApiError>(())).await.unwrap();
     ends.wait();
@@ -230,7 +231,7 @@ async fn no_question_is_parked_while_it_holds_a_value_that_is_not_charged() {
         let (holders, memory) = (holders.clone(), pool.text_memory(&tenant));
         pool.run(pool.asker(&tenant), move |guard| {
             let others = holders.fetch_add(1, Ordering::SeqCst);
-            std::thread::sleep(crate::line::SLICE * 5);
+            std::thread::sleep(crate::scheduler::SLICE * 5);
             crate::answer_text::AnswerText::new(memory, guard).json(&"value")?;
             holders.fetch_sub(1, Ordering::SeqCst);
             Ok::<_, ApiError>(others)

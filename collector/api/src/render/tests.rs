@@ -1,11 +1,12 @@
 use super::*;
 use basics::Timestamp;
 use model::{RecordPosition, Severity, Stream};
+use serde_json::json;
 use std::sync::Arc;
 
 fn sample() -> Record {
     Record {
-        position: RecordPosition { time: Timestamp::from_seconds(1), sequence: u64::MAX },
+        position: RecordPosition { time: Timestamp::from_seconds(1), sequence: u64::MAX, collector: model::CollectorId(0) },
         observed: Timestamp::from_seconds(2),
         severity: Severity(17),
         severity_text: "".into(),
@@ -34,6 +35,7 @@ fn a_record_shows_what_was_sent_and_nothing_else() {
         "time": "1970-01-01T00:00:01Z",
         "time_unix_nano": "1000000000",
         "observed_time": "1970-01-01T00:00:02Z",
+        "id": "1000000000_18446744073709551615_00000000",
         "sequence": "18446744073709551615",
         "level": "error",
         "severity_number": 17,
@@ -44,15 +46,5 @@ fn a_record_shows_what_was_sent_and_nothing_else() {
         "attributes_repeated": [{ "key": "n", "value": "NaN" }],
         "resource": { "service.name": "shop" },
     });
-    assert_eq!(record(&sample()), want);
-}
-
-#[test]
-fn a_length_of_time_has_at_most_three_decimals() {
-    for nanos in (1..2_000_000_000).step_by(999_983) {
-        let shown = json!(milliseconds(Duration::from_nanos(nanos))).to_string();
-        assert!(shown.split_once('.').unwrap().1.len() <= 3, "{shown}");
-    }
-    assert_eq!(milliseconds(Duration::from_nanos(499_577)).to_string(), "0.5");
-    assert_eq!(milliseconds(Duration::from_micros(1_234)).to_string(), "1.234");
+    assert_eq!(crate::json::text_of(&record(&sample())), want.to_string());
 }

@@ -1184,13 +1184,10 @@ export interface paths {
                     before?: number;
                     /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
                     explain?: boolean;
+                    /** @description The `id` of the record. */
+                    id?: string;
                     /** @description `stream`: only records with the same resource and scope. */
                     of?: "stream" | "all";
-                    /** @description `<time_unix_nano>_<sequence>` of the record. */
-                    position?: string;
-                    sequence?: string;
-                    /** @description With `sequence`, instead of `position`. */
-                    time_unix_nano?: string;
                 };
                 header?: never;
                 path?: never;
@@ -3264,13 +3261,10 @@ export interface paths {
                     before?: number;
                     /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
                     explain?: boolean;
+                    /** @description The `id` of the record. */
+                    id?: string;
                     /** @description `stream`: only records with the same resource and scope. */
                     of?: "stream" | "all";
-                    /** @description `<time_unix_nano>_<sequence>` of the record. */
-                    position?: string;
-                    sequence?: string;
-                    /** @description With `sequence`, instead of `position`. */
-                    time_unix_nano?: string;
                 };
                 header?: never;
                 path?: never;
@@ -6029,11 +6023,11 @@ export interface components {
         /** @description What came in and where it is: received = stored + rejected + dropped + in_flight in every account. */
         Ingest: {
             accounts: components["schemas"]["Account"][];
-            /** @description Only with scope admin. */
-            log?: components["schemas"]["LogState"];
             parts: components["schemas"]["PartsState"];
             replay: components["schemas"]["Replay"];
             spans: components["schemas"]["SignalStorage"];
+            /** @description Only with scope admin. */
+            wal?: components["schemas"]["WalState"];
         };
         InstantSeries: {
             metric: {
@@ -6191,22 +6185,6 @@ export interface components {
             tenant: string;
             /** Format: date-time */
             time: string;
-        };
-        /** @description The write-ahead log of the signal. */
-        LogState: {
-            /** Format: uint64 */
-            failures: number;
-            /** Format: uint64 */
-            limit_bytes: number;
-            /** Format: uint64 */
-            lost_entries: number;
-            /** Format: uint64 */
-            quarantined_bytes: number;
-            state: string;
-            /** Format: uint64 */
-            syncs: number;
-            /** Format: uint64 */
-            used_bytes: number;
         };
         MetricMetadata: {
             help: string;
@@ -6552,6 +6530,8 @@ export interface components {
             };
             /** Format: uint32 */
             flags?: number;
+            /** @description Identifies the record within its tenant and signal. As a `cursor` it selects the older records. */
+            id: string;
             /** @enum {string} */
             level?: "trace" | "debug" | "info" | "warn" | "error" | "fatal";
             /** Format: date-time */
@@ -6561,7 +6541,7 @@ export interface components {
             };
             resource_repeated?: components["schemas"]["RepeatedAttribute"][];
             scope?: components["schemas"]["InstrumentationScope"];
-            /** @description The order of arrival; unique within a tenant. */
+            /** @description The order of arrival at its collector. */
             sequence: string;
             service?: string;
             /** Format: uint8 */
@@ -6643,11 +6623,17 @@ export interface components {
             value: components["schemas"]["AnyValue"];
         };
         Replay: {
-            /** Format: uint64 */
-            end?: number;
+            /**
+             * Format: uint64
+             * @description Entries to read in all. Only with scope admin.
+             */
+            entries?: number;
             is_replaying: boolean;
-            /** Format: uint64 */
-            position?: number;
+            /**
+             * Format: uint64
+             * @description Entries of the write-ahead log that were read since the start. Only with scope admin.
+             */
+            replayed_entries?: number;
         };
         RetriedAlerts: {
             /** Format: uint */
@@ -6861,12 +6847,9 @@ export interface components {
             records: number;
             value: string;
         };
-        /** @description The write-ahead log and the parts of a signal. Those at the top level are for log records. */
+        /** @description The parts of a signal. Those at the top level are for log records. */
         SignalStorage: {
-            /** @description Only with scope admin. */
-            log?: components["schemas"]["LogState"];
             parts: components["schemas"]["PartsState"];
-            replay: components["schemas"]["Replay"];
         };
         /** @description The resource and the instrumentation scope that sent a record. */
         Source: {
@@ -6900,6 +6883,8 @@ export interface components {
             };
             /** Format: uint32 */
             flags?: number;
+            /** @description Identifies the record within its tenant and signal. As a `cursor` it selects the older records. */
+            id: string;
             /** @enum {string} */
             kind?: "internal" | "server" | "client" | "producer" | "consumer";
             links?: components["schemas"]["SpanLink"][];
@@ -6911,7 +6896,7 @@ export interface components {
             };
             resource_repeated?: components["schemas"]["RepeatedAttribute"][];
             scope?: components["schemas"]["InstrumentationScope"];
-            /** @description The order of arrival; unique within a tenant. */
+            /** @description The order of arrival at its collector. */
             sequence: string;
             service?: string;
             /**
@@ -7039,6 +7024,22 @@ export interface components {
         };
         Views: {
             views: components["schemas"]["View"][];
+        };
+        /** @description The write-ahead log, which all signals share. */
+        WalState: {
+            /** Format: uint64 */
+            failures: number;
+            /** Format: uint64 */
+            limit_bytes: number;
+            /** Format: uint64 */
+            lost_entries: number;
+            /** Format: uint64 */
+            quarantined_bytes: number;
+            state: string;
+            /** Format: uint64 */
+            syncs: number;
+            /** Format: uint64 */
+            used_bytes: number;
         };
     };
     responses: {

@@ -2,16 +2,32 @@ use super::*;
 use crate::render;
 use basics::Timestamp;
 use model::{Record, RecordPosition, Severity, Stream, Value};
+use serde::Serialize;
 use serde_json::Value as Json;
-use std::sync::Arc;
 
-fn document() -> Json {
-    serde_json::from_str(DOCUMENT).unwrap()
+fn generated() -> Json {
+    document(&operations())
+}
+
+/// Serializes a value, and checks it against a named schema of the document.
+#[track_caller]
+pub(crate) fn check_schema(name: &str, value: &impl Serialize) -> Json {
+    let (document, shown) = (generated(), serde_json::to_value(value).unwrap());
+    let schema = serde_json::json!({ "$ref": format!("#/components/schemas/{name}") });
+    assert_eq!(testkit::openapi::mistakes(&document, &schema, &shown, name), [""; 0]);
+    shown
+}
+
+#[test]
+fn no_two_types_share_the_name_of_a_schema() {
+    for name in generated()["components"]["schemas"].as_object().unwrap().keys() {
+        assert!(!name.ends_with(|last: char| last.is_ascii_digit()), "{name} was numbered to tell it from another");
+    }
 }
 
 #[test]
 fn every_question_that_needs_a_credential_may_be_answered_with_401() {
-    let document = document();
+    let document = generated();
     for (path, methods) in document["paths"].as_object().unwrap() {
         for (method, operation) in methods.as_object().unwrap() {
             let responses = operation["responses"].as_object().unwrap();
@@ -19,27 +35,18 @@ fn every_question_that_needs_a_credential_may_be_answered_with_401() {
             assert_eq!(responses.contains_key("401"), !is_open, "{method} {path}");
             assert_eq!(responses.contains_key("403"), !is_open, "{method} {path}");
             // A query text may be too long wherever there is one.
-            let has_query = ["/logs/", "/spans/", "/traces/search", "/services"].iter().any(|part| path.contains(part));
+            let has_query =
+                ["/logs/", "/spans/", "/traces/search", "/v1/services"].iter().any(|part| path.contains(part));
             let has_body = has_query || (method == "post" && path == "/api/v1/views");
             assert_eq!(responses.contains_key("413"), has_body, "{method} {path}");
         }
     }
 }
 
-/// Every name in `shown` is a property of the schema, and everything the schema requires is shown.
-fn check(shown: &Json, schema: &Json) {
-    let properties = schema["properties"].as_object().unwrap();
-    for name in shown.as_object().unwrap().keys() {
-        assert!(properties.contains_key(name), "{name} is shown and not described");
-    }
-    for name in schema["required"].as_array().unwrap_or(&Vec::new()) {
-        assert!(shown.get(name.as_str().unwrap()).is_some(), "{name} is promised and not shown");
-    }
-}
-
 /// How many properties a record has by itself: pipes add `fields`, and a compact trace `source`.
-fn described_without_pipes(schema: &Json) -> usize {
-    let names = schema["properties"].as_object().unwrap().keys();
+fn described_without_pipes(name: &str) -> usize {
+    let document = generated();
+    let names = document["components"]["schemas"][name]["properties"].as_object().unwrap().keys();
     names.filter(|name| !matches!(name.as_str(), "fields" | "source")).count()
 }
 
@@ -47,7 +54,7 @@ fn described_without_pipes(schema: &Json) -> usize {
 fn a_record_with_everything_is_described() {
     let twice = || vec![("k".into(), Value::Int(1)), ("k".into(), Value::Int(2))];
     let record = Record {
-        position: RecordPosition { time: Timestamp::from_seconds(1), sequence: 1 },
+        position: RecordPosition { time: Timestamp::from_seconds(1), sequence: 1, collector: model::CollectorId(0) },
         observed: Timestamp::from_seconds(2),
         severity: Severity(17),
         severity_text: "Error".into(),
@@ -67,18 +74,9 @@ fn a_record_with_everything_is_described() {
         }),
         span: None,
     };
-    let shown = render::record(&record);
-    let schema = &document()["components"]["schemas"]["Record"];
-    check(&shown, schema);
-    check(&shown["scope"], &schema["properties"]["scope"]);
-    let described = described_without_pipes(schema);
+    let shown = check_schema("Record", &render::record(&record));
+    let described = described_without_pipes("Record");
     assert_eq!(shown.as_object().unwrap().len(), described, "this record has all that is described");
-}
-
-#[test]
-fn an_answer_about_a_delete_is_described() {
-    let shown = crate::logs_delete::render_nothing();
-    check(&shown, &document()["components"]["schemas"]["DeleteAnswer"]);
 }
 
 #[test]
@@ -87,7 +85,12 @@ fn a_span_with_everything_is_described() {
     let mut attributes = vec![("k".into(), Value::Int(1)), ("k".into(), Value::Int(2))];
     for attribute in model::AddedAttribute::ALL {
         added = added.with(attribute);
-        attributes.push((attribute.key().into(), Value::Array(Vec::new())));
+        let value = match attribute {
+            model::AddedAttribute::StatusMessage | model::AddedAttribute::TraceState => Value::Str("text".into()),
+            model::AddedAttribute::Events | model::AddedAttribute::Links => Value::Array(Vec::new()),
+            model::AddedAttribute::DroppedEvents | model::AddedAttribute::DroppedLinks => Value::Int(1),
+        };
+        attributes.push((attribute.key().into(), value));
     }
     let twice = vec![
         ("k".into(), Value::Int(1)),
@@ -98,10 +101,8 @@ fn a_span_with_everything_is_described() {
     let span = plain.span.map(|span| model::Span { added, status: model::SpanStatus::Error, ..span });
     let stream = Arc::new(Stream { resource: twice, scope_name: "s".into(), ..Stream::default() });
     let record = Record { span, attributes, stream, flags: 1, dropped_attributes: 1, ..plain };
-    let shown = render::record(&record);
-    let schema = &document()["components"]["schemas"]["Span"];
-    check(&shown, schema);
-    let described = described_without_pipes(schema);
+    let shown = check_schema("Span", &render::record(&record));
+    let described = described_without_pipes("Span");
     assert_eq!(shown.as_object().unwrap().len(), described, "this span has all that is described");
     assert_eq!(shown["attributes"], serde_json::json!({ "k": 1 }), "fields of the span are no attributes");
 }

@@ -1,15 +1,14 @@
-//! Who works next: questions wait in a line for the turns of the processor.
+//! Decides which question gets the next turn on a processor.
 //!
-//! A turn is the right of one thread to work. Whoever has worked for a while gives its turn back when somebody waits, and
-//! waits for the next one. Tenants take turns one after the other, however much each of them asks. Of one tenant the question
-//! goes first that has worked least, so a short one is answered beside any number of long ones; long ones come in the order in
-//! which they were asked, so that they end one after the other and not all of them too late.
+//! A turn is the right of one thread to run. After a time slice, a thread yields its turn if others wait. Tenants are served
+//! round robin, however much each asks. Within a tenant, the question that has run least goes first, so a short one is answered
+//! beside any number of long ones. Long ones run in the order asked, so they finish one by one instead of all too late.
 //!
-//! Some work cannot pause, such as compiling a regular expression. One spare turn is therefore kept for a tenant that has no turn.
+//! Some work cannot pause, such as compiling a regular expression. One spare turn is therefore kept for a tenant that has none.
 //!
-//! This is the order alone: no thread, no clock. Who is next is started or woken by `turns`.
+//! This file has no thread and no clock; `turns` starts and wakes the chosen question.
 //!
-//! Start at [`Line::next`].
+//! Start at [`Scheduler::next`].
 
 use basics::TenantName;
 use std::collections::VecDeque;
@@ -20,10 +19,10 @@ use std::time::Duration;
 pub(crate) const SLICE: Duration = Duration::from_millis(10);
 /// Beyond this a question is long: what it has worked more does not count against it.
 pub(crate) const LONG: Duration = Duration::from_millis(500);
-/// Of a tenant's turns, one in so many goes to its oldest question, however long that has worked.
+/// Every n-th turn of a tenant goes to its oldest question, however long that has run.
 const OLDEST_EVERY: u32 = 4;
 
-/// One that waits for a turn.
+/// A question that waits for a turn.
 #[derive(Debug)]
 pub(crate) struct Waiting<W> {
     /// Questions are numbered as they are asked.
@@ -40,7 +39,7 @@ pub(crate) struct Waiting<W> {
 
 /// See the module.
 #[derive(Debug)]
-pub(crate) struct Line<W> {
+pub(crate) struct Scheduler<W> {
     turns: usize,
     /// Turns in use, the spare one included.
     working: usize,
@@ -48,11 +47,11 @@ pub(crate) struct Line<W> {
     begun_max: usize,
     begun: usize,
     /// The tenant in front is next.
-    tenants: VecDeque<OfTenant<W>>,
+    tenants: VecDeque<TenantQueue<W>>,
 }
 
 #[derive(Debug)]
-struct OfTenant<W> {
+struct TenantQueue<W> {
     tenant: TenantName,
     waiting: Vec<Waiting<W>>,
     begun: usize,
@@ -60,10 +59,10 @@ struct OfTenant<W> {
     turns: u32,
 }
 
-impl<W> Line<W> {
-    /// A line for so many turns.
-    pub(crate) fn new(turns: usize, begun_max: usize) -> Line<W> {
-        Line { turns, working: 0, begun_max, begun: 0, tenants: VecDeque::new() }
+impl<W> Scheduler<W> {
+    /// Creates a scheduler with this number of turns.
+    pub(crate) fn new(turns: usize, begun_max: usize) -> Scheduler<W> {
+        Scheduler { turns, working: 0, begun_max, begun: 0, tenants: VecDeque::new() }
     }
 
     /// How many wait.
@@ -71,23 +70,23 @@ impl<W> Line<W> {
         self.tenants.iter().map(|of| of.waiting.len()).sum()
     }
 
-    /// Puts one into the line.
+    /// Enqueues a question.
     pub(crate) fn wait(&mut self, tenant: &TenantName, waiting: Waiting<W>) {
-        let place = self.place_of(tenant);
-        self.tenants[place].waiting.push(waiting);
+        let index = self.index_of(tenant);
+        self.tenants[index].waiting.push(waiting);
     }
 
     /// A turn is over, and its question is not: it waits for the next one, and its tenant goes behind the others.
     pub(crate) fn wait_again(&mut self, tenant: &TenantName, waiting: Waiting<W>) {
         self.give_back(tenant);
-        let place = self.place_of(tenant);
-        if let Some(mut of) = self.tenants.remove(place) {
+        let index = self.index_of(tenant);
+        if let Some(mut of) = self.tenants.remove(index) {
             of.waiting.push(waiting);
             self.tenants.push_back(of);
         }
     }
 
-    /// Turns that nobody has or waits for.
+    /// Counts the turns that are neither held nor awaited.
     pub(crate) fn free(&self) -> usize {
         if self.len() == 0 { self.turns.saturating_sub(self.working) } else { 0 }
     }
@@ -97,32 +96,33 @@ impl<W> Line<W> {
         if self.free() == 0 {
             return false;
         }
-        let place = self.place_of(tenant);
-        self.tenants[place].working += 1;
+        let index = self.index_of(tenant);
+        self.tenants[index].working += 1;
         self.working += 1;
         true
     }
 
     /// A turn is over.
     pub(crate) fn give_back(&mut self, tenant: &TenantName) {
-        let place = self.place_of(tenant);
-        self.tenants[place].working -= 1;
+        let index = self.index_of(tenant);
+        self.tenants[index].working -= 1;
         self.working -= 1;
     }
 
-    /// Gives the next turn away, if one is free and somebody may have it.
+    /// Assigns the next turn, if one is free and a question is eligible.
     pub(crate) fn next(&mut self) -> Option<Waiting<W>> {
         if self.working > self.turns {
             return None;
         }
         let is_spare = self.working == self.turns;
-        // One tenant may begin as many as it leaves to others, so there is always room for one who has none.
+        // One tenant may begin as many as it leaves to others, so a tenant without any can always begin one.
         let left = self.begun_max.saturating_sub(self.begun);
-        let may_go = |of: &OfTenant<W>, waiting: &Waiting<W>| waiting.has_begun || of.begun < left;
-        let is_next =
-            |of: &OfTenant<W>| (!is_spare || of.working == 0) && of.waiting.iter().any(|waiting| may_go(of, waiting));
-        let place = self.tenants.iter().position(is_next)?;
-        let mut of = self.tenants.remove(place)?;
+        let may_go = |of: &TenantQueue<W>, waiting: &Waiting<W>| waiting.has_begun || of.begun < left;
+        let is_next = |of: &TenantQueue<W>| {
+            (!is_spare || of.working == 0) && of.waiting.iter().any(|waiting| may_go(of, waiting))
+        };
+        let index = self.tenants.iter().position(is_next)?;
+        let mut of = self.tenants.remove(index)?;
         of.turns = of.turns.wrapping_add(1);
         let is_for_oldest = of.turns.is_multiple_of(OLDEST_EVERY);
         let order = |waiting: &Waiting<W>| (if is_for_oldest { 0 } else { level(waiting.worked) }, waiting.rank);
@@ -142,20 +142,19 @@ impl<W> Line<W> {
     /// A question that had begun has ended, and gives its turn back.
     pub(crate) fn end(&mut self, tenant: &TenantName) {
         self.give_back(tenant);
-        let place = self.place_of(tenant);
-        let of = &mut self.tenants[place];
+        let index = self.index_of(tenant);
+        let of = &mut self.tenants[index];
         of.begun = of.begun.saturating_sub(1);
         self.begun = self.begun.saturating_sub(1);
         self.tenants.retain(|of| of.begun > 0 || !of.waiting.is_empty());
     }
 
-    /// Nobody waits for the answer of a question any more. It leaves the line, or goes next when it has begun: then it has things to
-    /// give back.
+    /// Cancels a question. It is removed from the queue or, if it has begun, runs next to release what it holds.
     pub(crate) fn leave(&mut self, number: u64) -> Option<Waiting<W>> {
         for of in &mut self.tenants {
-            let Some(place) = of.waiting.iter().position(|waiting| waiting.number == number) else { continue };
-            if !of.waiting[place].has_begun {
-                return Some(of.waiting.remove(place));
+            let Some(index) = of.waiting.iter().position(|waiting| waiting.number == number) else { continue };
+            if !of.waiting[index].has_begun {
+                return Some(of.waiting.remove(index));
             }
             of.waiting.iter_mut().filter(|waiting| waiting.number == number).for_each(|waiting| {
                 (waiting.rank, waiting.worked) = (0, Duration::ZERO);
@@ -164,9 +163,9 @@ impl<W> Line<W> {
         None
     }
 
-    fn place_of(&mut self, tenant: &TenantName) -> usize {
+    fn index_of(&mut self, tenant: &TenantName) -> usize {
         self.tenants.iter().position(|of| of.tenant == *tenant).unwrap_or_else(|| {
-            self.tenants.push_back(OfTenant {
+            self.tenants.push_back(TenantQueue {
                 tenant: tenant.clone(),
                 waiting: Vec::new(),
                 begun: 0,

@@ -4,25 +4,25 @@ const MILLISECOND: Duration = Duration::from_millis(1);
 
 /// A line whose questions have names, and whoever has a turn.
 struct Game {
-    line: Line<&'static str>,
+    scheduler: Scheduler<&'static str>,
     asked: u64,
 }
 
 impl Game {
     fn new(turns: usize) -> Game {
-        Game { line: Line::new(turns, 8), asked: 0 }
+        Game { scheduler: Scheduler::new(turns, 8), asked: 0 }
     }
 
     fn asks(&mut self, who: &str, what: &'static str) -> u64 {
         self.asked += 1;
         let waiting =
             Waiting { number: self.asked, rank: self.asked, worked: Duration::ZERO, has_begun: false, wake: what };
-        self.line.wait(&tenant(who), waiting);
+        self.scheduler.wait(&tenant(who), waiting);
         self.asked
     }
 
     fn next(&mut self) -> Option<Waiting<&'static str>> {
-        self.line.next()
+        self.scheduler.next()
     }
 
     fn next_name(&mut self) -> &'static str {
@@ -32,7 +32,7 @@ impl Game {
     /// It has worked for a slice and wants another one; who is next?
     fn goes_on(&mut self, who: &str, question: Waiting<&'static str>) -> Waiting<&'static str> {
         let again = Waiting { worked: question.worked + 25 * MILLISECOND, has_begun: true, ..question };
-        self.line.wait_again(&tenant(who), again);
+        self.scheduler.wait_again(&tenant(who), again);
         self.next().expect("somebody waits, and a turn is free")
     }
 }
@@ -66,12 +66,12 @@ fn a_tenant_that_asks_one_short_question_after_the_other_leaves_turns_to_others(
         game.asks("short", "short");
         assert_eq!(game.goes_on("long", running).wake, "short");
         game.asks("short", "short");
-        game.line.end(&tenant("short"));
+        game.scheduler.end(&tenant("short"));
         running = game.next().unwrap();
         assert_eq!(running.wake, "long");
         let next = game.goes_on("long", running);
         assert_eq!(next.wake, "short");
-        game.line.end(&tenant("short"));
+        game.scheduler.end(&tenant("short"));
         running = game.next().unwrap();
     }
 }
@@ -106,8 +106,8 @@ fn long_questions_end_one_after_the_other_in_the_order_they_were_asked() {
     while ended.len() < 3 {
         // Each takes two seconds: of one that is done the turn is free.
         if running.worked >= 2_000 * MILLISECOND {
-            ended.push((running.wake, game.line.len()));
-            game.line.end(&tenant("a"));
+            ended.push((running.wake, game.scheduler.len()));
+            game.scheduler.end(&tenant("a"));
             match game.next() {
                 Some(next) => running = next,
                 None => break,
@@ -125,16 +125,16 @@ fn an_old_question_goes_on_beside_an_endless_row_of_new_ones() {
     game.asks("a", "old");
     let running = game.next().unwrap();
     let old = Waiting { worked: LONG, has_begun: true, ..running };
-    game.line.wait_again(&tenant("a"), old);
+    game.scheduler.wait_again(&tenant("a"), old);
     let turns_of_old = (0..100).filter(|_| {
         game.asks("a", "new");
         game.asks("a", "new");
         let next = game.next().unwrap();
         let is_old = next.wake == "old";
         if is_old {
-            game.line.wait_again(&tenant("a"), next);
+            game.scheduler.wait_again(&tenant("a"), next);
         } else {
-            game.line.end(&tenant("a"));
+            game.scheduler.end(&tenant("a"));
         }
         is_old
     });
@@ -151,7 +151,7 @@ fn no_tenant_begins_so_many_that_another_one_cannot_begin() {
     assert_eq!(begun, 4, "half of the threads");
     game.asks("modest", "modest");
     assert_eq!(game.next_name(), "modest");
-    game.line.end(&tenant("greedy"));
+    game.scheduler.end(&tenant("greedy"));
     assert_eq!(game.next_name(), "greedy");
 }
 
@@ -161,26 +161,26 @@ fn what_nobody_waits_for_leaves_the_line_or_goes_next_to_end() {
     game.asks("a", "running");
     let running = game.next().unwrap();
     let gone = game.asks("a", "gone");
-    assert_eq!(game.line.leave(gone).map(|left| left.wake), Some("gone"));
-    assert_eq!(game.line.len(), 0);
+    assert_eq!(game.scheduler.leave(gone).map(|left| left.wake), Some("gone"));
+    assert_eq!(game.scheduler.len(), 0);
     let number = running.number;
-    game.line.wait(&tenant("a"), Waiting { worked: LONG, has_begun: true, ..running });
+    game.scheduler.wait(&tenant("a"), Waiting { worked: LONG, has_begun: true, ..running });
     game.asks("a", "other");
-    assert!(game.line.leave(number).is_none());
-    game.line.give_back(&tenant("a"));
+    assert!(game.scheduler.leave(number).is_none());
+    game.scheduler.give_back(&tenant("a"));
     assert_eq!(game.next_name(), "running");
 }
 
 #[test]
 fn a_turn_that_somebody_waits_for_is_lent_to_nobody() {
     let mut game = Game::new(2);
-    assert!(game.line.take_free(&tenant("a")));
+    assert!(game.scheduler.take_free(&tenant("a")));
     game.asks("a", "asked");
-    assert!(!game.line.take_free(&tenant("a")));
+    assert!(!game.scheduler.take_free(&tenant("a")));
     assert_eq!(game.next_name(), "asked");
-    assert!(!game.line.take_free(&tenant("a")), "none is left");
-    game.line.give_back(&tenant("a"));
-    assert!(game.line.take_free(&tenant("a")));
+    assert!(!game.scheduler.take_free(&tenant("a")), "none is left");
+    game.scheduler.give_back(&tenant("a"));
+    assert!(game.scheduler.take_free(&tenant("a")));
 }
 
 #[test]
@@ -193,6 +193,6 @@ fn work_that_never_pauses_holds_up_no_other_tenant() {
     game.asks("a", "first");
     game.asks("b", "second");
     assert_eq!([(); 2].map(|()| game.next_name()), ["first", "nobody"]);
-    game.line.end(&tenant("a"));
+    game.scheduler.end(&tenant("a"));
     assert_eq!(game.next_name(), "second");
 }

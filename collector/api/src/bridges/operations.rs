@@ -1,0 +1,59 @@
+//! Documents the requests that are forwarded to bridges. Their bodies are described by the bridges' own documents.
+
+use super::{CACHES, QUEUES};
+use crate::routes::Routes;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::{Map, Value};
+use service::Scope;
+use service::openapi::Operation;
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct BridgeList<'a> {
+    /// Their names; `local` is the one in this process.
+    pub(super) bridges: Vec<&'a str>,
+}
+
+type AnyObject = Map<String, Value>;
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let list = Operation::get(CACHES, "The cache-proxies that this collector can reach")
+        .json::<BridgeList<'_>>(200, "Those of `collector.bridges.caches`, or else the one in this process.");
+    routes.describe(list.needs(Scope::Cache));
+    let get = |rest: &str, summary| Operation::get(&format!("{CACHES}/{{bridge}}/{rest}"), summary);
+    for operation in [
+        get("overview", "Counts, memory, namespaces and times of a cache since its start"),
+        get("hot", "The most used keys of a cache")
+            .query_parameter("limit", "Most keys: up to 100, and 10 when absent."),
+        get("key", "The type, remaining time and value of a key")
+            .query_parameter("key", "The whole key, such as `user:7`."),
+    ] {
+        routes.describe(forwarded(operation).needs(Scope::Cache));
+    }
+
+    let list = Operation::get(QUEUES, "The queue-bridges that this collector can reach")
+        .json::<BridgeList<'_>>(200, "Those of `collector.bridges.queues`, or else the one in this process.");
+    routes.describe(list.needs(Scope::Queue));
+    let topics = format!("{QUEUES}/{{bridge}}/topics");
+    let dead_letters = format!("{topics}/{{topic}}/subscriptions/{{subscription}}/dead-letters");
+    let post = |rest: &str, summary| Operation::post(&format!("{dead_letters}/{rest}"), summary).body::<AnyObject>();
+    for operation in [
+        Operation::get(&topics, "The topics of a queue, with their subscriptions"),
+        Operation::get(&dead_letters, "A page of the dead letters of a subscription")
+            .query_parameter("from", "The first sequence.")
+            .query_parameter("limit", "Most dead letters: up to 1,000, and 100 when absent."),
+        post("redrive", "Delivers dead letters again, selected by `all`, `sequences` or `reason`"),
+        post("delete", "Deletes dead letters, selected by `all`, `sequences` or `reason`"),
+    ] {
+        routes.describe(forwarded(operation).needs(Scope::Queue));
+    }
+}
+
+fn forwarded(operation: Operation) -> Operation {
+    operation
+        .description(
+            "Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.",
+        )
+        .json::<AnyObject>(200, "The answer of the bridge.")
+        .errors(&[400, 404, 503])
+}

@@ -1,0 +1,13 @@
+//! The operations of the web port, which are the source of both its OpenAPI document and its access rules.
+
+use serde_json::Value;
+use service::openapi::Operation;
+use std::sync::LazyLock;
+
+pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> =
+    LazyLock::new(|| api::operations().into_iter().chain(forwarder::operations()).collect());
+
+/// Generates the document that the collector serves at `/api/v1/openapi.json`.
+pub fn openapi_document() -> Value {
+    api::document(&OPERATIONS)
+}
