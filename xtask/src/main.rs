@@ -1,6 +1,6 @@
 //! The chores of this repository, as `cargo xtask NAME`.
 //!
-//! This crate stands beside the house and has no dependencies: it must be built before anything else is, on two
+//! This crate has no dependencies: it must be built before anything else is, on two
 //! cores, and what it checks must not be what it is made of.
 //!
 //! Start at [`COMMANDS`], the list of all chores.

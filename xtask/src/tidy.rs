@@ -6,9 +6,9 @@
 //! Start at [`RULES`].
 
 mod code_words;
+mod confined;
 mod files;
-mod floors;
-mod guests;
+mod layers;
 mod lock_file;
 mod manifest;
 mod manifests;
@@ -48,7 +48,7 @@ impl fmt::Display for Finding {
     }
 }
 
-/// A rule of the house.
+/// One rule.
 struct Rule {
     /// What `cargo xtask tidy` calls it.
     name: &'static str,
@@ -58,12 +58,12 @@ struct Rule {
 
 /// Every rule that refuses.
 const RULES: &[Rule] = &[
-    Rule { name: "members are known and listed floor by floor", check: floors::order },
-    Rule { name: "dependencies go down", check: floors::downward },
-    Rule { name: "houses never import each other", check: floors::houses },
-    Rule { name: "rooms that must not meet do not", check: floors::absences },
-    Rule { name: "floors 0 to 4 are plain synchronous Rust", check: floors::synchronous },
-    Rule { name: "a guest has its hosts", check: guests::hosted },
+    Rule { name: "members are known and listed layer by layer", check: layers::order },
+    Rule { name: "dependencies go down", check: layers::downward },
+    Rule { name: "services never import each other", check: layers::services },
+    Rule { name: "forbidden dependencies are absent", check: layers::absences },
+    Rule { name: "layers 0 to 4 are plain synchronous Rust", check: layers::synchronous },
+    Rule { name: "large outside crates stay in their places", check: confined::in_their_places },
     Rule { name: "a crate is named after its folder", check: manifests::names },
     Rule { name: "versions and features live in the root", check: manifests::versions },
     Rule { name: "every dependency is used", check: manifests::used },

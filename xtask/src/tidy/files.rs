@@ -1,7 +1,7 @@
 //! How files are named and laid out.
 
 use super::Finding;
-use super::floors::folder_name;
+use super::layers::folder_name;
 use super::rust_source::has_phrase;
 use super::tree::Tree;
 
@@ -23,7 +23,7 @@ pub(super) fn openings(tree: &Tree) -> Vec<Finding> {
     silent.map(|file| Finding::at(&file.path, 1, "begin with `//!` and what the file is for")).collect()
 }
 
-/// No room and no file for whatever has no better name.
+/// Refuses names of crates and files that say nothing.
 pub(super) fn names(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for path in tree.files.keys().filter(|path| path.ends_with(".rs")) {

@@ -1,4 +1,4 @@
-//! As much of TOML as the manifests of this house use: tables, `key = value` on one line, lists over several.
+//! As much of TOML as our manifests use: tables, `key = value` on one line, lists over several.
 //!
 //! What it cannot read it does not guess at: such a line yields no key, and the rules that ask for one refuse.
 

@@ -20,7 +20,7 @@ use Plant::{Append, File, Remove, Swap};
 const ROOT: &str = r#"[workspace]
 default-members = ["outrigger"]
 members = [
-    # 0: what all houses need
+    # 0: shared by all services
     "base/basics",
     "collector/model",
     "base/wal",
@@ -92,7 +92,7 @@ fn sound() -> Tree {
         ("base/annex", "annex", "basics.workspace = true\n"),
     ] {
         put(&format!("{folder}/Cargo.toml"), &format!("[package]\nname = \"{name}\"\n{PACKAGE}{dependencies}"));
-        put(&format!("{folder}/src/lib.rs"), "//! A room.\n");
+        put(&format!("{folder}/src/lib.rs"), "//! A crate.\n");
     }
     put("collector/wire/src/lib.rs", WIRE);
     put("cache-proxy/resp/src/lib.rs", WIRE);
@@ -135,7 +135,7 @@ mod tests;
 const PLANTS: &[(&str, Plant, &str)] = &[
     ("every dependency is used", Append("base/wal/Cargo.toml", "unused.workspace = true"), "base/wal/Cargo.toml"),
     (
-        "members are known and listed floor by floor",
+        "members are known and listed layer by layer",
         Swap(
             "Cargo.toml",
             "    \"base/basics\",\n    \"collector/model\",\n",
@@ -144,7 +144,7 @@ const PLANTS: &[(&str, Plant, &str)] = &[
         "Cargo.toml",
     ),
     (
-        "members are known and listed floor by floor",
+        "members are known and listed layer by layer",
         Swap("Cargo.toml", "    \"outrigger\",\n", "    \"outrigger\",\n    \"base/annex\",\n"),
         "Cargo.toml",
     ),
@@ -180,78 +180,90 @@ const PLANTS: &[(&str, Plant, &str)] = &[
         "collector/api/Cargo.toml",
     ),
     (
-        "houses never import each other",
+        "services never import each other",
         Append("collector/wire/Cargo.toml", "resp.workspace = true"),
         "collector/wire/Cargo.toml",
     ),
     (
-        "houses never import each other",
+        "services never import each other",
         Append("base/service/Cargo.toml", "[dev-dependencies]\nmodel.workspace = true"),
         "base/service/Cargo.toml",
     ),
     (
-        "rooms that must not meet do not",
+        "forbidden dependencies are absent",
         Append("collector/receivers/Cargo.toml", "signals.workspace = true"),
         "collector/receivers/Cargo.toml",
     ),
     (
-        "rooms that must not meet do not",
+        "forbidden dependencies are absent",
         Append("collector/receivers/Cargo.toml", "parts.workspace = true"),
         "collector/receivers/Cargo.toml",
     ),
     (
-        "rooms that must not meet do not",
+        "forbidden dependencies are absent",
         Append("collector/api/Cargo.toml", "wal.workspace = true"),
         "collector/api/Cargo.toml",
     ),
     (
-        "rooms that must not meet do not",
+        "forbidden dependencies are absent",
         Append("collector/signals/Cargo.toml", "search-lang.workspace = true"),
         "collector/signals/Cargo.toml",
     ),
     (
-        "rooms that must not meet do not",
+        "forbidden dependencies are absent",
         Append("collector/ingest/Cargo.toml", "service.workspace = true"),
         "collector/ingest/Cargo.toml",
     ),
     (
-        "rooms that must not meet do not",
+        "forbidden dependencies are absent",
         Append("outrigger/Cargo.toml", "ingest.workspace = true"),
         "outrigger/Cargo.toml",
     ),
     (
-        "floors 0 to 4 are plain synchronous Rust",
+        "layers 0 to 4 are plain synchronous Rust",
         Append("collector/ingest/Cargo.toml", "tokio.workspace = true"),
         "collector/ingest/Cargo.toml",
     ),
     (
-        "floors 0 to 4 are plain synchronous Rust",
+        "layers 0 to 4 are plain synchronous Rust",
         Append("base/basics/Cargo.toml", "getrandom.workspace = true"),
         "base/basics/Cargo.toml",
     ),
     (
-        "a guest has its hosts",
+        "large outside crates stay in their places",
         Append("collector/model/Cargo.toml", "arrow-array.workspace = true"),
         "collector/model/Cargo.toml",
     ),
     (
-        "a guest has its hosts",
+        "large outside crates stay in their places",
         Append("collector/signals/Cargo.toml", "parquet.workspace = true"),
         "collector/signals/Cargo.toml",
     ),
     (
-        "a guest has its hosts",
+        "large outside crates stay in their places",
         Append("collector/search-lang/Cargo.toml", "tantivy.workspace = true"),
         "collector/search-lang/Cargo.toml",
     ),
     (
-        "a guest has its hosts",
+        "large outside crates stay in their places",
         Append("collector/signals/Cargo.toml", "serde_json.workspace = true"),
         "collector/signals/Cargo.toml",
     ),
-    ("a guest has its hosts", Append("outrigger/Cargo.toml", "axum.workspace = true"), "outrigger/Cargo.toml"),
-    ("a guest has its hosts", Append("collector/api/Cargo.toml", "redis.workspace = true"), "collector/api/Cargo.toml"),
-    ("a guest has its hosts", Append("collector/Cargo.toml", "anyhow.workspace = true"), "collector/Cargo.toml"),
+    (
+        "large outside crates stay in their places",
+        Append("outrigger/Cargo.toml", "axum.workspace = true"),
+        "outrigger/Cargo.toml",
+    ),
+    (
+        "large outside crates stay in their places",
+        Append("collector/api/Cargo.toml", "redis.workspace = true"),
+        "collector/api/Cargo.toml",
+    ),
+    (
+        "large outside crates stay in their places",
+        Append("collector/Cargo.toml", "anyhow.workspace = true"),
+        "collector/Cargo.toml",
+    ),
     (
         "a crate is named after its folder",
         Swap("base/wal/Cargo.toml", "name = \"wal\"", "name = \"journal\""),
@@ -474,16 +486,16 @@ fn a_long_file_is_a_warning() {
 }
 
 #[test]
-fn the_floors_page_shows_every_room() {
+fn the_architecture_page_shows_every_crate_in_its_layer() {
     let page = include_str!("../../../docs/ARCHITECTURE.md");
-    for room in floors::ROOMS.iter().filter(|room| room.floor < floors::BESIDE) {
-        let row = format!("| {} |", room.floor);
+    for placement in layers::CRATES.iter().filter(|placement| placement.layer < layers::TOOLING) {
+        let row = format!("| {} |", placement.layer);
         let rows = page.lines().filter(|line| line.starts_with(&row));
         assert!(
-            rows.flat_map(|row| row.split('`')).any(|word| word == room.name),
-            "{} is on floor {}",
-            room.name,
-            room.floor
+            rows.flat_map(|row| row.split('`')).any(|word| word == placement.name),
+            "{} is in layer {}",
+            placement.name,
+            placement.layer
         );
     }
 }

@@ -1,83 +1,83 @@
-//! The floors of the house, and who may import whom.
+//! The layers of the workspace, and which crate may import which.
 //!
-//! [`ROOMS`] is the one table; `docs/ARCHITECTURE.md` draws it for people. A crate that is not in it is refused,
-//! so a new room begins with a line here.
+//! [`CRATES`] is the one table; `docs/ARCHITECTURE.md` draws it for people. A crate that is not in it is refused,
+//! so a new crate begins with a line here.
 
 use super::Finding;
 use super::manifest::{Dependency, DependencyKind};
 use super::tree::{Member, Tree};
 
-/// Who owns a room.
+/// The part of the product that a crate belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum House {
-    /// What all houses need and none owns.
+pub(super) enum Owner {
+    /// Shared by all services.
     Base,
     Collector,
     CacheProxy,
     QueueBridge,
-    /// The process: it opens every front door.
+    /// The binary, which starts every service.
     Process,
-    /// Beside the house: tests, measurements, chores.
-    Beside,
+    /// Not part of the product: tests, benchmarks, tools.
+    Tooling,
 }
 
-/// A crate of ours and its floor.
-pub(super) struct Room {
+/// A crate of ours and its layer.
+pub(super) struct Placement {
     pub(super) name: &'static str,
-    pub(super) floor: u8,
-    pub(super) house: House,
+    pub(super) layer: u8,
+    pub(super) owner: Owner,
 }
 
-const fn room(name: &'static str, floor: u8, house: House) -> Room {
-    Room { name, floor, house }
+const fn placed(name: &'static str, layer: u8, owner: Owner) -> Placement {
+    Placement { name, layer, owner }
 }
 
-/// The floor of what stands beside the house: above everything, and nothing stands on it but tests.
-pub(super) const BESIDE: u8 = 8;
+/// The layer of tests, benchmarks and tools. Only tests may depend on it.
+pub(super) const TOOLING: u8 = 8;
 
-/// The whole house, rooms that are planned among them, from the ground up.
-pub(super) const ROOMS: &[Room] = &[
-    room("basics", 0, House::Base),
-    room("model", 1, House::Collector),
-    room("text-index", 1, House::Collector),
-    room("wal", 1, House::Base),
-    room("resp", 1, House::CacheProxy),
-    room("service", 1, House::Base),
-    room("parts", 2, House::Collector),
-    room("wire", 2, House::Collector),
-    room("search-lang", 2, House::Collector),
-    room("promql", 2, House::Collector),
-    room("cache-engine", 2, House::CacheProxy),
-    room("queue-engine", 2, House::QueueBridge),
-    room("signals", 3, House::Collector),
-    room("metric-store", 3, House::Collector),
-    room("fleet-metrics", 3, House::Collector),
-    room("ingest", 4, House::Collector),
-    room("evaluate", 4, House::Collector),
-    room("query", 4, House::Collector),
-    room("insights", 4, House::Collector),
-    room("rules", 4, House::Collector),
-    room("receivers", 5, House::Collector),
-    room("forwarder", 5, House::Collector),
-    room("api", 5, House::Collector),
-    room("ui", 5, House::Collector),
-    room("collector", 6, House::Collector),
-    room("cache-proxy", 6, House::CacheProxy),
-    room("queue-bridge", 6, House::QueueBridge),
-    room("outrigger", 7, House::Process),
-    room("testkit", BESIDE, House::Beside),
-    room("tests", BESIDE, House::Beside),
-    room("bench", BESIDE, House::Beside),
-    room("xtask", BESIDE, House::Beside),
+/// All crates, from the lowest layer up.
+pub(super) const CRATES: &[Placement] = &[
+    placed("basics", 0, Owner::Base),
+    placed("model", 1, Owner::Collector),
+    placed("text-index", 1, Owner::Collector),
+    placed("wal", 1, Owner::Base),
+    placed("resp", 1, Owner::CacheProxy),
+    placed("service", 1, Owner::Base),
+    placed("parts", 2, Owner::Collector),
+    placed("wire", 2, Owner::Collector),
+    placed("search-lang", 2, Owner::Collector),
+    placed("promql", 2, Owner::Collector),
+    placed("cache-engine", 2, Owner::CacheProxy),
+    placed("queue-engine", 2, Owner::QueueBridge),
+    placed("signals", 3, Owner::Collector),
+    placed("metric-store", 3, Owner::Collector),
+    placed("fleet-metrics", 3, Owner::Collector),
+    placed("ingest", 4, Owner::Collector),
+    placed("evaluate", 4, Owner::Collector),
+    placed("query", 4, Owner::Collector),
+    placed("insights", 4, Owner::Collector),
+    placed("rules", 4, Owner::Collector),
+    placed("receivers", 5, Owner::Collector),
+    placed("forwarder", 5, Owner::Collector),
+    placed("api", 5, Owner::Collector),
+    placed("ui", 5, Owner::Collector),
+    placed("collector", 6, Owner::Collector),
+    placed("cache-proxy", 6, Owner::CacheProxy),
+    placed("queue-bridge", 6, Owner::QueueBridge),
+    placed("outrigger", 7, Owner::Process),
+    placed("testkit", TOOLING, Owner::Tooling),
+    placed("tests", TOOLING, Owner::Tooling),
+    placed("bench", TOOLING, Owner::Tooling),
+    placed("xtask", TOOLING, Owner::Tooling),
 ];
 
-/// The only dependencies within a floor: the query engine is a chain of three crates.
-const WITHIN_A_FLOOR: &[(&str, &str)] = &[("query", "evaluate"), ("insights", "query")];
+/// The only dependencies within a layer: the query engine is a chain of three crates.
+const WITHIN_A_LAYER: &[(&str, &str)] = &[("query", "evaluate"), ("insights", "query")];
 
-/// A room, the rooms it must never name, and why.
+/// Crates, the crates that they must never depend on, and why.
 type Absence = (&'static [&'static str], &'static [&'static str], &'static str);
 
-/// What is absent although the floors alone would let it in.
+/// Dependencies that the layers alone would allow, and that are forbidden anyway.
 const ABSENCES: &[Absence] = &[
     (&["receivers"], STORES, "records reach a store through `ingest` only"),
     (&["api", "ui"], &["wal"], "answers come from stores; the write-ahead log belongs to `ingest`"),
@@ -99,12 +99,12 @@ const ABSENCES: &[Absence] = &[
             "rules",
         ],
         &["service"],
-        "floors 2 to 4 are plain Rust; `service` is for waiting on the network",
+        "layers 2 to 4 are plain Rust; `service` is for waiting on the network",
     ),
     (
         &["cache-engine", "queue-engine"],
         &["service"],
-        "floors 2 to 4 are plain Rust; `service` is for waiting on the network",
+        "layers 2 to 4 are plain Rust; `service` is for waiting on the network",
     ),
     (
         &["outrigger"],
@@ -132,7 +132,7 @@ const ABSENCES: &[Absence] = &[
             "api",
             "ui",
         ],
-        "the process knows front doors, not rooms",
+        "the binary uses the three services, not the crates inside them",
     ),
 ];
 const STORES: &[&str] = &["parts", "signals", "metric-store", "fleet-metrics"];
@@ -167,30 +167,31 @@ const ASYNCHRONOUS: &[&str] = &[
 ];
 
 /// Looks a crate of ours up.
-pub(super) fn room_of(name: &str) -> Option<&'static Room> {
-    ROOMS.iter().find(|room| room.name == name)
+pub(super) fn placement_of(name: &str) -> Option<&'static Placement> {
+    CRATES.iter().find(|placement| placement.name == name)
 }
 
 /// Tells whether a crate must stay free of sockets, threads and clocks.
 pub(super) fn is_synchronous(name: &str) -> bool {
-    room_of(name).is_some_and(|room| room.floor <= 4 && room.name != "service")
+    placement_of(name).is_some_and(|placement| placement.layer <= 4 && placement.name != "service")
 }
 
-/// Every member has a floor, and the root manifest lists the floors from the ground up.
+/// Every member has a layer, and the root manifest lists them from the lowest up.
 pub(super) fn order(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut highest = 0;
     for member in tree.members() {
-        let Some(room) = room_of(folder_name(&member.folder)) else {
-            let message = format!("`{}` has no floor: give it a line in xtask/src/tidy/floors.rs", member.folder);
+        let Some(placement) = placement_of(folder_name(&member.folder)) else {
+            let message = format!("`{}` has no layer: give it a line in xtask/src/tidy/layers.rs", member.folder);
             findings.push(Finding::of("Cargo.toml", message));
             continue;
         };
-        if room.floor < highest {
-            let message = format!("`{}` is of floor {} and listed below floor {highest}", member.folder, room.floor);
+        if placement.layer < highest {
+            let message =
+                format!("`{}` is in layer {} and listed below layer {highest}", member.folder, placement.layer);
             findings.push(Finding::of("Cargo.toml", message));
         }
-        highest = highest.max(room.floor);
+        highest = highest.max(placement.layer);
     }
     findings
 }
@@ -203,8 +204,8 @@ pub(super) fn folder_name(folder: &str) -> &str {
 /// A dependency between two crates of ours.
 struct Edge<'a> {
     member: &'a Member,
-    from: &'static Room,
-    to: &'static Room,
+    from: &'static Placement,
+    to: &'static Placement,
     dependency: Dependency,
 }
 
@@ -218,9 +219,9 @@ impl Edge<'_> {
 fn edges(members: &[Member]) -> Vec<Edge<'_>> {
     let mut edges = Vec::new();
     for member in members {
-        let Some(from) = room_of(folder_name(&member.folder)) else { continue };
+        let Some(from) = placement_of(folder_name(&member.folder)) else { continue };
         for dependency in member.manifest.dependencies() {
-            if let Some(to) = room_of(&dependency.name) {
+            if let Some(to) = placement_of(&dependency.name) {
                 edges.push(Edge { member, from, to, dependency });
             }
         }
@@ -233,33 +234,35 @@ fn refuse(tree: &Tree, verdict: impl Fn(&Edge<'_>) -> Option<String>) -> Vec<Fin
     edges(&members).iter().filter_map(|edge| verdict(edge).map(|why| edge.refused(&why))).collect()
 }
 
-/// The product stands only on lower floors; tests may also use their own floor and `testkit`.
+/// Product code depends only on lower layers; tests may also use their own layer and `testkit`.
 pub(super) fn downward(tree: &Tree) -> Vec<Finding> {
     refuse(tree, |edge| {
-        if edge.from.house == House::Beside || WITHIN_A_FLOOR.contains(&(edge.from.name, edge.to.name)) {
+        if edge.from.owner == Owner::Tooling || WITHIN_A_LAYER.contains(&(edge.from.name, edge.to.name)) {
             return None;
         }
-        let (from, to) = (edge.from.floor, edge.to.floor);
+        let (from, to) = (edge.from.layer, edge.to.layer);
         match edge.dependency.kind {
-            DependencyKind::Product if edge.to.house == House::Beside => {
-                Some("what stands beside the house is for tests only".to_string())
+            DependencyKind::Product if edge.to.owner == Owner::Tooling => {
+                Some("test and tool crates are for tests only".to_string())
             }
-            DependencyKind::Product if to >= from => Some(format!("floor {from} stands on lower floors, not on {to}")),
+            DependencyKind::Product if to >= from => {
+                Some(format!("layer {from} may depend on lower layers, not on {to}"))
+            }
             DependencyKind::Tests if to > from && edge.to.name != "testkit" => {
-                Some(format!("tests of floor {from} use `testkit` and floors up to {from}, not {to}"))
+                Some(format!("tests of layer {from} use `testkit` and layers up to {from}, not {to}"))
             }
             DependencyKind::Product | DependencyKind::Tests => None,
         }
     })
 }
 
-/// A house uses its own rooms and the base.
-pub(super) fn houses(tree: &Tree) -> Vec<Finding> {
+/// A service uses its own crates and the base.
+pub(super) fn services(tree: &Tree) -> Vec<Finding> {
     refuse(tree, |edge| {
-        let is_open = |house| matches!(house, House::Base | House::Beside | House::Process);
-        let meets = is_open(edge.to.house) || edge.from.house == edge.to.house;
-        let from_may = matches!(edge.from.house, House::Process | House::Beside);
-        (!meets && !from_may).then(|| "it belongs to another house; houses speak over sockets".to_string())
+        let is_open = |owner| matches!(owner, Owner::Base | Owner::Tooling | Owner::Process);
+        let meets = is_open(edge.to.owner) || edge.from.owner == edge.to.owner;
+        let from_may = matches!(edge.from.owner, Owner::Process | Owner::Tooling);
+        (!meets && !from_may).then(|| "it belongs to another service; services talk over sockets".to_string())
     })
 }
 
@@ -274,7 +277,7 @@ pub(super) fn absences(tree: &Tree) -> Vec<Finding> {
     })
 }
 
-/// Floors 0 to 4 but `service` name no crate that waits, listens or rolls dice.
+/// Layers 0 to 4 but `service` name no crate for networking, async or random numbers.
 pub(super) fn synchronous(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for member in tree.members() {
@@ -284,7 +287,7 @@ pub(super) fn synchronous(tree: &Tree) -> Vec<Finding> {
         for dependency in member.manifest.dependencies() {
             if dependency.kind == DependencyKind::Product && ASYNCHRONOUS.contains(&dependency.name.as_str()) {
                 let message = format!(
-                    "`{}` must not depend on `{}`: floors 0 to 4 are handed time, chance and storage",
+                    "`{}` must not depend on `{}`: layers 0 to 4 are handed their clock, randomness and storage",
                     member.name(),
                     dependency.name
                 );

@@ -1,0 +1,71 @@
+//! Confines each large outside crate to the few crates that need it.
+//!
+//! A library can then be replaced in one place. The rule applies to product code only.
+
+use super::Finding;
+use super::layers::{TOOLING, folder_name, placement_of};
+use super::manifest::DependencyKind;
+use super::tree::Tree;
+
+/// The crates that may depend on an outside crate.
+enum AllowedIn {
+    /// These crates.
+    Crates(&'static [&'static str]),
+    /// These crates, and every crate from this layer up.
+    CratesAndLayersFrom(&'static [&'static str], u8),
+}
+
+/// Outside crates by the prefix of their name, and where each is allowed.
+const CONFINED: &[(&str, AllowedIn)] = &[
+    ("tantivy", AllowedIn::Crates(&["text-index"])),
+    ("parquet", AllowedIn::Crates(&["parts"])),
+    ("arrow", AllowedIn::Crates(&["parts", "signals", "evaluate", "query", "insights"])),
+    ("redis", AllowedIn::Crates(&["cache-proxy", "queue-bridge"])),
+    ("lapin", AllowedIn::Crates(&["queue-bridge"])),
+    ("async-nats", AllowedIn::Crates(&["queue-bridge"])),
+    ("axum", AllowedIn::Crates(&["service", "receivers", "api", "ui", "cache-proxy", "queue-bridge"])),
+    ("tonic", AllowedIn::Crates(&["service", "receivers", "api", "cache-proxy", "queue-bridge"])),
+    ("hyper", AllowedIn::CratesAndLayersFrom(&["service"], 5)),
+    ("rustls", AllowedIn::CratesAndLayersFrom(&["service"], 5)),
+    ("serde", AllowedIn::CratesAndLayersFrom(&["wire", "service"], 5)),
+    ("schemars", AllowedIn::CratesAndLayersFrom(&["service"], 5)),
+    ("anyhow", AllowedIn::CratesAndLayersFrom(&[], 7)),
+    ("clap", AllowedIn::CratesAndLayersFrom(&[], 7)),
+];
+
+/// Refuses a confined crate anywhere else.
+pub(super) fn in_their_places(tree: &Tree) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for member in tree.members() {
+        let Some(placement) = placement_of(folder_name(&member.folder)) else { continue };
+        if placement.layer == TOOLING {
+            continue;
+        }
+        for dependency in member.manifest.dependencies() {
+            let Some((prefix, allowed)) = CONFINED.iter().find(|(prefix, _)| is_named(&dependency.name, prefix)) else {
+                continue;
+            };
+            let is_allowed = match allowed {
+                AllowedIn::Crates(crates) => crates.contains(&placement.name),
+                AllowedIn::CratesAndLayersFrom(crates, layer) => {
+                    crates.contains(&placement.name) || placement.layer >= *layer
+                }
+            };
+            if dependency.kind == DependencyKind::Product && !is_allowed {
+                let message = format!(
+                    "`{}` must not depend on `{}`: {prefix} is confined to other crates",
+                    placement.name, dependency.name
+                );
+                findings.push(Finding::at(member.manifest_path(), dependency.line, message));
+            }
+        }
+    }
+    findings
+}
+
+/// `arrow` names `arrow` and `arrow-array`, not `arrowhead`.
+fn is_named(dependency: &str, prefix: &str) -> bool {
+    dependency
+        .strip_prefix(prefix)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with('-') || rest.starts_with('_'))
+}
