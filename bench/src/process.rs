@@ -48,11 +48,13 @@ fn number_in(path: &str, word: &str) -> io::Result<u64> {
 /// Syncs of the write-ahead log of a signal.
 pub fn syncs_of(process: &OutriggerProcess, signal: Signal) -> io::Result<u64> {
     let page = http_client::get(process.web, "/api/v1/ingest", NETWORK_DEADLINE)?.json()?;
-    let rooms = match signal {
-        Signal::Logs => &page,
-        Signal::Spans => &page["spans"],
+    // A build that is compared with this one may have a log for each signal.
+    let own_log = match signal {
+        Signal::Logs => &page["log"],
+        Signal::Spans => &page["spans"]["log"],
     };
-    rooms["log"]["syncs"].as_u64().ok_or_else(|| io::Error::other(format!("no number of syncs in {page}")))
+    let syncs = page["wal"]["syncs"].as_u64().or(own_log["syncs"].as_u64());
+    syncs.ok_or_else(|| io::Error::other(format!("no number of syncs in {page}")))
 }
 
 /// Records of all tenants that are not yet in parts.

@@ -11,10 +11,10 @@ pub use forward::{ForwardConfig, ForwardSignal};
 pub use quotas::{QuotaConfig, QuotasConfig};
 pub use rules::RulesConfig;
 
-use crate::caretaker::Sealing;
+use crate::maintenance::Sealing;
 use crate::rooms::{KeepingSettings, RoomSettings};
 use api::ApiSettings;
-use basics::{GIB, KIB, MIB};
+use basics::KIB;
 use fleet_metrics::FleetSettings;
 use ingest::IngestSettings;
 use parts::retention::RetentionSettings;
@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigDuration, ConfigSize, ListenAddress};
 use std::path::PathBuf;
 use std::time::Duration;
+use wal::limits::{BUDGET_BYTES, SEGMENT_BYTES};
 
 pub(crate) const OTLP_GRPC_KEY: &str = "collector.otlp.grpc.listen";
 pub(crate) const OTLP_HTTP_KEY: &str = "collector.otlp.http.listen";
@@ -43,7 +44,7 @@ pub struct CollectorConfig {
     pub otlp: OtlpConfig,
     /// The search API and the pages for operators.
     pub http: HttpConfig,
-    /// The write-ahead log, one for each signal.
+    /// The write-ahead log, which all signals share.
     pub wal: WalConfig,
     /// How logs are kept.
     pub logs: KeepingConfig,
@@ -96,7 +97,7 @@ pub struct HttpConfig {
     pub listen: ListenAddress,
 }
 
-/// A write-ahead log: everything is in it, durable, before its sender hears yes.
+/// The write-ahead log of logs, traces and metrics. A request is synced to it before it is acknowledged.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct WalConfig {
@@ -189,7 +190,7 @@ impl Default for HttpConfig {
 
 impl Default for WalConfig {
     fn default() -> Self {
-        WalConfig { segment_size: ConfigSize(64 * MIB), budget: ConfigSize(4 * GIB) }
+        WalConfig { segment_size: ConfigSize(SEGMENT_BYTES), budget: ConfigSize(BUDGET_BYTES) }
     }
 }
 
@@ -240,7 +241,7 @@ impl CollectorConfig {
         }
         if !segment.is_multiple_of(SEGMENT_STEP_BYTES) {
             let message = format!("{} is not a whole number of pages", self.wal.segment_size);
-            check.refuse(&["collector.wal.segment_size"], message, "a multiple of 4KiB, such as 64MiB");
+            check.refuse(&["collector.wal.segment_size"], message, "a multiple of 4KiB, such as 16MiB");
         }
         self.bridges.check(check);
         self.quotas.check(check);

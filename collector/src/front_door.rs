@@ -14,7 +14,6 @@ use crate::threads::Threads;
 use crate::{log_watch, metrics};
 use api::Bridges;
 use forwarder::ForwardApi;
-use ingest::Telemetry;
 use service::{Health, RequestMetrics, Shutdown, Surroundings, Tasks};
 use std::time::{Duration, Instant};
 use ui::Doors;
@@ -100,14 +99,13 @@ impl Prepared {
                 has_credentials: surroundings.auth.is_configured(),
             },
             health: health.clone(),
-            readiness: Readiness::new(&surroundings, rooms.ways_in()),
+            readiness: Readiness::new(&surroundings, rooms.log.clone()),
             registry: registry.clone(),
             metrics: RequestMetrics::new(registry, "web"),
         };
         let listeners = bound.serve(Faces { otlp: rooms.otlp.clone(), web }, &surroundings);
         let (watch, watch_shutdown) = (Tasks::new(), Shutdown::new());
-        let signals = rooms.ways_in().into_iter().map(|of| of.ingest).collect();
-        watch.spawn("watch of the logs", log_watch::run(signals, budget.clone(), watch_shutdown.clone()));
+        watch.spawn("watch of the log", log_watch::run(rooms.log.clone(), budget.clone(), watch_shutdown.clone()));
         let own = OwnMetrics {
             registry: registry.clone(),
             fleet: rooms.metrics.fleet.clone(),
@@ -132,12 +130,7 @@ impl Collector {
         let Surroundings { disk, clock, budget, salt_seed, .. } = &surroundings;
         let world = World { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
         let (rooms, workers) = rooms::open(config.room_settings(surroundings.data_dir.clone()), world)?;
-        rooms
-            .signals()
-            .into_iter()
-            .zip(&workers.records)
-            .for_each(|(of, workers)| say_recovered(of.signal().into(), &workers.recovery));
-        say_recovered(Telemetry::Metrics, &workers.metrics.recovery);
+        say_recovered(&workers.recovery);
         let threads = Threads::start(&rooms, workers).await?;
         Ok(Prepared { rooms, threads, bound, surroundings, bridges: config.bridges.clone(), beside: Beside::default() })
     }
@@ -176,7 +169,7 @@ impl Collector {
         self.rooms.api.end_streams();
         let mut late = self.listeners.stop_otlp(left().mul_f32(0.6)).await;
         late.extend(self.listeners.stop_web(left().mul_f32(0.3)).await);
-        self.rooms.ways_in().into_iter().for_each(|of| of.ingest.stop());
+        self.rooms.log.stop_admission();
         self.watch_shutdown.request();
         late.extend(self.watch.join(left().mul_f32(0.1)).await);
         late.extend(self.threads.stop_forwarders(left().mul_f32(0.2)).await);
@@ -187,18 +180,16 @@ impl Collector {
     }
 }
 
-fn say_recovered(signal: Telemetry, recovery: &Recovery) {
-    let signal = signal.name();
+fn say_recovered(recovery: &Recovery) {
     if recovery.segments > 0 {
         let Recovery { first, next, segments, live_bytes, torn_bytes, .. } = recovery;
         let (first, next) = (first.0, next.0);
-        tracing::info!(signal, first, next, segments, live_bytes, torn_bytes, "write-ahead log opened");
+        tracing::info!(first, next, segments, live_bytes, torn_bytes, "write-ahead log opened");
     }
     for lost in &recovery.lost {
         let (first, last) = (lost.first.0, lost.last.0);
         let file = lost.path.display().to_string();
         tracing::error!(
-            signal,
             first,
             last,
             file = file.as_str(),
@@ -208,14 +199,12 @@ fn say_recovered(signal: Telemetry, recovery: &Recovery) {
     for file in &recovery.damaged_files {
         let file = file.display().to_string();
         tracing::error!(
-            signal,
             file = file.as_str(),
             "a file of the write-ahead log is damaged; it is kept, keep it too, and look at the disk"
         );
     }
     if recovery.is_position_lost {
         tracing::warn!(
-            signal,
             "the position file of the write-ahead log was lost; entries may be read that were forgotten before"
         );
     }

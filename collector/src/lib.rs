@@ -9,14 +9,15 @@
 
 mod access;
 mod apps;
-mod caretaker;
 mod config;
 mod error;
 mod front_door;
 mod listeners;
 mod log_watch;
+mod maintenance;
 mod metrics;
 mod metrics_rooms;
+mod openapi;
 mod own_metrics;
 mod readiness;
 mod rooms;
@@ -34,6 +35,7 @@ pub use front_door::{Collector, Prepared};
 pub use ingest::{Signal, Telemetry};
 pub use listeners::Addresses;
 pub use metrics::Metric;
+pub use openapi::openapi_document;
 pub use rooms::{check_data, rebuild_indexes};
 pub use signals::{PartId, RebuildReport, StoreCheck};
 

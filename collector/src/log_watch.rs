@@ -4,7 +4,7 @@
 //! [`Watched::look`], said in [`run`].
 
 use basics::MemoryBudget;
-use ingest::{Ingest, LogView};
+use ingest::{LogView, TelemetryLog};
 use service::Shutdown;
 use std::sync::Arc;
 use std::time::Duration;
@@ -70,9 +70,9 @@ fn is_newly_near(is_near: &mut bool, used_bytes: u64, limit_bytes: u64) -> bool 
     false
 }
 
-/// Looks until the process stops: at the log of each signal, and at the memory that they share.
-pub(crate) async fn run(signals: Vec<Arc<Ingest>>, budget: MemoryBudget, shutdown: Shutdown) {
-    let mut watched: Vec<(Arc<Ingest>, Watched)> = signals.into_iter().map(|of| (of, Watched::default())).collect();
+/// Looks until the process stops: at the log and at the memory budget.
+pub(crate) async fn run(log: Arc<TelemetryLog>, budget: MemoryBudget, shutdown: Shutdown) {
+    let mut watched = Watched::default();
     let mut is_memory_near = false;
     let mut interval = tokio::time::interval(LOOK_INTERVAL);
     interval.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -81,11 +81,7 @@ pub(crate) async fn run(signals: Vec<Arc<Ingest>>, budget: MemoryBudget, shutdow
             _ = interval.tick() => {}
             () = shutdown.requested() => return,
         }
-        for (ingest, watched) in &mut watched {
-            for notice in watched.look(&ingest.log_view()) {
-                say(ingest.signal().name(), &notice);
-            }
-        }
+        watched.look(&log.view()).iter().for_each(say);
         let (used_bytes, limit_bytes) = (budget.used_bytes(), budget.limit_bytes());
         if is_newly_near(&mut is_memory_near, used_bytes, limit_bytes) {
             tracing::warn!(
@@ -97,26 +93,21 @@ pub(crate) async fn run(signals: Vec<Arc<Ingest>>, budget: MemoryBudget, shutdow
     }
 }
 
-fn say(signal: &'static str, notice: &Notice) {
+fn say(notice: &Notice) {
     match notice {
         Notice::LogRefuses { condition } => {
-            tracing::error!(signal, condition, "requests are refused, because the write-ahead log takes no entries");
+            tracing::error!(condition, "requests are refused, because the write-ahead log takes no entries");
         }
-        Notice::LogTakes => tracing::info!(signal, "requests are taken again"),
+        Notice::LogTakes => tracing::info!("requests are taken again"),
         Notice::NearlyFull { used_bytes, limit_bytes } => {
             tracing::warn!(
-                signal,
                 used_bytes,
                 limit_bytes,
                 "the write-ahead log is nearly full; when it is full, senders are refused with a retry hint"
             );
         }
         Notice::EntriesLost { lost_entries } => {
-            tracing::error!(
-                signal,
-                lost_entries,
-                "the write-ahead log is damaged, acknowledged entries cannot be read"
-            );
+            tracing::error!(lost_entries, "the write-ahead log is damaged, acknowledged entries cannot be read");
         }
     }
 }

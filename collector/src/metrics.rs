@@ -8,7 +8,7 @@ use crate::rooms::OpenSignal;
 use api::AlertReceivers;
 use basics::Clock;
 use forwarder::ForwardRoute;
-use ingest::{AccountView, Ingest, Telemetry};
+use ingest::{AccountView, Ingest, Telemetry, TelemetryLog};
 use service::metrics::Samples;
 use service::{MetricDef, Registry};
 use signals::RecordStore;
@@ -186,50 +186,50 @@ impl Metric {
             Metric::QueuedRequests => MetricDef::gauge(
                 "outrigger_queued_requests",
                 "Acknowledged requests that wait for the writer of the store.",
-                SIGNAL,
+                &[],
             ),
             Metric::WalUsedBytes => MetricDef::gauge(
                 "outrigger_wal_used_bytes",
                 "Disk space of the live segments of the write-ahead log.",
-                SIGNAL,
+                &[],
             ),
             Metric::WalLimitBytes => MetricDef::gauge(
                 "outrigger_wal_limit_bytes",
                 "The most that they may take; then senders are refused.",
-                SIGNAL,
+                &[],
             ),
             Metric::WalEntries => {
-                MetricDef::counter("outrigger_wal_entries_total", "Entries made durable; one is one request.", SIGNAL)
+                MetricDef::counter("outrigger_wal_entries_total", "Entries made durable; one is one request.", &[])
             }
             Metric::WalSyncs => MetricDef::counter(
                 "outrigger_wal_syncs_total",
                 "Syncs; one makes all entries durable that waited for it.",
-                SIGNAL,
+                &[],
             ),
             Metric::WalFailures => MetricDef::counter(
                 "outrigger_wal_failures_total",
                 "Writes and syncs of the write-ahead log that failed.",
-                SIGNAL,
+                &[],
             ),
             Metric::WalLostEntries => MetricDef::counter(
                 "outrigger_wal_lost_entries_total",
                 "Acknowledged entries that cannot be read because of damage. Anything above 0 is a fault.",
-                SIGNAL,
+                &[],
             ),
             Metric::WalQuarantinedBytes => MetricDef::gauge(
                 "outrigger_wal_quarantined_bytes",
                 "Damaged files of the write-ahead log that are kept for the operator.",
-                SIGNAL,
+                &[],
             ),
             Metric::WalConditionInfo => MetricDef::gauge(
                 "outrigger_wal_condition_info",
                 "1 for what holds: ok, disk_full, log_full or read_only.",
-                &["signal", "condition"],
+                &["condition"],
             ),
             Metric::ReplayLeftEntries => MetricDef::gauge(
                 "outrigger_replay_left_entries",
                 "Entries that the replay after a restart has still to read.",
-                SIGNAL,
+                &[],
             ),
             Metric::HeadRecords => MetricDef::gauge("outrigger_head_records", "Records held in memory.", SIGNAL),
             Metric::HeadBatches => MetricDef::gauge("outrigger_head_batches", "Batches that they are in.", SIGNAL),
@@ -331,11 +331,10 @@ pub(crate) fn show(registry: &Registry, sources: Sources) {
             read_ledger(samples, &first.ingest);
         }
         for of in &sources.signals {
-            read_log(samples, &of.ingest);
             read_head(samples, &of.store);
             read_parts(samples, &of.store);
         }
-        read_log(samples, &sources.metrics.ingest);
+        read_log(samples, sources.metrics.ingest.log());
         read_fleet(samples, &sources.metrics);
         read_forwarded(samples, &sources.forwarded);
         read_alerts(samples, &sources.alert_receivers);
@@ -374,12 +373,10 @@ fn show_account(samples: &mut Samples, tenant: &str, signal: Telemetry, account:
     }
 }
 
-fn read_log(samples: &mut Samples, ingest: &Ingest) {
-    let signal = ingest.signal().name();
-    let log = ingest.log_view();
-    let (position, end) = ingest.replay_progress();
+fn read_log(samples: &mut Samples, log: &TelemetryLog) {
+    let (replay, queued_requests, log) = (log.replay_progress(), log.queued_requests(), log.view());
     let figures = [
-        (Metric::QueuedRequests, u64::try_from(ingest.queued_requests()).unwrap_or(u64::MAX)),
+        (Metric::QueuedRequests, u64::try_from(queued_requests).unwrap_or(u64::MAX)),
         (Metric::WalUsedBytes, log.used_bytes),
         (Metric::WalLimitBytes, log.limit_bytes),
         (Metric::WalEntries, log.entries),
@@ -387,13 +384,13 @@ fn read_log(samples: &mut Samples, ingest: &Ingest) {
         (Metric::WalFailures, log.failures),
         (Metric::WalLostEntries, log.lost_entries),
         (Metric::WalQuarantinedBytes, log.quarantined_bytes),
-        (Metric::ReplayLeftEntries, end.saturating_sub(position)),
+        (Metric::ReplayLeftEntries, replay.entries - replay.replayed_entries),
     ];
     for (metric, value) in figures {
-        set(samples, metric, &[signal], value);
+        set(samples, metric, &[], value);
     }
     for condition in ["ok", "disk_full", "log_full", "read_only"] {
-        set(samples, Metric::WalConditionInfo, &[signal, condition], u64::from(log.condition == condition));
+        set(samples, Metric::WalConditionInfo, &[condition], u64::from(log.condition == condition));
     }
 }
 

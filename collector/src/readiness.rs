@@ -9,11 +9,10 @@
 //! A replay is no reason for 503: Kubernetes takes a pod that is not ready out of its Service, and senders would find nobody
 //! although their telemetry could be taken.
 
-use crate::rooms::WayIn;
 use basics::{Disk, MIB, carry_on};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};
-use ingest::LogView;
+use ingest::{LogView, ReplayProgress, TelemetryLog};
 use serde_json::{Map, Value, json};
 use service::{Health, ResponseBody, Surroundings, full};
 use std::path::PathBuf;
@@ -24,7 +23,7 @@ use wal::limits::RESERVE_BYTES;
 #[derive(Clone)]
 pub(crate) struct Readiness {
     health: Health,
-    ways_in: Arc<[WayIn]>,
+    log: Arc<TelemetryLog>,
     disk: Arc<dyn Disk>,
     data_dir: PathBuf,
 }
@@ -41,31 +40,18 @@ struct Facts {
 }
 
 impl Readiness {
-    pub(crate) fn new(surroundings: &Surroundings, ways_in: Vec<WayIn>) -> Readiness {
+    pub(crate) fn new(surroundings: &Surroundings, log: Arc<TelemetryLog>) -> Readiness {
         let Surroundings { health, disk, data_dir, .. } = surroundings.clone();
-        Readiness { health, ways_in: ways_in.into(), disk, data_dir }
+        Readiness { health, log, disk, data_dir }
     }
 
     pub(crate) fn answer(&self) -> Response<ResponseBody> {
         let waiting = self.health.reasons().into_iter().map(|(part, reason)| (part.to_owned(), reason));
         let free_bytes = carry_on(self.disk.free_bytes(&self.data_dir), "refused writes tell of a disk that is gone");
-        let mut facts = Facts {
-            waiting: waiting.collect(),
-            free_bytes,
-            is_replaying: false,
-            replayed_entries: 0,
-            replay_entries: 0,
-        };
-        for WayIn { ingest, replay_first } in &*self.ways_in {
-            let reason = wal_reason(&ingest.log_view());
-            facts.waiting.extend(reason.map(|reason| (format!("{} wal", ingest.signal().name()), reason.to_owned())));
-            let (position, end) = ingest.replay_progress();
-            let before_first = replay_first.saturating_sub(1);
-            facts.is_replaying |= ingest.is_replaying();
-            facts.replayed_entries += position.saturating_sub(before_first);
-            facts.replay_entries += end.saturating_sub(before_first);
-        }
-        answer(&facts)
+        let refusal = wal_reason(&self.log.view()).map(|reason| ("wal".to_owned(), reason.to_owned()));
+        let ReplayProgress { is_replaying, replayed_entries, entries } = self.log.replay_progress();
+        let waiting = waiting.chain(refusal).collect();
+        answer(&Facts { waiting, free_bytes, is_replaying, replayed_entries, replay_entries: entries })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Rules at work: a thread evaluates them over the history of metrics, and a task tells of alerts.
 
-use crate::caretaker::StopSign;
+use crate::maintenance::StopFlag;
 use crate::rules_file;
 use api::{AlertNews, AlertSender, RuleBook};
 use basics::{Clock, MemoryBudget, TenantId};
@@ -88,7 +88,7 @@ impl RulesKeeper {
         (keeper, sender)
     }
 
-    pub(crate) fn run(mut self, stop: &StopSign) {
+    pub(crate) fn run(mut self, stop: &StopFlag) {
         while !stop.wait(LOOK_INTERVAL) {
             let now = self.clock.monotonic();
             if now >= self.look_at {
@@ -125,7 +125,7 @@ impl RulesKeeper {
         }
     }
 
-    fn evaluate(&mut self, now: Duration, stop: &StopSign) {
+    fn evaluate(&mut self, now: Duration, stop: &StopFlag) {
         // Without a number the tenant has no metrics, and nothing can be written for it.
         let Some(tenant) = self.tenants.find(&self.settings.tenant) else { return };
         let (clock, memory) = (&self.clock, &self.memory);

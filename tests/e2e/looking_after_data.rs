@@ -115,6 +115,12 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
     let again = run(&arguments);
     assert_eq!(again.status.code(), Some(64), "what is there is not written over: {again:?}");
     assert!(fs::read_dir(Path::new(data).join("backups")).unwrap().next().is_none(), "it was moved away");
+    let collector_of = |process: &OutriggerProcess| {
+        let page =
+            testkit::http_client::get(process.web, "/api/v1/logs/search?limit=1", PATIENCE).unwrap().json().unwrap();
+        page["records"][0]["id"].as_str().unwrap().rsplit('_').next().unwrap().to_owned()
+    };
+    let collector = collector_of(&process);
     process.kill().unwrap();
     fs::remove_dir_all(data).unwrap();
     let checked = printed(&run(&["data", "check", to_text]));
@@ -128,6 +134,7 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
     println!("{kept}; {} records in the backup", found.records.len());
     // What others sent meanwhile may be there too.
     assert!(kept.acknowledged > 100 && [kept.lost, kept.doubled, kept.altered] == [0; 3], "{kept}");
+    assert_eq!(collector_of(&process), collector, "records keep their ids");
     // It is a data directory like any other: what comes is kept beside what was restored.
     send(&process, &records_of("carol", 3));
     assert_eq!(count(&process, "carol"), 3);

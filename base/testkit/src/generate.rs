@@ -286,7 +286,11 @@ pub fn log_record() -> impl Strategy<Value = Record> {
     let ids = (0..3u8, 0..3u8, select(&["", "user.login", "timeout"][..]));
     (head, ids, attributes(), stream()).prop_map(
         |((time, sequence, severity, severity_text, body), (trace, span, event), attributes, stream)| Record {
-            position: RecordPosition { time: Timestamp(time), sequence: u64::from(sequence) },
+            position: RecordPosition {
+                time: Timestamp(time),
+                sequence: u64::from(sequence),
+                collector: model::CollectorId(0),
+            },
             observed: Timestamp(time),
             severity: Severity(severity).or_from_text(severity_text),
             severity_text: severity_text.into(),

@@ -12,7 +12,7 @@ use std::sync::Arc;
 pub fn span(service: &str, name: &str, (trace, id, parent): (u8, u8, u8), start: i64, duration_nanos: i64) -> Record {
     let resource = vec![("service.name".into(), Value::Str(service.into()))];
     Record {
-        position: RecordPosition { time: Timestamp(start), sequence: 0 },
+        position: RecordPosition { time: Timestamp(start), sequence: 0, collector: model::CollectorId(0) },
         observed: Timestamp(start),
         severity: Severity(0),
         severity_text: "".into(),

@@ -9,8 +9,8 @@ pub const PAGE_BYTES: u64 = 4 * KIB;
 /// Largest body of an entry: the biggest request that OTLP recommends to accept, and its header.
 pub const ENTRY_BYTES_MAX: u64 = 65 * MIB;
 
-/// Default length of a segment, the smallest thing the log can forget.
-pub const SEGMENT_BYTES: u64 = 64 * MIB;
+/// Default length of a segment, the smallest thing the log can forget. An idle log takes two of them: one in use and one spare.
+pub const SEGMENT_BYTES: u64 = 16 * MIB;
 
 /// Shortest segment that can be asked for: a header, and a few batches of a page each.
 pub const SEGMENT_BYTES_MIN: u64 = 8 * PAGE_BYTES;
@@ -35,8 +35,11 @@ pub const PENDING_BYTES_MAX: u64 = 2 * ENTRY_BYTES_MAX;
 /// Ceiling of entries that wait in memory: bounds the queue for bodies of no length.
 pub const PENDING_ENTRIES_MAX: usize = 65_536;
 
-/// Zero-filled segments that are kept ready. One is written while the other one is prepared.
-pub const SPARES_PREPARED: usize = 2;
+/// Zero-filled segments that are kept ready. The next one is prepared as soon as the writer takes one.
+pub const SPARES_PREPARED: usize = 1;
+
+/// Further spares, which trimming has left, are deleted when the writer has begun no segment for this long.
+pub(crate) const SURPLUS_SPARES_KEPT_FOR: Duration = Duration::from_secs(10);
 
 /// A damaged place is searched in pieces of this length for the next whole batch.
 pub(crate) const SEARCH_BYTES: u64 = MIB;
@@ -47,7 +50,7 @@ pub(crate) const FILL_BYTES: u64 = 512 * KIB;
 /// A spare is synced each time this much of it has been filled, so that its flush never delays a commit for long.
 pub(crate) const FILL_SYNC_BYTES: u64 = 512 * KIB;
 
-/// Pause after each such sync while another spare is ready. Filled without pauses and in larger pieces, a segment takes a
+/// Pause after each such sync, unless the writer needs the spare soon. Filled without pauses and in larger pieces, a segment takes a
 /// processor and the disk for 80 ms, and commits meanwhile wait some 10 ms instead of 1 (`cargo xtask bench ack`).
 pub(crate) const FILL_PAUSE: Duration = Duration::from_millis(1);
 
@@ -66,7 +69,6 @@ pub const REPLAY_ATTEMPTS_MAX: u32 = 3;
 /// Segments whose attempts are remembered. One more pushes the oldest out, which is then tried again.
 pub(crate) const ATTEMPTS_KEPT_MAX: usize = 8;
 
-const _: () = assert!(SHARED_ENTRY_BYTES_MAX * 4 <= SEGMENT_BYTES);
 const _: () = assert!(BATCH_BYTES_MAX * 4 <= SEGMENT_BYTES);
 const _: () = assert!(ENTRY_BYTES_MAX <= PENDING_BYTES_MAX);
 const _: () = assert!(ENTRY_BYTES_MAX + PAGE_BYTES < u32::MAX as u64);

@@ -162,6 +162,12 @@ impl State {
     fn used_bytes(&self) -> u64 {
         self.sealed_bytes + self.active_bytes + self.pending_bytes
     }
+
+    /// For each segment but the last: the position from which a trim frees it, and its disk space.
+    fn trim_points(&self) -> impl Iterator<Item = (u64, u64)> {
+        let pairs = self.segments.iter().zip(self.segments.iter().skip(1));
+        pairs.map(|(segment, next)| (next.first, segment.booked_bytes.load(Ordering::Acquire)))
+    }
 }
 
 pub(crate) struct Shared {
@@ -331,6 +337,31 @@ impl Wal {
                 carry_on(disk.remove_file(&segment.path), "it is found to be trimmed at the next start");
             }
         }
+    }
+
+    /// The length of an ordinary segment.
+    pub fn segment_bytes(&self) -> u64 {
+        self.shared.settings.segment_bytes
+    }
+
+    /// The disk space that stays in use when the log is trimmed up to `position`.
+    pub fn bytes_from(&self, position: Position) -> u64 {
+        let state = self.shared.lock();
+        let freed = state.trim_points().take_while(|(first, _)| *first <= position.0).map(|(_, bytes)| bytes);
+        state.used_bytes().saturating_sub(freed.sum())
+    }
+
+    /// The lowest position that the log can be trimmed to so that at most `bytes` stay in use, or else only its last segment.
+    pub fn first_within(&self, bytes: u64) -> Position {
+        let state = self.shared.lock();
+        let (mut position, mut used_bytes) = (state.kept_from, state.used_bytes());
+        for (first, freed_bytes) in state.trim_points() {
+            if used_bytes <= bytes {
+                break;
+            }
+            (position, used_bytes) = (first, used_bytes.saturating_sub(freed_bytes));
+        }
+        Position(position)
     }
 
     /// Figures of the log.

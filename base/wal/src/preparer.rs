@@ -3,11 +3,13 @@
 //! A sync of a growing file also commits the file system's journal; one of a file whose blocks are written already does
 //! not, which halves its time. Allocating without writing would not help: such blocks are marked in the journal as
 //! well.
+//!
+//! Trimmed segments become spares too. While the log is busy they are kept; once it is quiet the surplus is deleted.
 
 use crate::error::WalError;
 use crate::format::SegmentHeader;
-use crate::limits::{FILL_BYTES, FILL_PAUSE, FILL_SYNC_BYTES, PAGE_BYTES, SPARES_PREPARED};
-use crate::log::{Shared, Spare};
+use crate::limits::{FILL_BYTES, FILL_PAUSE, FILL_SYNC_BYTES, PAGE_BYTES, SPARES_PREPARED, SURPLUS_SPARES_KEPT_FOR};
+use crate::log::{Shared, Spare, State};
 use crate::protection::{Protection, is_off};
 use crate::writer::Step;
 use basics::{OpenMode, carry_on};
@@ -21,12 +23,15 @@ pub struct SegmentPreparer {
     zeroes: Vec<u8>,
     /// Whether it pauses while it fills; only a thread of its own may.
     pauses: bool,
+    /// The segment that was being written at the last call of [`SegmentPreparer::delete_surplus`].
+    last_segment: Option<u64>,
 }
 
 impl SegmentPreparer {
     pub(crate) fn new(shared: Arc<Shared>) -> SegmentPreparer {
         let bytes = FILL_BYTES.min(shared.settings.segment_bytes);
-        SegmentPreparer { shared, zeroes: vec![0; usize::try_from(bytes).unwrap_or(0)], pauses: false }
+        let zeroes = vec![0; usize::try_from(bytes).unwrap_or(0)];
+        SegmentPreparer { shared, zeroes, pauses: false, last_segment: None }
     }
 
     /// Works until the log is closed: the body of the preparer's thread.
@@ -39,10 +44,12 @@ impl SegmentPreparer {
                 Step::Idle => {
                     let state = self.shared.lock();
                     let wake = &self.shared.wake_preparer;
-                    drop(
-                        wake.wait_while(state, |state| !state.is_closed && state.spares.len() >= SPARES_PREPARED)
-                            .unwrap_or_else(PoisonError::into_inner),
-                    );
+                    let is_idle = |state: &mut State| !state.is_closed && state.spares.len() >= SPARES_PREPARED;
+                    let woken = wake.wait_timeout_while(state, SURPLUS_SPARES_KEPT_FOR, is_idle);
+                    let has_timed_out = woken.unwrap_or_else(PoisonError::into_inner).1.timed_out();
+                    if has_timed_out {
+                        self.delete_surplus();
+                    }
                 }
                 Step::Failed => {
                     let state = self.shared.lock();
@@ -81,6 +88,21 @@ impl SegmentPreparer {
         Step::Worked
     }
 
+    /// Deletes the spares beyond [`SPARES_PREPARED`] if the writer has begun no segment since the last call.
+    pub(crate) fn delete_surplus(&mut self) {
+        let mut state = self.shared.lock();
+        let segment = state.segments.back().map(|segment| segment.id);
+        if std::mem::replace(&mut self.last_segment, segment) != segment {
+            return;
+        }
+        let kept = state.spares.len().min(SPARES_PREPARED);
+        let surplus = state.spares.split_off(kept);
+        drop(state);
+        for spare in surplus {
+            carry_on(self.shared.disk.remove_file(&spare.path), "the next start finds it to be a spare");
+        }
+    }
+
     fn prepare(&self, path: &Path) -> Result<(), WalError> {
         let settings = &self.shared.settings;
         let disk = &self.shared.disk;
@@ -114,15 +136,15 @@ impl SegmentPreparer {
         Ok(())
     }
 
-    /// Leaves processor and disk to the commits for a while. Not when the writer is out of spares: then it waits for this one.
+    /// Leaves processor and disk to the commits for a while, unless the active segment is half full and no spare is ready.
     fn pause(&self) {
         if self.pauses {
             let state = self.shared.lock();
             let wake = &self.shared.wake_preparer;
-            drop(
-                wake.wait_timeout_while(state, FILL_PAUSE, |state| !state.is_closed && !state.spares.is_empty())
-                    .unwrap_or_else(PoisonError::into_inner),
-            );
+            let half = self.shared.settings.segment_bytes / 2;
+            let has_time =
+                |state: &mut State| !state.is_closed && (state.active_bytes < half || !state.spares.is_empty());
+            drop(wake.wait_timeout_while(state, FILL_PAUSE, has_time).unwrap_or_else(PoisonError::into_inner));
         }
     }
 }

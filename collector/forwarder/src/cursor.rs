@@ -5,44 +5,37 @@
 
 use basics::{Disk, StateFile, StateFormat, StateLayout, error_chain, sync_ancestors};
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 const FORMAT: StateFormat =
     StateFormat { magic: *b"ORFWDPOS", version: 1, bytes_max: 8, layout: StateLayout::Mirrored { spare_bytes: 0 } };
 
-/// Where the log begins and ends.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct LogRange {
-    pub(crate) first: u64,
-    pub(crate) next: u64,
-}
-
-/// A position of the write-ahead log.
+/// The file of a position in the write-ahead log.
 pub(crate) struct Cursor {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     file: StateFile,
-    position: u64,
     saved: Option<u64>,
 }
 
 impl Cursor {
-    /// Reads the file.
-    pub(crate) fn open(disk: Arc<dyn Disk>, path: &Path, log: LogRange) -> Cursor {
+    /// Reads the file, and returns the position to go on from. `log` is the range of entries that the log holds.
+    pub(crate) fn open(disk: Arc<dyn Disk>, path: &Path, log: Range<u64>) -> (Cursor, u64) {
         let begin_again = |reason: &str| {
             tracing::error!(
                 file = %path.display(),
                 reason,
                 "the position of a destination is lost: all requests that the log still has are sent to it again"
             );
-            log.first
+            log.start
         };
         let mut file = StateFile::new(disk.clone(), path.to_owned(), FORMAT);
         let position = match file.read() {
-            Ok(None) => log.next,
+            Ok(None) => log.end,
             Ok(Some(state)) => match state.try_into().map(u64::from_le_bytes) {
-                Ok(position) if position <= log.next => position,
+                Ok(position) if position <= log.end => position,
                 // The data directory, or the log alone, was put back to an earlier state.
                 Ok(_) => begin_again("it lies behind the end of the log"),
                 Err(_) => begin_again("the file holds no position"),
@@ -50,28 +43,20 @@ impl Cursor {
             Err(error) => begin_again(&error_chain(&error)),
         };
         let dir = path.parent().unwrap_or(Path::new(".")).to_owned();
-        Cursor { disk, dir, file, position, saved: None }
-    }
-
-    pub(crate) fn position(&self) -> u64 {
-        self.position
-    }
-
-    pub(crate) fn advance(&mut self, position: u64) {
-        self.position = position;
+        (Cursor { disk, dir, file, saved: None }, position)
     }
 
     /// Writes the file, when the position has changed.
-    pub(crate) fn save(&mut self) -> io::Result<()> {
-        if self.saved == Some(self.position) {
+    pub(crate) fn save(&mut self, position: u64) -> io::Result<()> {
+        if self.saved == Some(position) {
             return Ok(());
         }
         if self.saved.is_none() {
             self.disk.create_dir_all(&self.dir)?;
             sync_ancestors(&*self.disk, &self.dir).map_err(io::Error::other)?;
         }
-        self.file.write(&self.position.to_le_bytes()).map_err(io::Error::other)?;
-        self.saved = Some(self.position);
+        self.file.write(&position.to_le_bytes()).map_err(io::Error::other)?;
+        self.saved = Some(position);
         Ok(())
     }
 }

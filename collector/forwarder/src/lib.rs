@@ -1,6 +1,6 @@
 //! Sends what was acknowledged on to other OTLP endpoints: a central Outrigger, a Collector, or whatever else takes OTLP.
 //!
-//! A destination reads the write-ahead log of a signal from a position of its own, so nothing is held in memory for it, and a restart goes
+//! A destination reads the entries of a signal in the write-ahead log from a position of its own, so nothing is held in memory for it, and a restart goes
 //! on where it was.
 //!
 //! Always true:
@@ -18,13 +18,13 @@ mod destination;
 mod limits;
 mod refused;
 
-pub use api::{FORWARD_PATH, ForwardApi};
+pub use api::{FORWARD_PATH, ForwardApi, operations};
 pub use destination::{Destination, DestinationError};
 
 use basics::{Clock, Disk, TenantName, error_chain};
-use cursor::{Cursor, LogRange};
+use cursor::Cursor;
 use destination::Outcome;
-use ingest::{Ingest, SentRequest, Telemetry};
+use ingest::{Ingest, LogReader, ReadRequests, SentRequest, Telemetry};
 use limits::{ATTEMPTS_BEFORE_PROBE, LOOK_INTERVAL, PAUSE, SAVE_INTERVAL, STEP_BYTES, STEP_REQUESTS};
 use refused::{Kept, RefusedStore};
 use service::Shutdown;
@@ -104,6 +104,7 @@ pub struct Forwarder {
     destination: Arc<Destination>,
     tenants: Vec<TenantName>,
     clock: Arc<dyn Clock>,
+    reader: LogReader,
     cursor: Cursor,
     refused: RefusedStore,
     /// Refused requests that are to be sent again, by their positions.
@@ -131,10 +132,9 @@ impl Forwarder {
         let ForwardSurroundings { disk, dir, clock } = surroundings;
         let signal = ingest.signal();
         let name = format!("{}-{}", destination.name(), signal.name());
-        let log = LogRange { first: ingest.first_position(), next: ingest.next_position() };
-        let cursor = Cursor::open(disk.clone(), &dir.join(&name), log);
+        let (cursor, position) = Cursor::open(disk.clone(), &dir.join(&name), ingest.log().kept());
+        let reader = LogReader::new(ingest.log().clone(), signal, position);
         let refused = RefusedStore::open(disk, dir.join(format!("{name}.refused")), signal);
-        ingest.keep_from(destination.name(), cursor.position());
         let route = Arc::new(ForwardRoute {
             destination: destination.name().to_owned(),
             signal,
@@ -144,7 +144,7 @@ impl Forwarder {
             is_retry_wanted: AtomicBool::new(false),
         });
         let retried = VecDeque::new();
-        let mut forwarder = Forwarder { ingest, destination, tenants, clock, cursor, refused, retried, route };
+        let mut forwarder = Forwarder { ingest, destination, tenants, clock, reader, cursor, refused, retried, route };
         forwarder.note_kept();
         // A crash before the first request was sent would else begin with what comes after it.
         forwarder.save();
@@ -160,11 +160,12 @@ impl Forwarder {
     pub async fn run(mut self, shutdown: Shutdown) {
         let mut saved = tokio::time::Instant::now();
         while !shutdown.is_requested() {
-            let requests = tokio::task::block_in_place(|| {
-                self.ingest.requests_from(self.cursor.position(), STEP_REQUESTS, STEP_BYTES)
-            });
-            let requests = match requests {
-                Ok(requests) => requests,
+            let requests = match tokio::task::block_in_place(|| self.reader.read(STEP_REQUESTS, STEP_BYTES)) {
+                Ok(ReadRequests { requests, skipped: 0 }) => requests,
+                Ok(ReadRequests { requests, skipped }) => {
+                    self.note_skipped(skipped, "the log could not be kept for it any longer, or is damaged");
+                    requests
+                }
                 Err(error) => {
                     tracing::warn!(
                         destination = self.destination.name(),
@@ -175,7 +176,7 @@ impl Forwarder {
                     continue;
                 }
             };
-            let is_idle = requests.is_empty();
+            let is_idle = requests.is_empty() && self.reader.lag() == 0;
             for request in requests {
                 if !self.forward(request, &shutdown).await {
                     break;
@@ -196,14 +197,8 @@ impl Forwarder {
 
     /// Brings the next request of the log to its end; false when the house stops first, or the log went on without it.
     async fn forward(&mut self, request: SentRequest, shutdown: &Shutdown) -> bool {
-        let missed = request.position.saturating_sub(self.cursor.position());
-        if missed > 0 {
-            self.note_skipped(missed, "the log could not be kept for it any longer, or is damaged");
-            self.cursor.advance(request.position);
-        }
         let tenant = self.ingest.tenants().name_of(request.tenant);
         let is_meant = self.tenants.is_empty() || tenant.as_ref().is_some_and(|tenant| self.tenants.contains(tenant));
-        let next = request.position + 1;
         if request.is_empty() {
             self.note_skipped(1, "its entry in the log cannot be read");
         } else if is_meant {
@@ -218,8 +213,7 @@ impl Forwarder {
                 }
             }
         }
-        self.cursor.advance(next);
-        self.ingest.keep_from(self.destination.name(), next);
+        self.reader.advance(&request);
         true
     }
 
@@ -267,7 +261,7 @@ impl Forwarder {
             wait(hint.unwrap_or(pause).clamp(PAUSE.0, PAUSE.1), shutdown).await;
             pause = (2 * pause).min(PAUSE.1);
             // It may wait for hours: what can be kept is found anew.
-            if shutdown.is_requested() || !(self.is_refused_before(request) || self.ingest.is_kept(request.position)) {
+            if shutdown.is_requested() || !(self.is_refused_before(request) || self.reader.is_kept(request.position)) {
                 return Settled::Left;
             }
         }
@@ -381,8 +375,7 @@ impl Forwarder {
     }
 
     fn note_lag(&self) {
-        let lag = self.ingest.next_position().saturating_sub(self.cursor.position());
-        self.route.stats.lag.store(lag, Ordering::Relaxed);
+        self.route.stats.lag.store(self.reader.lag(), Ordering::Relaxed);
     }
 
     fn note_kept(&self) {
@@ -393,13 +386,14 @@ impl Forwarder {
     }
 
     fn save(&mut self) {
-        if let Err(error) = self.cursor.save() {
+        if let Err(error) = self.cursor.save(self.reader.position()) {
             tracing::warn!(
                 destination = self.destination.name(),
                 error = %error,
                 "the position of a destination cannot be written down; after a restart some requests are sent to it again"
             );
         }
+        basics::carry_on(self.reader.release(), "the next seal trims the log");
     }
 }
 

@@ -2,29 +2,27 @@
 
 use crate::entry::{IngestEntry, entry_kind};
 use crate::error::IngestError;
-use crate::forward::Readers;
 use crate::ledger::{Ledger, RejectedSums};
 use crate::limits::{
     ATTRIBUTES_MAX, DEPTH_MAX, IngestSettings, MESSAGE_BYTES_MAX, QUEUE_BYTES, RECORD_BYTES_MAX, RECORDS_MAX,
-    SEARCHABLE_FIRST_BYTES, SPARED_SHARE_OF_BUDGET,
+    SPARED_SHARE_OF_BUDGET,
 };
-use crate::log_view::LogView;
+use crate::log_consumer::LogConsumer;
 use crate::pace::{Pacer, StoreState};
 use crate::quota::{Cost, Quotas};
-use crate::retries::{Done, Known, RequestKey, Retries, RetriesFile, Standing, Waiter};
-use crate::store_queue::{Doubt, Pending, StoreQueue};
+use crate::retries::{Done, Known, RequestKey, Standing, Waiter};
+use crate::store_queue::{Doubt, Pending};
+use crate::telemetry_log::TelemetryLog;
 use crate::tenant_directory::TenantDirectory;
-use basics::{Clock, Disk, MemoryBudget, Reservation, TenantId, Timestamp, error_chain};
+use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
 use bytes::Bytes;
 use model::Telemetry;
 use signals::RecordStore;
 use std::collections::BTreeMap;
 use std::fmt::Write;
-use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
-use wal::{NewEntry, Wal};
+use wal::NewEntry;
 use wire::inflate::Coding;
 use wire::otlp::records::{RecordLimits, Rejection, Survey, SurveyNotes};
 
@@ -74,66 +72,47 @@ struct Pace {
     pacer: Pacer,
 }
 
-/// A signal's way in. Shared by all faces.
+/// Admits the requests of one signal. Shared by all receivers.
 pub struct Ingest {
     signal: Telemetry,
-    pub(crate) wal: Wal,
-    pub(crate) queue: Arc<StoreQueue>,
-    pub(crate) ledger: Arc<Ledger>,
+    log: Arc<TelemetryLog>,
+    ledger: Arc<Ledger>,
     tenants: Arc<TenantDirectory>,
-    pub(crate) clock: Arc<dyn Clock>,
     budget: MemoryBudget,
     quotas: Arc<Quotas>,
-    pub(crate) retries: Arc<Retries>,
-    retries_file: Option<RetriesFile>,
     pub(crate) settings: IngestSettings,
     pace: Option<Pace>,
-    /// Who else reads the log.
-    pub(crate) readers: Readers,
-    /// Somebody takes from the queue, so that a small request may be answered when its records can be read.
+    /// A store writer takes from the queue, so a small request can be answered once its records are searchable.
     is_fed: bool,
-    is_stopping: AtomicBool,
-    pub(crate) replayed_to: AtomicU64,
-    pub(crate) replay_end: AtomicU64,
 }
 
 impl Ingest {
     /// Connects the log, the ledger and the memory budget. Nothing runs yet.
     pub fn new(
         signal: impl Into<Telemetry>,
-        wal: Wal,
+        log: Arc<TelemetryLog>,
         ledger: Arc<Ledger>,
         tenants: Arc<TenantDirectory>,
-        clock: Arc<dyn Clock>,
         budget: MemoryBudget,
         settings: IngestSettings,
     ) -> Ingest {
         let quotas = Arc::new(Quotas::new(settings.quotas.clone(), tenants.clone()));
-        Ingest {
-            signal: signal.into(),
-            wal,
-            queue: Arc::default(),
-            ledger,
-            tenants,
-            clock,
-            budget,
-            quotas,
-            retries: Arc::default(),
-            retries_file: None,
-            settings,
-            pace: None,
-            readers: Readers::default(),
-            is_fed: false,
-            is_stopping: AtomicBool::new(false),
-            replayed_to: AtomicU64::new(0),
-            replay_end: AtomicU64::new(0),
-        }
+        Ingest { signal: signal.into(), log, ledger, tenants, budget, quotas, settings, pace: None, is_fed: false }
     }
 
-    /// The same with the quotas of another signal: what a tenant sends of both counts together.
-    pub fn with_quotas_of(mut self, other: &Ingest) -> Ingest {
-        self.quotas = other.quotas.clone();
-        self
+    /// The admission of another signal, with its own retention. Log, ledger, tenants, memory and quotas are shared.
+    pub fn sibling(&self, signal: impl Into<Telemetry>, retention: Duration) -> Ingest {
+        Ingest {
+            signal: signal.into(),
+            log: self.log.clone(),
+            ledger: self.ledger.clone(),
+            tenants: self.tenants.clone(),
+            budget: self.budget.clone(),
+            quotas: self.quotas.clone(),
+            settings: IngestSettings { retention, ..self.settings.clone() },
+            pace: None,
+            is_fed: false,
+        }
     }
 
     /// What comes in here.
@@ -154,30 +133,19 @@ impl Ingest {
         self
     }
 
-    /// The same, recognising retries across a restart by a file in `dir`. A file that cannot be read is told and replaced.
-    pub fn remembering_retries(mut self, disk: Arc<dyn Disk>, dir: &Path) -> Ingest {
-        let file = RetriesFile::in_dir(disk, dir, self.signal);
-        if let Err(error) = file.load(&self.retries) {
-            tracing::warn!(error = %error_chain(&error), "requests that are repeated from before the start may be stored twice");
-        }
-        self.retries_file = Some(file);
-        self
+    /// The write-ahead log, which all signals share.
+    pub fn log(&self) -> &Arc<TelemetryLog> {
+        &self.log
     }
 
-    /// Says that the log holds entries which [`crate::StoreWriter::replay`] is going to read. Call before anything is
-    /// admitted.
-    pub fn expect_replay(&self) {
-        self.retries.set_replaying(true);
+    /// The handle of this signal's store on the log.
+    pub fn consumer(&self) -> LogConsumer {
+        LogConsumer::new(self.log.clone(), self.signal)
     }
 
-    /// True until the log of an earlier life is read back.
+    /// True until the entries of the previous run are stored again.
     pub fn is_replaying(&self) -> bool {
-        self.retries.is_replaying()
-    }
-
-    /// Writes down what retries are known by whose entries stand before `trimmed`. Call before the log is trimmed.
-    pub fn save_retries(&self, trimmed: u64) -> Result<(), basics::StateError> {
-        self.retries_file.as_ref().map_or(Ok(()), |file| file.save(&self.retries, trimmed, self.clock.now()))
+        self.log.is_replaying()
     }
 
     /// True while the store is behind what was acknowledged. Who has a request at the door waits a little before it hands it
@@ -186,9 +154,8 @@ impl Ingest {
     /// A store that cannot write to disk at all holds nobody back: what is acknowledged is safe in the log, and the
     /// memory budget says when no more can be taken.
     pub fn is_store_behind(&self) -> bool {
-        let (replayed_to, replay_end) = self.replay_progress();
         // During a replay requests wait behind it, up to the memory budget.
-        let is_queue_long = self.queue.bytes() >= QUEUE_BYTES && replayed_to >= replay_end;
+        let is_queue_long = self.log.queue.bytes(self.signal) >= QUEUE_BYTES && !self.is_replaying();
         is_queue_long || self.is_sealing_behind()
     }
 
@@ -208,7 +175,7 @@ impl Ingest {
             head_bytes: counted(store.parts().active_stats().memory_bytes),
             head_bytes_max: counted(*head_bytes),
         };
-        let now = self.clock.monotonic();
+        let now = self.log.clock.monotonic();
         let wait = pacer.wait(bytes, state, now);
         (!pacer.exempts((tenant, bytes), *head_bytes, now)).then_some(wait)
     }
@@ -223,9 +190,9 @@ impl Ingest {
     pub fn admit(&self, request: IngestRequest, done: impl FnOnce(Result<Receipt, IngestError>) + Send + 'static) {
         let tenant = request.tenant;
         let bytes = request.plain.len() as u64;
-        let received_at = self.clock.now();
-        let key = RequestKey::of(tenant, &request.plain);
-        let standing = self.retries.look_up(key, received_at, Waiter { done: Box::new(done), bytes });
+        let received_at = self.log.clock.now();
+        let key = RequestKey::of(tenant, self.signal, &request.plain);
+        let standing = self.log.retries.look_up(key, received_at, Waiter { done: Box::new(done), bytes });
         let Some((done, _)) = self.first(tenant, bytes, standing) else { return };
         let mut prepared = match self.prepare(request, received_at) {
             Ok(prepared) => prepared,
@@ -240,7 +207,7 @@ impl Ingest {
             // Sent twice it means two records.
             return self.append(prepared, None, done);
         }
-        let standing = self.retries.begin(key, received_at, Waiter { done, bytes });
+        let standing = self.log.retries.begin(key, received_at, Waiter { done, bytes });
         match self.first(tenant, bytes, standing) {
             Some((done, is_doubtful)) => {
                 prepared.entry.is_doubtful = is_doubtful;
@@ -267,11 +234,6 @@ impl Ingest {
         None
     }
 
-    /// Turns further requests away; those admitted already are finished.
-    pub fn stop(&self) {
-        self.is_stopping.store(true, Ordering::Release);
-    }
-
     /// The largest request body in bytes that has a chance.
     pub fn request_bytes_max(&self) -> u64 {
         self.settings.effective_request_bytes_max(self.budget.limit_bytes())
@@ -292,25 +254,11 @@ impl Ingest {
         &self.tenants
     }
 
-    /// Figures of the log.
-    pub fn log_view(&self) -> LogView {
-        LogView::of(self.wal.stats())
-    }
-
-    /// Requests acknowledged and waiting for the writer.
-    pub fn queued_requests(&self) -> usize {
-        self.queue.len()
-    }
-
-    /// Replay so far: the last position replayed, and the last to replay.
-    pub fn replay_progress(&self) -> (u64, u64) {
-        (self.replayed_to.load(Ordering::Acquire), self.replay_end.load(Ordering::Acquire))
-    }
-
     fn prepare(&self, request: IngestRequest, received_at: Timestamp) -> Result<Prepared, IngestError> {
-        if self.is_stopping.load(Ordering::Acquire) {
+        if self.log.is_stopping() {
             return Err(IngestError::Stopping);
         }
+        self.log.check_share(self.signal)?;
         let IngestRequest { tenant, format, coding, raw, plain, mut reservation } = request;
         let plain_bytes = plain.len() as u64;
         let limits = self.limits(received_at);
@@ -338,7 +286,7 @@ impl Ingest {
         self.grow(&mut reservation, held + survey.head_bytes)?;
         // Last of all that can refuse before the log does, so that only what is about to be kept is charged.
         let cost = Cost { bytes: plain_bytes, records: u64::from(survey.received) };
-        self.quotas.take(tenant, cost, self.clock.monotonic())?;
+        self.quotas.take(tenant, cost, self.log.clock.monotonic())?;
 
         let receipt = receipt(self.signal, &survey, &json_remarks);
         let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
@@ -356,7 +304,9 @@ impl Ingest {
             is_doubtful: false,
         };
         let pending = Pending {
+            signal: self.signal,
             position: 0,
+            entry_bytes: 0,
             tenant,
             received_at,
             is_remote_write: format == Format::RemoteWrite,
@@ -371,12 +321,13 @@ impl Ingest {
         Ok(Prepared { rejected_sums, entry, raw, pending, cost, receipt })
     }
 
-    /// Hands a request to the log. `key` is what [`Retries::begin`] was called with, when it was.
+    /// Hands a request to the log. `key` is what [`Retries::begin`](crate::retries::Retries::begin) was called with, when it was.
     fn append(&self, prepared: Prepared, key: Option<RequestKey>, done: Done) {
         let Prepared { rejected_sums, entry, raw, mut pending, cost, receipt } = prepared;
         let mut slices = Vec::with_capacity(raw.len() + 1);
         slices.push(Bytes::from(entry.encode_header()));
         slices.extend(raw);
+        pending.entry_bytes = slices.iter().map(|slice| slice.len() as u64).sum();
         let (tenant, bytes) = (pending.tenant, pending.message.len() as u64);
         let booking = match key.filter(|_| entry.is_doubtful) {
             Some(key) => {
@@ -386,17 +337,10 @@ impl Ingest {
             None => Some(rejected_sums),
         };
         // Without a store, or behind a replay, nobody would come to it soon.
-        let is_fed = self.is_fed && !self.retries.is_replaying();
-        let asked = Asked {
-            signal: self.signal,
-            ledger: self.ledger.clone(),
-            retries: self.retries.clone(),
-            tenant,
-            bytes,
-            key,
-        };
+        let is_fed = self.is_fed && !self.log.retries.is_replaying();
+        let asked =
+            Asked { signal: self.signal, ledger: self.ledger.clone(), log: self.log.clone(), tenant, bytes, key };
         let quotas = self.quotas.clone();
-        let queue = self.queue.clone();
         // The answer is shared between the two ways it can be given: by the log later, or at once when the log
         // does not even take the entry (it then drops its callback uncalled).
         let answer = Arc::new(std::sync::Mutex::new(Some((asked, done))));
@@ -412,15 +356,16 @@ impl Ingest {
                     let received_at = pending.received_at;
                     // Known before it can be sealed: a seal writes down what is known.
                     let waiters = asked.end(position.0, received_at, &receipt);
+                    let log = asked.log.clone();
                     let answer = move || {
                         done(Ok(receipt.clone()));
                         asked.answer(waiters, &receipt);
                     };
                     let pending = Pending { position: position.0, ..pending };
-                    if is_fed && queue.unstored_bytes() + bytes <= SEARCHABLE_FIRST_BYTES {
-                        queue.push(Pending { answer: Some(Box::new(answer)), ..pending });
+                    if is_fed && log.queue.stores_at_once(&pending) {
+                        log.queue.push(Pending { answer: Some(Box::new(answer)), ..pending });
                     } else {
-                        queue.push(pending);
+                        log.queue.push(pending);
                         answer();
                     }
                 }
@@ -430,7 +375,7 @@ impl Ingest {
                 }
             }
         };
-        let taken = self.wal.append(NewEntry { kind: entry_kind(self.signal), slices }, Box::new(on_durable));
+        let taken = self.log.wal.append(NewEntry { kind: entry_kind(self.signal), slices }, Box::new(on_durable));
         if let Err(error) = taken
             && let Some((asked, done)) = take(&answer)
         {
@@ -477,7 +422,7 @@ struct Prepared {
 struct Asked {
     signal: Telemetry,
     ledger: Arc<Ledger>,
-    retries: Arc<Retries>,
+    log: Arc<TelemetryLog>,
     tenant: TenantId,
     bytes: u64,
     key: Option<RequestKey>,
@@ -487,7 +432,7 @@ impl Asked {
     /// Remembers the answer, and returns who else waits for it.
     fn end(&self, position: u64, received_at: Timestamp, receipt: &Receipt) -> Vec<Waiter> {
         let Some(key) = self.key else { return Vec::new() };
-        self.retries.end(key, Some(Known { position, received_at, receipt: receipt.clone() }))
+        self.log.retries.end(key, Some(Known { position, received_at, receipt: receipt.clone() }))
     }
 
     fn answer(&self, waiters: Vec<Waiter>, receipt: &Receipt) {
@@ -500,7 +445,7 @@ impl Asked {
     /// Refuses the request, and with it those that wait for its answer.
     fn refuse(&self, done: Done, error: IngestError) {
         let reason = error.refuse_reason();
-        let waiters = self.key.map_or_else(Vec::new, |key| self.retries.end(key, None));
+        let waiters = self.key.map_or_else(Vec::new, |key| self.log.retries.end(key, None));
         done(Err(refused(&self.ledger, (self.tenant, self.signal), self.bytes, error)));
         for Waiter { done, bytes } in waiters {
             done(Err(refused(&self.ledger, (self.tenant, self.signal), bytes, IngestError::FirstRefused(reason))));

@@ -1,8 +1,7 @@
 //! A copy of the data directory of a process that runs: all that was acknowledged before it began.
 //!
 //! Everything that was acknowledged is first moved into parts, whose files never change; so the copy needs second names
-//! for them, a manifest, the tenants, and a write-ahead log that holds nothing and begins where the parts end. Of metrics it
-//! has a snapshot instead of parts. No entry
+//! for them, a manifest, the tenants, and a write-ahead log that holds nothing and begins where the parts end. No entry
 //! is copied: the log holds requests as they came, with secrets that were to be taken out.
 //!
 //! Always true:
@@ -13,7 +12,8 @@
 //! Not done here: waiting, which needs a clock. Whoever calls asks [`DataBackup::target`] first, waits until
 //! [`DataBackup::has_stored`], then calls [`DataBackup::write`].
 
-use crate::admission::Ingest;
+use crate::collector_id::COLLECTOR_ID_FILE;
+use crate::telemetry_log::TelemetryLog;
 use basics::{Disk, ErrorClass, OpenMode, carry_on};
 use fleet_metrics::FleetMetrics;
 use metric_store::{MetricStore, MetricStoreError};
@@ -26,6 +26,8 @@ use wal::{Position, WalError};
 
 /// Where copies are made, in the data directory: second names need the same file system.
 pub const BACKUPS_DIR: &str = "backups";
+/// Where the write-ahead log lies in the data directory.
+pub const WAL_DIR: &str = "wal";
 const TENANTS_FILE: &str = "tenants";
 /// Saved views of the page; `api` owns the file.
 const VIEWS_FILE: &str = "views";
@@ -36,44 +38,33 @@ const UNFINISHED: &str = "unfinished";
 pub struct DataBackup {
     disk: Arc<dyn Disk>,
     data_dir: PathBuf,
+    log: Arc<TelemetryLog>,
     signals: Vec<DataPlaces>,
-    metrics: Option<MetricPlaces>,
+    metrics: MetricPlaces,
     turn: Mutex<()>,
 }
 
-/// One signal, and where it lies.
+/// The store of logs or spans, and where it lies.
 pub struct DataPlaces {
-    /// Its way in.
-    pub ingest: Arc<Ingest>,
-    /// Its store.
+    /// The store.
     pub store: Arc<RecordStore>,
-    /// The store's directory, from the data directory.
+    /// Its directory, from the data directory.
     pub store_dir: &'static str,
-    /// The write-ahead log's, from there.
-    pub wal_dir: &'static str,
 }
 
 /// Metrics, and where they lie.
 pub struct MetricPlaces {
-    /// Their way in.
-    pub ingest: Arc<Ingest>,
     /// The newest values.
     pub fleet: Arc<FleetMetrics>,
     /// The history, with a file of the newest values.
     pub history: Arc<MetricStore>,
     /// Its directory, from the data directory.
     pub store_dir: &'static str,
-    /// The write-ahead log's, from there.
-    pub wal_dir: &'static str,
 }
 
-/// The positions of the logs behind everything that was acknowledged at one moment.
+/// The position of the log behind everything that was acknowledged at one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BackupTarget {
-    /// In the order of the signals.
-    signals: Vec<u64>,
-    metrics: u64,
-}
+pub struct BackupTarget(u64);
 
 /// What a copy holds, over all signals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -143,27 +134,24 @@ impl BackupError {
 
 impl DataBackup {
     /// Of this directory.
-    pub fn new(disk: Arc<dyn Disk>, data_dir: PathBuf, signals: Vec<DataPlaces>) -> DataBackup {
-        DataBackup { disk, data_dir, signals, metrics: None, turn: Mutex::new(()) }
-    }
-
-    /// The same with metrics.
-    pub fn with_metrics(self, metrics: MetricPlaces) -> DataBackup {
-        DataBackup { metrics: Some(metrics), ..self }
+    pub fn new(
+        disk: Arc<dyn Disk>,
+        data_dir: PathBuf,
+        log: Arc<TelemetryLog>,
+        signals: Vec<DataPlaces>,
+        metrics: MetricPlaces,
+    ) -> DataBackup {
+        DataBackup { disk, data_dir, log, signals, metrics, turn: Mutex::new(()) }
     }
 
     /// Everything that was acknowledged so far.
     pub fn target(&self) -> BackupTarget {
-        let next = |ingest: &Ingest| ingest.wal.stats().next.0;
-        let signals = self.signals.iter().map(|signal| next(&signal.ingest)).collect();
-        BackupTarget { signals, metrics: self.metrics.as_ref().map_or(0, |metrics| next(&metrics.ingest)) }
+        BackupTarget(self.log.kept().end)
     }
 
     /// True when everything before a target is in the stores.
     pub fn has_stored(&self, target: &BackupTarget) -> bool {
-        let mut signals = self.signals.iter().zip(&target.signals);
-        signals.all(|(signal, target)| signal.has_stored(*target))
-            && self.metrics.as_ref().is_none_or(|metrics| metrics.has_stored(target.metrics))
+        !self.log.is_replaying() && self.log.stored() >= target.0
     }
 
     /// Writes the copy `backups/NAME` in the data directory, with everything before `target`, which is in the stores.
@@ -174,8 +162,7 @@ impl DataBackup {
             Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
             Err(TryLockError::WouldBlock) => return Err(BackupError::Busy),
         };
-        let is_replaying = self.metrics.as_ref().is_some_and(|metrics| metrics.ingest.is_replaying());
-        if is_replaying || self.signals.iter().any(|signal| signal.store.is_replaying()) {
+        if self.log.is_replaying() {
             return Err(BackupError::Replaying);
         }
         let DataBackup { disk, data_dir, .. } = self;
@@ -204,28 +191,27 @@ impl DataBackup {
     }
 
     fn write_into(&self, dir: &Path, target: &BackupTarget) -> Result<BackedUp, BackupError> {
-        let DataBackup { disk, data_dir, signals, .. } = self;
-        let mut all = BackedUp::default();
-        for (signal, target) in signals.iter().zip(&target.signals) {
-            signal.store.seal_all()?;
-            let made = signal.store.backup(&dir.join(signal.store_dir))?;
-            let wal_dir = dir.join(signal.wal_dir);
-            begin_log(disk, dir, &wal_dir, made.reached.max(*target))?;
-            all.parts += made.parts;
-            all.records += made.records;
-            all.file_bytes += made.file_bytes;
+        let DataBackup { disk, data_dir, signals, metrics, .. } = self;
+        let mut copies = Vec::new();
+        for DataPlaces { store, store_dir } in signals {
+            store.seal_all()?;
+            copies.push(store.backup(&dir.join(store_dir))?);
         }
-        if let Some(MetricPlaces { fleet, history, store_dir, wal_dir, .. }) = &self.metrics {
-            seal_metrics(fleet, history)?;
-            let made = history.backup(&dir.join(store_dir))?;
-            begin_log(disk, dir, &dir.join(wal_dir), made.reached.max(target.metrics))?;
-            all.parts += made.parts;
-            all.records += made.records;
-            all.file_bytes += made.file_bytes;
-        }
+        seal_metrics(&metrics.fleet, &metrics.history)?;
+        copies.push(metrics.history.backup(&dir.join(metrics.store_dir))?);
+        let reached = copies.iter().map(|copy| copy.reached).fold(target.0, u64::max);
+        let wal_dir = dir.join(WAL_DIR);
+        wal::begin_at(disk, &wal_dir, Position(reached))?;
+        disk.sync_dir(&wal_dir).map_err(BackupError::disk("sync", &wal_dir))?;
+        let all = BackedUp {
+            parts: copies.iter().map(|copy| copy.parts).sum(),
+            records: copies.iter().map(|copy| copy.records).sum(),
+            file_bytes: copies.iter().map(|copy| copy.file_bytes).sum(),
+        };
         // Behind the parts, so that the tenants of all of them are known.
-        copy_when_there(&**disk, &data_dir.join(TENANTS_FILE), &dir.join(TENANTS_FILE))?;
-        copy_when_there(&**disk, &data_dir.join(VIEWS_FILE), &dir.join(VIEWS_FILE))?;
+        for name in [TENANTS_FILE, VIEWS_FILE, COLLECTOR_ID_FILE] {
+            copy_when_there(&**disk, &data_dir.join(name), &dir.join(name))?;
+        }
         disk.sync_dir(dir).map_err(BackupError::disk("sync", dir))?;
         Ok(all)
     }
@@ -240,36 +226,6 @@ pub fn seal_metrics(fleet: &FleetMetrics, history: &MetricStore) -> Result<Optio
     let before = history.seal()?;
     fleet.freeze(|next, newest| history.freeze(next, newest));
     Ok(history.seal()?.or(before))
-}
-
-/// Begins a log of the copy in `dir` that holds nothing before `position`.
-fn begin_log(disk: &Arc<dyn Disk>, dir: &Path, wal_dir: &Path, position: u64) -> Result<(), BackupError> {
-    wal::begin_at(disk, wal_dir, Position(position))?;
-    for inner in wal_dir.ancestors().take_while(|inner| inner.starts_with(dir)) {
-        disk.sync_dir(inner).map_err(BackupError::disk("sync", inner))?;
-    }
-    Ok(())
-}
-
-impl DataPlaces {
-    fn has_stored(&self, target: u64) -> bool {
-        !self.store.is_replaying() && (self.store.appended() >= target || self.ingest.is_nothing_under_way())
-    }
-}
-
-impl MetricPlaces {
-    fn has_stored(&self, target: u64) -> bool {
-        !self.ingest.is_replaying() && (self.fleet.next() >= target || self.ingest.is_nothing_under_way())
-    }
-}
-
-impl Ingest {
-    /// A request whose records were all rejected brings nothing to the store; then nothing is on its way.
-    fn is_nothing_under_way(&self) -> bool {
-        let accounts = self.ledger.view();
-        let mut own = accounts.iter().filter(|((_, signal), _)| *signal == self.signal());
-        self.queue.len() == 0 && own.all(|(_, account)| account.in_flight + account.doubtful == 0)
-    }
 }
 
 /// Copies a small file that is only ever replaced whole.

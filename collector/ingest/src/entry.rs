@@ -1,4 +1,4 @@
-//! What one entry of a signal's write-ahead log holds: the verdict and the request as it came.
+//! What one entry of the write-ahead log holds: the verdict and the request as it came.
 //!
 //! The format is drawn in docs/formats/ingest-entry.md. The log's own checksum covers all of it; what is checked
 //! here is that the parts fit each other.
@@ -16,6 +16,11 @@ pub fn entry_kind(signal: Telemetry) -> u8 {
         Telemetry::Spans => 2,
         Telemetry::Metrics => 3,
     }
+}
+
+/// The signal of an entry of this kind.
+pub(crate) fn signal_of(kind: u8) -> Option<Telemetry> {
+    Telemetry::ALL.into_iter().find(|signal| entry_kind(*signal) == kind)
 }
 
 const VERSION: u8 = 2;

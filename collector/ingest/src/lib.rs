@@ -7,46 +7,54 @@
 //! - records reach the store in the order of their entries, after a restart as before it;
 //! - the memory of a request is reserved before it is admitted, so nothing is refused for memory after the yes;
 //! - a request that is sent again within ten minutes is answered as the first time and stored once;
-//! - a tenant's quota is asked once, at the door; a replay never asks it, since its requests were acknowledged;
+//! - a tenant's quota is asked once, at admission; a replay never asks it, since its requests were acknowledged;
 //! - [`Ledger`]: received = stored + rejected + dropped + in_flight, at every moment.
 //!
-//! Each signal has a way in of its own, with its own log, store and memory of retries; ledger, tenants and quotas are shared.
+//! Logs, spans and metrics share one [`TelemetryLog`], one queue and one [`StoreWriter`]. Each signal has an [`Ingest`], which
+//! validates its requests and paces its senders, and a store with a position in the log ([`LogConsumer`]).
 //!
-//! Nothing here waits for a network: faces hand in a request and a callback. The two threads (the log's writer and
-//! [`StoreWriter::run`]) are started by the front door.
+//! Nothing here waits for a network: receivers hand in a request and a callback. The threads (the log's writer and
+//! [`StoreWriter::run`]) are started by `collector`.
 //!
 //! Start at [`Ingest::admit`], then [`StoreWriter::run`].
 
 mod admission;
 mod backup;
+mod collector_id;
 mod entry;
+mod entry_map;
 mod error;
-mod forward;
 mod ledger;
 pub mod limits;
+mod log_consumer;
+mod log_reader;
 mod log_view;
 mod pace;
 mod quota;
 mod refused_requests;
 mod retries;
 mod store_queue;
+mod telemetry_log;
 mod tenant_directory;
 mod writer;
 mod written_series;
 
 pub use admission::{Format, Ingest, IngestRequest, Receipt};
 pub use backup::{
-    BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, DataPlaces, MetricPlaces, seal_metrics,
+    BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, DataPlaces, MetricPlaces, WAL_DIR, seal_metrics,
 };
+pub use collector_id::open_collector_id;
 pub use entry::{EntryError, IngestEntry, entry_kind};
 pub use error::IngestError;
-pub use forward::SentRequest;
 pub use ledger::{AccountView, DropReason, Ledger, RefuseReason, Refused};
 pub use limits::IngestSettings;
+pub use log_consumer::LogConsumer;
+pub use log_reader::{LogReader, ReadRequests, SentRequest};
 pub use log_view::LogView;
 pub use model::{Signal, Telemetry};
 pub use quota::{Allowance, OverQuota, Quota, QuotaSettings};
 pub use refused_requests::{RefusedLine, RefusedRequest, RefusedRequests};
+pub use telemetry_log::{ReplayProgress, TelemetryLog};
 pub use tenant_directory::{TenantDirectory, TenantDirectoryError};
 pub use writer::{ReplayReport, StoreWriter};
 

@@ -33,22 +33,39 @@ pub const OVERDRAFT_SHARE_OF_BUDGET: u64 = 4;
 pub const MESSAGE_BYTES_MAX: usize = 4 * 1024;
 /// The writer takes requests of at most this many bytes in one go, so that a burst becomes searchable in steps.
 pub const WRITER_STEP_BYTES: u64 = 16 * MIB;
-/// Requests are held back at the door while bodies of more than this wait for the writer of the store. Two of its steps,
+/// Requests of a signal are held back while more than this of its bodies waits for the store writer. Two of its steps,
 /// so that it never runs out of work.
 pub const QUEUE_BYTES: u64 = 2 * WRITER_STEP_BYTES;
 /// A sender hears yes when its records can be searched, as long as no more than this is on its way to the store: what a
 /// person or a script sends by hand. Batches are answered as soon as they are durable; if they waited too, a sender on one
 /// connection would deliver a third less with 50 records a request, and half with 500.
 pub const SEARCHABLE_FIRST_BYTES: u64 = 4 * KIB;
+/// The same applies only while all signals together have at most this much waiting, a few milliseconds of work.
+pub const SEARCHABLE_FIRST_QUEUE_BYTES: u64 = MIB;
 /// A quota whose burst is not set lets a tenant save up what it earns in this time: senders deliver in batches, some of
 /// them seconds apart.
 pub const QUOTA_BURST_SECONDS: u64 = 10;
 /// Most tenants a data directory knows. Each costs a line in memory; numbers are never reused.
 pub const TENANTS_MAX: usize = 65_536;
 
+/// A store seals when its unsealed entries keep this part of the log's budget in use.
+pub const SEAL_SHARE_OF_LOG: u64 = 4;
+/// It also seals when they keep this many times their own size of sealed entries on disk, for [`PINNED_FOR`]. Stores with
+/// similar loads thus never make each other seal early.
+pub const PINNED_OVER_UNSEALED: u64 = 4;
+/// Beside a flood of another signal, a quiet store seals about this often.
+pub const PINNED_FOR: Duration = Duration::from_secs(15);
+/// Metrics are sealed when this much of them is in the log, which a start replays within a second or two. Their samples
+/// take too little memory to bound it, as the size of the head does for records.
+pub const UNSEALED_METRICS_BYTES_MAX: u64 = 256 * MIB;
+/// The log is kept for forwarding destinations up to this many eighths of its budget; beyond that they skip the oldest requests.
+pub const READERS_EIGHTHS_OF_LOG: u64 = 3;
+/// This last part of the log's budget is refused to the signal that has filled it, so that the others still get in.
+pub const LAST_SHARE_OF_LOG: u64 = 8;
+
 /// A request with the bytes of one that came so short a time before is a retry of it. Senders give up well before that.
 pub const RETRY_WINDOW: Duration = Duration::from_secs(600);
-/// Most requests that retries are known by, over all tenants: some 200 a second for the whole window. At more the oldest
+/// Most requests that retries are known by, over all tenants and signals: some 200 a second for the whole window. At more the oldest
 /// is forgotten, and a retry of it is stored a second time.
 pub const RETRIES_MAX: usize = 131_072;
 /// Most bytes of messages that are kept for retries; at more, requests whose answer had a message are not remembered, and a
@@ -58,6 +75,7 @@ pub const RETRY_MESSAGE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// refused with a hint.
 pub const RETRY_WAITERS_MAX: usize = 64;
 
+const _: () = assert!(READERS_EIGHTHS_OF_LOG + 8 / SEAL_SHARE_OF_LOG < 8 - 8 / LAST_SHARE_OF_LOG);
 const _: () = assert!(RECORDS_MAX <= 1 << 20);
 const _: () = assert!(RECORD_BYTES_MAX <= REQUEST_BYTES_MAX);
 const _: () = assert!(REQUEST_BYTES_MAX < GIB);

@@ -95,7 +95,7 @@ impl RefusedRequests {
 impl Ingest {
     /// Notes a request that was refused at this door.
     pub fn note_refused(&self, tenant: &TenantName, request: RefusedRequest) {
-        self.ledger().refused_requests().note(tenant, request, self.clock.now());
+        self.ledger().refused_requests().note(tenant, request, self.log().clock.now());
     }
 }
 

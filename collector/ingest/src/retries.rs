@@ -19,14 +19,16 @@ pub(crate) use file::RetriesFile;
 pub use file::fuzz_retries;
 
 use crate::admission::Receipt;
+use crate::entry::entry_kind;
 use crate::error::IngestError;
 use crate::limits::{RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX, RETRY_WAITERS_MAX, RETRY_WINDOW};
 use basics::{TenantId, Timestamp};
+use model::Telemetry;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use xxhash_rust::xxh3::xxh3_128;
+use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 /// Requests that are forgotten at once, so that nobody waits for many: more than come in between.
 const FORGOTTEN_AT_ONCE: usize = 8;
@@ -34,7 +36,7 @@ const FORGOTTEN_AT_ONCE: usize = 8;
 /// What is called with the answer to a request.
 pub(crate) type Done = Box<dyn FnOnce(Result<Receipt, IngestError>) + Send>;
 
-/// A request by its tenant and its bytes.
+/// A request by its tenant, its signal and its bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RequestKey {
     hash: u128,
@@ -43,8 +45,8 @@ pub(crate) struct RequestKey {
 
 impl RequestKey {
     /// Of the decompressed body: compressed again, the same body may have other bytes, as gzip writes the time.
-    pub(crate) fn of(tenant: TenantId, plain: &[u8]) -> RequestKey {
-        RequestKey { hash: xxh3_128(plain), tenant }
+    pub(crate) fn of(tenant: TenantId, signal: Telemetry, plain: &[u8]) -> RequestKey {
+        RequestKey { hash: xxh3_128_with_seed(plain, entry_kind(signal).into()), tenant }
     }
 }
 

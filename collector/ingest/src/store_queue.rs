@@ -1,14 +1,16 @@
 //! Acknowledged requests on their way to the store, in the order of the log.
 //!
 //! The queue refuses nothing: each request in it holds a memory reservation taken before it was admitted, so the memory
-//! budget bounds it; and requests are held back at the door while it is long. What a replay reads back does not pass
+//! budget bounds it; and senders of a signal are held back while much of it waits. What a replay reads back does not pass
 //! through here.
 
+use crate::entry_map::index_of;
 use crate::ledger::RejectedSums;
-use crate::limits::WRITER_STEP_BYTES;
+use crate::limits::{SEARCHABLE_FIRST_BYTES, SEARCHABLE_FIRST_QUEUE_BYTES, WRITER_STEP_BYTES};
 use crate::retries::RequestKey;
 use basics::{Reservation, TenantId, Timestamp};
 use bytes::Bytes;
+use model::Telemetry;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
@@ -16,7 +18,10 @@ use std::time::Duration;
 
 /// One acknowledged request.
 pub(crate) struct Pending {
+    pub(crate) signal: Telemetry,
     pub(crate) position: u64,
+    /// The length of its entry in the log.
+    pub(crate) entry_bytes: u64,
     pub(crate) tenant: TenantId,
     pub(crate) received_at: Timestamp,
     /// The message is one of remote write, and not one of OTLP.
@@ -48,10 +53,10 @@ pub(crate) struct Doubt {
 pub(crate) struct StoreQueue {
     state: Mutex<State>,
     changed: Condvar,
-    /// Bytes of the bodies in it. Read without the lock.
-    bytes: AtomicU64,
-    /// The same with those that the writer is at.
-    unstored_bytes: AtomicU64,
+    /// Bytes of the bodies in it, for each signal. Read without the lock.
+    bytes: [AtomicU64; Telemetry::ALL.len()],
+    /// Like `bytes`, including the step that the writer works on.
+    unstored_bytes: [AtomicU64; Telemetry::ALL.len()],
 }
 
 #[derive(Default)]
@@ -64,8 +69,8 @@ impl StoreQueue {
     pub(crate) fn push(&self, pending: Pending) {
         let mut state = self.lock();
         let bytes = pending.message.len() as u64;
-        self.bytes.fetch_add(bytes, Ordering::Relaxed);
-        self.unstored_bytes.fetch_add(bytes, Ordering::Relaxed);
+        self.bytes[index_of(pending.signal)].fetch_add(bytes, Ordering::Relaxed);
+        self.unstored_bytes[index_of(pending.signal)].fetch_add(bytes, Ordering::Relaxed);
         state.pending.push_back(pending);
         // One reader sleeps at most, and only when the queue was empty.
         if state.pending.len() == 1 {
@@ -79,8 +84,9 @@ impl StoreQueue {
         loop {
             if !state.pending.is_empty() {
                 let step = take_step(&mut state.pending);
-                let bytes = step.iter().map(|pending| pending.message.len() as u64).sum();
-                self.bytes.fetch_sub(bytes, Ordering::Relaxed);
+                for pending in &step {
+                    self.bytes[index_of(pending.signal)].fetch_sub(pending.message.len() as u64, Ordering::Relaxed);
+                }
                 return Some(step);
             }
             if state.is_closed {
@@ -90,14 +96,19 @@ impl StoreQueue {
         }
     }
 
-    /// Says that bodies of so many bytes, which were taken, can be searched.
-    pub(crate) fn note_stored(&self, bytes: u64) {
-        self.unstored_bytes.fetch_sub(bytes, Ordering::Relaxed);
+    /// Says that the step which was taken last is stored. Only the writer calls this and [`StoreQueue::take`].
+    pub(crate) fn note_stored(&self) {
+        let _state = self.lock();
+        for (unstored, waiting) in self.unstored_bytes.iter().zip(&self.bytes) {
+            unstored.store(waiting.load(Ordering::Relaxed), Ordering::Relaxed);
+        }
     }
 
-    /// Bytes of acknowledged bodies that cannot be searched yet.
-    pub(crate) fn unstored_bytes(&self) -> u64 {
-        self.unstored_bytes.load(Ordering::Relaxed)
+    /// True when a request is small and would be stored at once, so that its sender can wait until it is searchable.
+    pub(crate) fn stores_at_once(&self, pending: &Pending) -> bool {
+        let unstored = self.unstored_bytes.each_ref().map(|bytes| bytes.load(Ordering::Relaxed));
+        unstored[index_of(pending.signal)] + pending.message.len() as u64 <= SEARCHABLE_FIRST_BYTES
+            && unstored.iter().sum::<u64>() <= SEARCHABLE_FIRST_QUEUE_BYTES
     }
 
     /// Sleeps until something changes or `at_most` has passed. True when the queue is closed.
@@ -119,9 +130,9 @@ impl StoreQueue {
         self.lock().pending.len()
     }
 
-    /// Bytes of the bodies that wait.
-    pub(crate) fn bytes(&self) -> u64 {
-        self.bytes.load(Ordering::Relaxed)
+    /// Bytes of the bodies of a signal that wait.
+    pub(crate) fn bytes(&self, signal: Telemetry) -> u64 {
+        self.bytes[index_of(signal)].load(Ordering::Relaxed)
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {

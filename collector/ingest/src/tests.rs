@@ -7,7 +7,8 @@ mod retries;
 use crate::entry::IngestEntry;
 use crate::{AccountView, Telemetry};
 use crate::{
-    Format, Ingest, IngestError, IngestRequest, IngestSettings, Ledger, Receipt, StoreWriter, TenantDirectory,
+    Format, Ingest, IngestError, IngestRequest, IngestSettings, Ledger, Receipt, StoreWriter, TelemetryLog,
+    TenantDirectory,
 };
 use basics::{Clock, GIB, KIB, MIB, MemoryBudget, TenantId, Timestamp};
 use bytes::Bytes;
@@ -22,7 +23,7 @@ use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use testkit::faulty_disk::FaultyDisk;
-use wal::{Position, SegmentPreparer, Step, Wal, WalSettings, WalWriter};
+use wal::{SegmentPreparer, Step, Wal, WalSettings, WalWriter};
 use wire::inflate::Coding;
 
 pub(crate) const TENANT: TenantId = TenantId(16);
@@ -36,6 +37,10 @@ pub(crate) struct HandClock {
 }
 
 impl HandClock {
+    pub(crate) fn new() -> HandClock {
+        HandClock { now: AtomicI64::new(NOW.0), passed_ns: AtomicU64::new(0) }
+    }
+
     /// Lets time pass, which is another thing than what the wall shows.
     pub(crate) fn pass(&self, time: Duration) {
         self.passed_ns.fetch_add(u64::try_from(time.as_nanos()).unwrap(), Ordering::AcqRel);
@@ -78,6 +83,7 @@ impl Default for Setup {
 
 /// The logs' way in with everything behind it.
 pub(crate) struct Shop {
+    pub(crate) log: Arc<TelemetryLog>,
     pub(crate) ingest: Arc<Ingest>,
     pub(crate) store: Arc<RecordStore>,
     pub(crate) log_writer: StoreWriter,
@@ -87,41 +93,30 @@ pub(crate) struct Shop {
     pub(crate) clock: Arc<HandClock>,
     pub(crate) budget: MemoryBudget,
     pub(crate) setup: Setup,
-    /// What the log found when it was opened: its first entry, and the first one behind the last.
-    pub(crate) found: (Position, Position),
 }
 
 impl Shop {
     pub(crate) fn open(setup: Setup) -> Shop {
         let disk = Arc::new(setup.disk.clone());
-        let clock = Arc::new(HandClock { now: AtomicI64::new(NOW.0), passed_ns: AtomicU64::new(0) });
+        let clock = Arc::new(HandClock::new());
         let budget = MemoryBudget::new(setup.memory_bytes);
         let wal_settings = WalSettings {
             segment_bytes: 256 * KIB,
             budget_bytes: setup.wal_bytes,
             reserve_bytes: 0,
-            ..WalSettings::new("/data/wal/logs")
+            ..WalSettings::new("/data/wal")
         };
         let opened = wal::open(disk.clone(), wal_settings, 7).unwrap();
         let tenants = Arc::new(TenantDirectory::open(disk, Path::new("/data")).unwrap());
         let ledger = Arc::new(Ledger::new());
         let settings = setup.settings.clone();
-        let ingest = Ingest::new(
-            model::Telemetry::Logs,
-            opened.wal.clone(),
-            ledger,
-            tenants,
-            clock.clone(),
-            budget.clone(),
-            settings,
-        );
-        let ingest = Arc::new(ingest.remembering_retries(Arc::new(setup.disk.clone()), Path::new("/data")));
-        if opened.recovery.first < opened.recovery.next {
-            ingest.expect_replay();
-        }
+        let log = TelemetryLog::new(opened.wal.clone(), clock.clone());
+        let log = Arc::new(log.remembering_retries(Arc::new(setup.disk.clone()), Path::new("/data")));
+        let ingest = Arc::new(Ingest::new(Telemetry::Logs, log.clone(), ledger, tenants, budget.clone(), settings));
         let store = Arc::new(RecordStore::new(model::Signal::Logs));
         Shop {
-            log_writer: StoreWriter::new(ingest.clone(), store.clone()),
+            log_writer: StoreWriter::new(log.clone()).with_records(ingest.clone(), store.clone()),
+            log,
             ingest,
             store,
             wal: opened.wal,
@@ -130,7 +125,6 @@ impl Shop {
             clock,
             budget,
             setup,
-            found: (opened.recovery.first, opened.recovery.next),
         }
     }
 
@@ -183,8 +177,8 @@ impl Shop {
 
     /// Lets the store's writer work until it has nothing to do.
     pub(crate) fn feed(&self) {
-        while self.ingest.queued_requests() > 0 {
-            self.log_writer.store_step(self.ingest.queue.take().unwrap(), crate::writer::Origin::Sender);
+        while self.log.queued_requests() > 0 {
+            self.log_writer.store_queued(self.log.queue.take().unwrap());
         }
     }
 
@@ -197,7 +191,7 @@ impl Shop {
     }
 
     pub(crate) fn replay(&self) -> crate::ReplayReport {
-        let report = self.log_writer.replay(self.found.0, self.found.1).unwrap();
+        let report = self.log_writer.replay().unwrap();
         self.check_ledger();
         report
     }

@@ -2,14 +2,15 @@
 //! what comes in.
 
 use crate::admission::{Format, Ingest, Receipt, json_growth_bytes};
-use crate::entry::{IngestEntry, entry_kind};
+use crate::entry::{IngestEntry, signal_of};
 use crate::ledger::{DropReason, Ledger};
 use crate::limits::{
     ATTRIBUTES_MAX, DEPTH_MAX, OVERDRAFT_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, REPLAY_READ_PATIENCE,
     REQUEST_BYTES_MAX, WRITER_STEP_BYTES,
 };
 use crate::retries::{Known, RequestKey};
-use crate::store_queue::{Pending, StoreQueue};
+use crate::store_queue::Pending;
+use crate::telemetry_log::{HandledEntry, TelemetryLog};
 use crate::written_series::WrittenSeriesPlaces;
 use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, error_chain};
 use fleet_metrics::FleetMetrics;
@@ -17,7 +18,6 @@ use metric_store::MetricStore;
 use model::Telemetry;
 use signals::{NewRecords, RecordStore};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use wal::{Position, ReadEntry, WalError};
 use wire::inflate::{Coding, Inflater, snappy_bytes, unsnap};
@@ -32,23 +32,31 @@ const SEAL_PAUSE: Duration = Duration::from_millis(5);
 /// Bodies are inflated in steps of this size.
 const INFLATE_STEP_BYTES: usize = 64 * 1024;
 
-/// The thread that feeds a store. One per store.
+/// The thread that feeds all stores.
 pub struct StoreWriter {
+    log: Arc<TelemetryLog>,
+    routes: Vec<Route>,
+    /// Counts spans for the metrics of their services.
+    span_counter: Option<Arc<FleetMetrics>>,
+}
+
+/// The way of one signal, from its admission to its store.
+struct Route {
     ingest: Arc<Ingest>,
     destination: Destination,
 }
 
 /// Where requests become readable.
 enum Destination {
-    /// Spans are counted for the metrics of their services too, when somebody does.
-    Records { store: Arc<RecordStore>, counter: Option<Arc<FleetMetrics>> },
+    /// Log records or spans.
+    Records(Arc<RecordStore>),
     /// The newest values, and the history of all that were sent.
     Metrics { fleet: Arc<FleetMetrics>, history: Arc<MetricStore>, written: WrittenSeriesPlaces },
 }
 
 /// Whether a request comes in now or is read back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Origin {
+enum Origin {
     Sender,
     Replay,
 }
@@ -67,40 +75,46 @@ pub struct ReplayReport {
 }
 
 impl StoreWriter {
-    /// A writer between an ingest and its store.
-    pub fn new(ingest: Arc<Ingest>, store: Arc<RecordStore>) -> StoreWriter {
-        StoreWriter { ingest, destination: Destination::Records { store, counter: None } }
+    /// A writer without stores. Entries of a signal that gets none are left alone.
+    pub fn new(log: Arc<TelemetryLog>) -> StoreWriter {
+        StoreWriter { log, routes: Vec::new(), span_counter: None }
     }
 
-    /// The same, whose spans are counted for the metrics of their services as they come in.
-    pub fn counting_spans(ingest: Arc<Ingest>, store: Arc<RecordStore>, counter: Arc<FleetMetrics>) -> StoreWriter {
-        StoreWriter { ingest, destination: Destination::Records { store, counter: Some(counter) } }
+    /// Adds the store of logs or spans. It reports that records are missing until [`StoreWriter::replay`] is done.
+    pub fn with_records(mut self, ingest: Arc<Ingest>, store: Arc<RecordStore>) -> StoreWriter {
+        store.set_replaying(self.log.is_replaying());
+        self.routes.push(Route { ingest, destination: Destination::Records(store) });
+        self
     }
 
-    /// A writer between the way in of metrics, their newest values and their history.
-    pub fn of_metrics(ingest: Arc<Ingest>, fleet: Arc<FleetMetrics>, history: Arc<MetricStore>) -> StoreWriter {
-        StoreWriter {
-            ingest,
-            destination: Destination::Metrics { fleet, history, written: WrittenSeriesPlaces::default() },
-        }
+    /// Adds the newest values and the history of metrics. Spans are counted there for the metrics of their services.
+    pub fn with_metrics(
+        mut self,
+        ingest: Arc<Ingest>,
+        fleet: Arc<FleetMetrics>,
+        history: Arc<MetricStore>,
+    ) -> StoreWriter {
+        self.span_counter = Some(fleet.clone());
+        let destination = Destination::Metrics { fleet, history, written: WrittenSeriesPlaces::default() };
+        self.routes.push(Route { ingest, destination });
+        self
     }
 
-    /// Reads the log from `first` up to (not including) `next` into the store, counting into the ledger.
+    /// Reads the entries that the log held at the start into the stores, counting into the ledger.
     ///
     /// Records acknowledged meanwhile wait in the queue behind it, so the order of the log is the order of the
-    /// store. Entries that are in parts already are only remembered, so that their retries are recognised. Returns early when
-    /// the ingest is closed. The error is one of the log's disk that did not go away.
-    pub fn replay(&self, first: Position, next: Position) -> Result<ReplayReport, WalError> {
-        self.ingest.replay_end.store(next.0.saturating_sub(1), Ordering::Release);
+    /// stores. Entries that are in parts already are only remembered, so that their retries are recognised. Returns early when
+    /// the queue is closed. The error is one of the log's disk that did not go away.
+    pub fn replay(&self) -> Result<ReplayReport, WalError> {
+        let (first, next) = (Position(self.log.replay.start), Position(self.log.replay.end));
         let mut replay = Replay {
             writer: self,
             report: ReplayReport::default(),
-            step: Vec::new(),
+            step: Step::default(),
             step_bytes: 0,
             is_patient: true,
-            sealed: self.destination.sealed(),
         };
-        let mut reader = self.ingest.wal.replay(first);
+        let mut reader = self.log.wal.replay(first);
         let mut failing_since = None;
         loop {
             let entry = match reader.next() {
@@ -114,7 +128,7 @@ impl StoreWriter {
                     continue;
                 }
                 Err(error) => {
-                    let now = self.ingest.clock.monotonic();
+                    let now = self.log.clock.monotonic();
                     match failing_since {
                         None => {
                             failing_since = Some(now);
@@ -123,86 +137,116 @@ impl StoreWriter {
                         Some(since) if now - since >= REPLAY_READ_PATIENCE => return Err(error),
                         Some(_) => {}
                     }
-                    if self.ingest.queue.pause(READ_PAUSE) {
+                    if self.log.queue.pause(READ_PAUSE) {
                         return Ok(replay.report);
                     }
                     continue;
                 }
             };
-            let position = entry.position;
             failing_since = None;
             if replay.take(entry).is_err() {
                 return Ok(replay.report);
             }
-            self.ingest.replayed_to.store(position.0, Ordering::Release);
         }
         replay.store();
-        self.ingest.retries.set_replaying(false);
-        if let Err(error) = self.ingest.wal.end_replay() {
+        self.log.note_stored(&[], next.0);
+        for route in &self.routes {
+            if let Destination::Records(store) = &route.destination {
+                store.set_replaying(false);
+            }
+        }
+        self.log.retries.set_replaying(false);
+        if let Err(error) = self.log.wal.end_replay().and_then(|()| self.log.trim()) {
             // All of it is stored. At worst the next start counts this replay as one that failed.
             tracing::warn!(error = %error, "the end of the replay could not be noted");
         }
-        self.ingest.replayed_to.store(next.0.saturating_sub(1), Ordering::Release);
         Ok(replay.report)
     }
 
-    /// Feeds the store until the ingest is closed and the queue empty.
+    /// Feeds the stores until the queue is closed and empty.
     pub fn run(&self) {
-        while let Some(step) = self.ingest.queue.take() {
-            let bytes = step.iter().map(|pending| pending.message.len() as u64).sum();
-            self.store_step(step, Origin::Sender);
-            self.ingest.queue.note_stored(bytes);
+        while let Some(requests) = self.log.queue.take() {
+            self.store_queued(requests);
         }
+    }
+
+    /// Stores requests that were taken from the queue, and answers the senders that wait for that.
+    pub(crate) fn store_queued(&self, mut requests: Vec<Pending>) {
+        let answers: Vec<_> = requests.iter_mut().filter_map(|pending| pending.answer.take()).collect();
+        self.store_step(Step { requests, handled: Vec::new() }, Origin::Sender);
+        self.log.queue.note_stored();
+        answers.into_iter().for_each(|answer| answer());
     }
 
     /// Decodes requests, makes their records readable, and books them. Returns how many records.
-    pub(crate) fn store_step(&self, step: Vec<Pending>, origin: Origin) -> u64 {
-        let (ledger, signal) = (&self.ingest.ledger, self.ingest.signal());
-        let mut booked: Vec<(TenantId, u64)> = Vec::with_capacity(step.len());
-        let mut new = Vec::with_capacity(step.len());
-        let mut answers = Vec::new();
-        for mut pending in step {
-            answers.extend(pending.answer.take());
-            if self.is_repeat(&mut pending) {
-                self.destination.pass_over(&pending, &mut new);
-                continue;
-            }
+    fn store_step(&self, step: Step, origin: Origin) -> u64 {
+        let Step { mut requests, mut handled } = step;
+        let mut stored = 0;
+        for route in &self.routes {
+            let own = requests.extract_if(.., |pending| pending.signal == route.ingest.signal());
+            stored += self.store_signal(route, own, origin, &mut handled);
+        }
+        assert!(requests.is_empty(), "every signal that is admitted has a store");
+        handled.sort_unstable_by_key(|entry| entry.position);
+        self.log.note_stored(&handled, handled.last().map_or(0, |last| last.position + 1));
+        stored
+    }
+
+    fn store_signal(
+        &self,
+        route: &Route,
+        requests: impl Iterator<Item = Pending>,
+        origin: Origin,
+        handled: &mut Vec<HandledEntry>,
+    ) -> u64 {
+        let (ledger, signal) = (route.ingest.ledger(), route.ingest.signal());
+        // The counts are in no file, so a replay would add to counts that begin at 0.
+        let counter = self.span_counter.as_deref().filter(|_| signal == Telemetry::Spans && origin == Origin::Sender);
+        let mut booked: Vec<(TenantId, u64)> = Vec::new();
+        let mut new = Vec::new();
+        for mut pending in requests {
             let (tenant, position, records) = (pending.tenant, pending.position, u64::from(pending.records));
-            match self.destination.take(pending, origin, &mut new) {
-                Ok(()) => booked.push((tenant, records)),
-                Err(error) => drop_undecodable(ledger, position, (tenant, signal), records, &error),
+            let mut entry = HandledEntry { signal, position, bytes: pending.entry_bytes, is_appended: false };
+            if self.is_repeat(ledger, &mut pending) {
+                route.destination.pass_over(&pending, &mut new);
+            } else if let Err(error) = route.destination.take(pending, origin, counter, &mut new) {
+                drop_undecodable(ledger, position, (tenant, signal), records, &error);
+            } else {
+                booked.push((tenant, records));
+                entry.is_appended = true;
             }
+            handled.push(entry);
         }
         // Redaction belongs here: behind the decoder, before anything is searchable.
-        if let Destination::Records { store, .. } = &self.destination {
+        if let Destination::Records(store) = &route.destination {
             store.append(new);
         }
-        let mut stored = 0;
-        for (tenant, records) in booked {
-            ledger.store(tenant, signal, records);
-            stored += records;
-        }
-        answers.into_iter().for_each(|answer| answer());
-        stored
+        booked.iter().for_each(|(tenant, records)| ledger.store(*tenant, signal, *records));
+        booked.iter().map(|(_, records)| records).sum()
+    }
+
+    /// Decides on a request that was admitted during the replay, which is over by now.
+    fn is_repeat(&self, ledger: &Ledger, pending: &mut Pending) -> bool {
+        let Some(doubt) = pending.doubt.take() else { return false };
+        let is_repeat = self.log.retries.is_repeat(doubt.key, pending.position, pending.received_at);
+        ledger.decide(pending.tenant, pending.signal, doubt.received, &doubt.rejected_sums, is_repeat);
+        is_repeat
     }
 }
 
-impl StoreWriter {
-    /// Decides on a request that was taken while the log of an earlier life was read back, now that it is.
-    fn is_repeat(&self, pending: &mut Pending) -> bool {
-        let Some(doubt) = pending.doubt.take() else { return false };
-        let is_repeat = self.ingest.retries.is_repeat(doubt.key, pending.position, pending.received_at);
-        let (ledger, signal) = (&self.ingest.ledger, self.ingest.signal());
-        ledger.decide(pending.tenant, signal, doubt.received, &doubt.rejected_sums, is_repeat);
-        is_repeat
-    }
+/// Consecutive entries of the log that are stored together.
+#[derive(Default)]
+struct Step {
+    requests: Vec<Pending>,
+    /// The entries among them that add nothing to a store.
+    handled: Vec<HandledEntry>,
 }
 
 impl Destination {
     /// Entries before this position are kept elsewhere than in the log.
     fn sealed(&self) -> u64 {
         match self {
-            Destination::Records { store, .. } => store.sealed(),
+            Destination::Records(store) => store.sealed(),
             Destination::Metrics { history, .. } => history.sealed(),
         }
     }
@@ -210,7 +254,7 @@ impl Destination {
     /// Memory in use that the budget had no room for.
     fn uncharged_bytes(&self) -> u64 {
         match self {
-            Destination::Records { store, .. } => store.stats().uncharged_bytes,
+            Destination::Records(store) => store.stats().uncharged_bytes,
             Destination::Metrics { history, .. } => history.head_stats().uncharged_bytes,
         }
     }
@@ -219,7 +263,7 @@ impl Destination {
     fn pass_over(&self, pending: &Pending, new: &mut Vec<NewRecords>) {
         let (tenant, position, received) = (pending.tenant, pending.position, pending.received_at);
         match self {
-            Destination::Records { .. } => {
+            Destination::Records(_) => {
                 let batch = model::DecodedRecords::default();
                 new.push(NewRecords { tenant, position, received, batch, ordinals: None, reservation: None });
             }
@@ -228,14 +272,18 @@ impl Destination {
     }
 
     /// Decodes a request. Points of metrics can be read at once; records go to `new`.
-    fn take(&self, pending: Pending, origin: Origin, new: &mut Vec<NewRecords>) -> Result<(), DecodeError> {
+    fn take(
+        &self,
+        pending: Pending,
+        origin: Origin,
+        span_counter: Option<&FleetMetrics>,
+        new: &mut Vec<NewRecords>,
+    ) -> Result<(), DecodeError> {
         match self {
-            Destination::Records { store, counter } => {
+            Destination::Records(store) => {
                 let batch = wire::otlp::records::decode(store.signal(), &pending.message, &pending.rejected)?;
                 check_count(batch.len(), &pending)?;
-                if let Some(counter) = counter
-                    && origin == Origin::Sender
-                {
+                if let Some(counter) = span_counter {
                     counter.count_spans(pending.tenant, pending.received_at, &batch);
                 }
                 new.push(new_records(pending, batch));
@@ -266,54 +314,71 @@ impl Destination {
 struct Replay<'a> {
     writer: &'a StoreWriter,
     report: ReplayReport,
-    /// Requests that are read back and not stored yet.
-    step: Vec<Pending>,
+    /// Entries that are read back and not stored yet.
+    step: Step,
     /// Bytes of their bodies, decompressed.
     step_bytes: u64,
     /// No wait for memory was in vain so far.
     is_patient: bool,
-    /// Everything before this position is in parts.
-    sealed: u64,
 }
 
-/// The ingest was closed while a replay ran.
+/// The queue was closed while a replay ran.
 struct Closed;
 
 impl Replay<'_> {
-    /// Reads an entry back into what its request was when it was acknowledged, and stores a step when it is full.
+    /// Adds an entry to the step, and stores the step when it is full.
     fn take(&mut self, entry: ReadEntry) -> Result<(), Closed> {
         self.report.entries += 1;
-        let position = entry.position.0;
-        let signal = self.writer.ingest.signal();
-        if entry.kind != entry_kind(signal) {
-            tracing::error!(
-                signal = signal.name(),
-                position,
-                kind = entry.kind,
-                "log entry of an unknown kind left alone"
-            );
+        let (position, bytes, writer) = (entry.position.0, entry.body.len() as u64, self.writer);
+        let Some(route) = writer.routes.iter().find(|route| signal_of(entry.kind) == Some(route.ingest.signal()))
+        else {
+            tracing::error!(position, kind = entry.kind, "log entry of an unknown kind left alone");
             return Ok(());
+        };
+        match self.request_of(route, &entry)? {
+            Some(pending) => {
+                self.step_bytes += pending.message.len() as u64;
+                self.step.requests.push(pending);
+            }
+            None => {
+                self.step_bytes += bytes;
+                let signal = route.ingest.signal();
+                self.step.handled.push(HandledEntry { signal, position, bytes, is_appended: false });
+            }
         }
+        if self.step_bytes >= WRITER_STEP_BYTES {
+            self.store();
+            if writer.log.queue.pause(Duration::ZERO) {
+                return Err(Closed);
+            }
+        }
+        Ok(())
+    }
+
+    /// Turns an entry back into the request that was acknowledged. `None` when it adds nothing to the store.
+    fn request_of(&mut self, route: &Route, entry: &ReadEntry) -> Result<Option<Pending>, Closed> {
+        let (position, signal) = (entry.position.0, route.ingest.signal());
         let (header, request) = match IngestEntry::decode(&entry.body) {
             Ok(parts) => parts,
             Err(error) => {
-                // Nobody knows how many records it holds; it stays in the log for a program that can read it.
+                // Its number of records is unknown; it stays in the log for a program that can read it.
                 let signal = signal.name();
                 tracing::error!(signal, position, error = %error, "log entry cannot be read and is left alone");
-                return Ok(());
+                return Ok(None);
             }
         };
-        let is_stored = position < self.sealed;
+        // A seal during the replay ends before this entry, so only one of the previous run can cover it.
+        let is_stored = position < route.destination.sealed();
         if is_stored && header.has_untimed {
-            return Ok(());
+            return Ok(None);
         }
-        let mut paid = Paid { reservation: None, bytes: 0 };
-        self.pay(&mut paid, entry.body.len() as u64 + header.head_bytes)?;
+        let mut paid = Paid { ingest: &route.ingest, reservation: None, bytes: 0 };
+        self.pay(&mut paid, entry.body.len() as u64 + if is_stored { 0 } else { header.head_bytes })?;
         let plain = self.plain_of(&header, request, &mut paid)?;
-        if self.is_repeat(&header, position, plain.as_deref()) || is_stored {
-            return Ok(());
+        if self.is_repeat(&header, (signal, position), plain.as_deref()) || is_stored {
+            return Ok(None);
         }
-        let ledger = &self.writer.ingest.ledger;
+        let ledger = route.ingest.ledger();
         let rejected = header.rejections.iter().map(|rejection| rejection.reason.name()).collect();
         ledger.acknowledge(header.tenant, signal, header.received, &rejected);
         let rejected_count = u32::try_from(header.rejections.len()).unwrap_or(u32::MAX);
@@ -327,12 +392,13 @@ impl Replay<'_> {
             Err(error) => {
                 drop_undecodable(ledger, position, (header.tenant, signal), u64::from(records), &error);
                 self.report.dropped += u64::from(records);
-                return Ok(());
+                return Ok(None);
             }
         };
-        self.step_bytes += message.len() as u64;
-        self.step.push(Pending {
+        Ok(Some(Pending {
+            signal,
             position,
+            entry_bytes: entry.body.len() as u64,
             tenant: header.tenant,
             received_at: header.received_at,
             is_remote_write: header.format == Format::RemoteWrite,
@@ -343,29 +409,28 @@ impl Replay<'_> {
             reservation: paid.reservation,
             doubt: None,
             answer: None,
-        });
-        if self.step_bytes >= WRITER_STEP_BYTES {
-            self.store();
-            if self.writer.ingest.queue.pause(Duration::ZERO) {
-                return Err(Closed);
-            }
-        }
-        Ok(())
+        }))
     }
 
     fn store(&mut self) {
         self.step_bytes = 0;
-        // What comes in meanwhile keeps to the store's pace at the door; a replay does so here.
-        while self.writer.ingest.is_sealing_behind() && !self.writer.ingest.queue.pause(SEAL_PAUSE) {}
+        // Senders are paced at admission; a replay waits for slow seals here.
+        let StoreWriter { log, routes, .. } = self.writer;
+        while routes.iter().any(|route| route.ingest.is_sealing_behind()) && !log.queue.pause(SEAL_PAUSE) {}
         let step = std::mem::take(&mut self.step);
         self.report.records += self.writer.store_step(step, Origin::Replay);
     }
 
     /// Remembers an entry for those who send it again. True when it repeats an entry before it, whose records are there.
-    fn is_repeat(&self, header: &IngestEntry, position: u64, plain: Result<&[u8], &DecodeError>) -> bool {
+    fn is_repeat(
+        &self,
+        header: &IngestEntry,
+        (signal, position): (Telemetry, u64),
+        plain: Result<&[u8], &DecodeError>,
+    ) -> bool {
         let Some(plain) = plain.ok().filter(|_| !header.has_untimed) else { return false };
-        let retries = &self.writer.ingest.retries;
-        let key = RequestKey::of(header.tenant, plain);
+        let retries = &self.writer.log.retries;
+        let key = RequestKey::of(header.tenant, signal, plain);
         if header.is_doubtful && retries.is_repeat(key, position, header.received_at) {
             return true;
         }
@@ -381,7 +446,7 @@ impl Replay<'_> {
         &mut self,
         header: &IngestEntry,
         request: &[u8],
-        paid: &mut Paid,
+        paid: &mut Paid<'_>,
     ) -> Result<Result<Vec<u8>, DecodeError>, Closed> {
         if header.coding == Coding::Snappy {
             let bytes = match snappy_bytes(request, REQUEST_BYTES_MAX) {
@@ -417,16 +482,15 @@ impl Replay<'_> {
         &mut self,
         header: &IngestEntry,
         plain: Vec<u8>,
-        paid: &mut Paid,
+        paid: &mut Paid<'_>,
     ) -> Result<Result<Vec<u8>, DecodeError>, Closed> {
         match header.format {
             Format::Protobuf | Format::RemoteWrite => Ok(Ok(plain)),
             Format::Json => {
-                let growth = json_growth_bytes(self.writer.ingest.signal(), &plain);
+                let growth = json_growth_bytes(paid.ingest.signal(), &plain);
                 self.pay(paid, paid.bytes + growth)?;
                 let mut message = Vec::with_capacity(usize::try_from(growth).unwrap_or(0) / 2);
-                let read =
-                    wire::otlp_json::to_protobuf(&plain, &replay_limits(self.writer.ingest.signal()), &mut message);
+                let read = wire::otlp_json::to_protobuf(&plain, &replay_limits(paid.ingest.signal()), &mut message);
                 Ok(read.map(|_| message).map_err(DecodeError::from))
             }
         }
@@ -439,21 +503,21 @@ impl Replay<'_> {
     /// records may have had a place before the restart only because their estimate was too low. So after one wait in
     /// vain the replay goes on, and what it holds beyond the budget shows as uncharged. It does so up to a share of the
     /// budget; beyond that it waits, because a process that the system kills would only begin again.
-    fn pay(&mut self, paid: &mut Paid, to_bytes: u64) -> Result<(), Closed> {
-        let budget: &MemoryBudget = self.writer.ingest.budget();
+    fn pay(&mut self, paid: &mut Paid<'_>, to_bytes: u64) -> Result<(), Closed> {
+        let budget: &MemoryBudget = paid.ingest.budget();
         paid.bytes = to_bytes;
         let mut waited = Duration::ZERO;
         loop {
             if paid.try_cover(budget) {
                 return Ok(());
             }
-            if !self.step.is_empty() {
+            if !self.step.requests.is_empty() {
                 self.store();
                 continue;
             }
-            let uncharged_bytes = self.writer.destination.uncharged_bytes();
+            let uncharged_bytes: u64 = self.writer.routes.iter().map(|route| route.destination.uncharged_bytes()).sum();
             let may_overdraw = uncharged_bytes < budget.limit_bytes() / OVERDRAFT_SHARE_OF_BUDGET;
-            if may_overdraw && (!self.is_patient || waited >= self.writer.ingest.settings.replay_memory_wait) {
+            if may_overdraw && (!self.is_patient || waited >= paid.ingest.settings.replay_memory_wait) {
                 self.is_patient = false;
                 return Ok(());
             }
@@ -464,8 +528,7 @@ impl Replay<'_> {
                     "replay waits for memory; raise memory.budget if this does not pass"
                 );
             }
-            let queue: &StoreQueue = &self.writer.ingest.queue;
-            if queue.pause(MEMORY_PAUSE) {
+            if self.writer.log.queue.pause(MEMORY_PAUSE) {
                 return Err(Closed);
             }
             waited += MEMORY_PAUSE;
@@ -474,12 +537,13 @@ impl Replay<'_> {
 }
 
 /// What a request that is read back takes, and the part of it that the budget had room for.
-struct Paid {
+struct Paid<'a> {
+    ingest: &'a Ingest,
     reservation: Option<Reservation>,
     bytes: u64,
 }
 
-impl Paid {
+impl Paid<'_> {
     fn try_cover(&mut self, budget: &MemoryBudget) -> bool {
         let wanted = self.bytes.min(budget.limit_bytes());
         match &mut self.reservation {
@@ -489,14 +553,6 @@ impl Paid {
                 self.reservation.is_some()
             }
         }
-    }
-}
-
-impl Ingest {
-    /// Ends [`StoreWriter::run`] once everything acknowledged is stored. Call after the log is closed.
-    pub fn close(&self) {
-        self.stop();
-        self.queue.close();
     }
 }
 

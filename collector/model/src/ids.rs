@@ -1,4 +1,4 @@
-//! Trace and span ids: bytes that are never all zero, shown as lower-case hex (W3C Trace Context).
+//! Ids, shown as lower-case hex. Those of traces and spans are never all zero (W3C Trace Context).
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,6 +10,16 @@ pub struct TraceId([u8; 16]);
 /// A span's id: 8 bytes, not all zero.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SpanId([u8; 8]);
+
+/// The id of a collector: a random number that its data directory keeps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+pub struct CollectorId(pub u32);
+
+impl fmt::Display for CollectorId {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{:08x}", self.0)
+    }
+}
 
 /// A text that is no id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

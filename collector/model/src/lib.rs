@@ -40,7 +40,7 @@ pub use filter::ip_range::IpRange;
 pub use filter::path;
 pub use filter::wildcard::Wildcard;
 pub use filter::{Comparison, Field, Filter, Literal, RecordField, Term, TextTarget};
-pub use ids::{IdError, SpanId, TraceId};
+pub use ids::{CollectorId, IdError, SpanId, TraceId};
 pub use peer::{PEER_KEYS, Peer, PeerKind};
 pub use pipe::{ChosenField, GroupColumn, ParseSyntax, Pipe, SortKey, StatColumn, StatFunction, StatGroup};
 pub use record::{Record, RecordPosition};

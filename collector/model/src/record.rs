@@ -1,23 +1,63 @@
 //! A log record or a span as it is given out.
 
-use crate::ids::{SpanId, TraceId};
+use crate::ids::{CollectorId, SpanId, TraceId};
 use crate::severity::Severity;
 use crate::span::{AddedAttribute, Span};
 use crate::stream::{Attributes, Stream};
 use crate::value::Value;
 use basics::Timestamp;
+use std::fmt;
 use std::sync::Arc;
 
-/// Where a record stands in the exact order of answers: by time, then by arrival.
+/// Identifies a record, and gives its place in the exact order of answers: by time, then by arrival, then by collector.
 ///
-/// `sequence` is unique among the records of a tenant's signal, so the order is total and a cursor made of it
-/// stays good across restarts, seals and merges.
+/// `sequence` is unique among the records that one collector took in for a tenant's signal. So the order is total, and a
+/// position stays valid across restarts, seals and merges. Its text, `TIME_SEQUENCE_COLLECTOR`, is the id of a record and the
+/// cursor of a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RecordPosition {
     /// The record's time.
     pub time: Timestamp,
     /// Write-ahead-log entry (upper 44 bits) and ordinal in it (lower 20 bits).
     pub sequence: u64,
+    /// The collector that took the record in.
+    pub collector: CollectorId,
+}
+
+impl RecordPosition {
+    /// The first position with this time.
+    pub fn first_at(time: Timestamp) -> RecordPosition {
+        RecordPosition { time, sequence: 0, collector: CollectorId(0) }
+    }
+
+    /// The last position with this time.
+    pub fn last_at(time: Timestamp) -> RecordPosition {
+        RecordPosition { time, sequence: u64::MAX, collector: CollectorId(u32::MAX) }
+    }
+
+    /// The smallest position after this one.
+    #[must_use]
+    pub fn successor(self) -> RecordPosition {
+        match (self.collector.0.checked_add(1), self.sequence.checked_add(1)) {
+            (Some(collector), _) => RecordPosition { collector: CollectorId(collector), ..self },
+            (None, Some(sequence)) => RecordPosition { sequence, ..RecordPosition::first_at(self.time) },
+            (None, None) => RecordPosition::first_at(Timestamp(self.time.0.saturating_add(1))),
+        }
+    }
+
+    /// Reads the text of a position.
+    pub fn parse(text: &str) -> Option<RecordPosition> {
+        let (time, rest) = text.split_once('_')?;
+        let (sequence, collector) = rest.split_once('_')?;
+        let collector = CollectorId(u32::from_str_radix(collector, 16).ok()?);
+        Some(RecordPosition { time: Timestamp(time.parse().ok()?), sequence: sequence.parse().ok()?, collector })
+    }
+}
+
+impl fmt::Display for RecordPosition {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}_{}_{}", self.time.0, self.sequence, self.collector)
+    }
 }
 
 /// One log record or span, whole.
@@ -71,3 +111,6 @@ impl Record {
         added.iter().zip(values).map(|(attribute, (_, value))| (attribute, value))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -13,7 +13,7 @@ use crate::part::{KeyPlace, PartError, PassedPage, StoredGroup, TextPages};
 use arrow_array::{Array, ArrayRef, Int64Array, RecordBatch, StringArray, UInt32Array, UInt64Array, new_null_array};
 use arrow_schema::{DataType, Field, FieldRef, Schema};
 use basics::Timestamp;
-use model::{RecordPosition, Stream, TimeRange, ValueKind};
+use model::{CollectorId, RecordPosition, Stream, TimeRange, ValueKind};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -46,6 +46,7 @@ pub struct Batch {
     stream_bytes: u64,
     typed_keys: Arc<[TypedKey]>,
     attribute_layout: AttributeLayout,
+    collector: CollectorId,
     times: TimeRange,
     sequences: Range<u64>,
     text_bytes: u64,
@@ -141,6 +142,7 @@ impl Batch {
             stream_bytes: new.stream_bytes,
             typed_keys: typed_keys.into(),
             attribute_layout: layout.attribute_layout(),
+            collector: layout.collector(),
             times,
             sequences,
             text_bytes,
@@ -184,6 +186,7 @@ impl Batch {
             stream_bytes: 0,
             typed_keys: typed_keys.into(),
             attribute_layout: layout.attribute_layout(),
+            collector: layout.collector(),
             times: TimeRange { start: Timestamp(0), end: Timestamp(1) },
             sequences: 0..1,
             text_bytes: 0,
@@ -201,6 +204,7 @@ impl Batch {
             stream_bytes: 0,
             typed_keys,
             attribute_layout,
+            collector: layout.collector(),
             times: group.time_range(),
             sequences: group.sequence_range(),
             text_bytes: group.text_bytes(),
@@ -353,7 +357,13 @@ impl Batch {
 
     /// The place of a record in the order of answers.
     pub fn position(&self, row: usize) -> RecordPosition {
-        RecordPosition { time: Timestamp(self.times()[row]), sequence: self.sequences()[row] }
+        self.positions()(row)
+    }
+
+    /// Like [`Batch::position`], for many rows: the columns are looked up once.
+    pub fn positions(&self) -> impl Fn(usize) -> RecordPosition + '_ {
+        let (times, sequences, collector) = (self.times(), self.sequences(), self.collector);
+        move |row| RecordPosition { time: Timestamp(times[row]), sequence: sequences[row], collector }
     }
 
     /// The times the batch holds.

@@ -2,6 +2,7 @@
 
 use crate::attributes::{AttributeLayout, Spellings, rest_entry};
 use arrow_schema::{DataType, Field, FieldRef};
+use model::CollectorId;
 use std::sync::Arc;
 
 /// The columns that one signal has besides time, sequence, stream and attributes.
@@ -13,6 +14,7 @@ pub struct Layout {
     common: [FieldRef; COMMON_COLUMNS],
     attributes: [FieldRef; 2],
     spellings: Spellings,
+    collector: CollectorId,
 }
 
 /// A column of a signal's own. Never null.
@@ -58,6 +60,7 @@ impl Layout {
             own: own.into_iter().map(|column| Arc::new(column.field)).collect(),
             message,
             spellings: Spellings::default(),
+            collector: CollectorId::default(),
             common: [
                 Arc::new(Field::new("time", DataType::Int64, false)),
                 Arc::new(Field::new("sequence", DataType::UInt64, false)),
@@ -68,6 +71,16 @@ impl Layout {
                 Arc::new(Field::new("rest", DataType::List(Arc::new(rest_entry())), false)),
             ],
         }
+    }
+
+    /// Names the collector that took in the records of this store.
+    #[must_use]
+    pub fn taken_in_by(self, collector: CollectorId) -> Layout {
+        Layout { collector, ..self }
+    }
+
+    pub(crate) fn collector(&self) -> CollectorId {
+        self.collector
     }
 
     /// The text that is split into shape and variables.

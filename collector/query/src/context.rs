@@ -6,7 +6,7 @@
 use crate::SearchRequest;
 use crate::pipeline::{Row, Sides, Surroundings};
 use crate::scan::{Held, Scan};
-use crate::search::{just_behind, search};
+use crate::search::search;
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use evaluate::{CutShort, QueryError, QueryGuard, Stop};
@@ -58,7 +58,7 @@ pub fn context(snapshot: &Snapshot, request: &ContextRequest, guard: &QueryGuard
         filter: Filter::All,
         range: TimeRange { start: position.time, end: position.time.saturating_add(Duration::from_nanos(1)) },
         limit: 1,
-        before: Some(just_behind(position)),
+        before: Some(position.successor()),
         after_sequence: None,
     };
     let mut found = search(snapshot, &found, guard)?;

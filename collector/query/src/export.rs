@@ -7,7 +7,6 @@ use crate::limits::FOUND_PER_RESERVATION;
 use crate::newest::Found;
 use crate::pipeline::{Cell, View, touch_fields, touch_position};
 use crate::scan::{Accumulator, Held, Matches, Scan, Sources, Window};
-use crate::search::just_behind;
 use evaluate::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Field, Filter, Record, RecordPosition, TimeRange};
 use signals::{RecordColumns, Snapshot};
@@ -83,7 +82,7 @@ pub fn export(
         records: exporter.records,
         scanned: progress.scanned,
         cut_short: scan.cut_short(stop)?,
-        next: newest_left.map(just_behind),
+        next: newest_left.map(RecordPosition::successor),
     })
 }
 

@@ -160,7 +160,11 @@ fn world_record(position: u64, number: usize) -> Record {
         _ => vec![("tags".into(), Value::Array(vec![text("new"), Value::Int(5)])), ("took".into(), text("5"))],
     };
     Record {
-        position: RecordPosition { time: Timestamp(NOW.0 - whole / 2), sequence: position << 20 | number as u64 },
+        position: RecordPosition {
+            time: Timestamp(NOW.0 - whole / 2),
+            sequence: position << 20 | number as u64,
+            collector: model::CollectorId(0),
+        },
         observed: NOW,
         severity: Severity([0, 9, 13, 17][number % 4]),
         severity_text: ["", "INFO", "Attention"][number % 3].into(),

@@ -5,7 +5,7 @@ use crate::found_rows::FoundRows;
 use crate::newest::{Found, Newest};
 use crate::scan::{Scan, Sources, Window};
 use crate::work::Work;
-use basics::{Reservation, Timestamp};
+use basics::Reservation;
 use evaluate::{CutShort, QueryError, QueryGuard, Question, Stop};
 use model::{Filter, Record, RecordPosition, TimeRange};
 use signals::{RecordColumns, Snapshot};
@@ -74,26 +74,18 @@ pub fn search(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) 
     let (found, found_memory) = newest.into_sorted(frontier);
     answer.next = match (found.last(), frontier) {
         (Some(last), _) if found.len() == request.limit => Some(last.position).filter(|_| may_follow),
-        (_, Some(frontier)) => Some(just_behind(frontier)),
+        (_, Some(frontier)) => Some(frontier.successor()),
         (last, None) => last.map(|last| last.position).filter(|_| may_follow),
     };
     if let Err(stop) = materialise(&scan.sources, &found, &mut answer, guard) {
         stopped = Some(stop.cut_short()?);
         let reached = answer.records.last().map(|record| record.position);
-        answer.next = reached.or_else(|| found.first().map(|first| just_behind(first.position)));
+        answer.next = reached.or_else(|| found.first().map(|first| first.position.successor()));
     }
     drop(found_memory);
     answer.cut_short = scan.cut_short(stopped.map(Stop::CutShort))?;
     answer.work = scan.sources.work();
     Ok(answer)
-}
-
-/// The first position that is not before another one.
-pub(crate) fn just_behind(position: RecordPosition) -> RecordPosition {
-    match position.sequence.checked_add(1) {
-        Some(sequence) => RecordPosition { sequence, ..position },
-        None => RecordPosition { time: Timestamp(position.time.0.saturating_add(1)), sequence: 0 },
-    }
 }
 
 /// Makes the records, newest first, as far as memory and time reach.

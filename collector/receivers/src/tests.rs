@@ -6,7 +6,7 @@ use bytes::Bytes;
 use http::{HeaderMap, Request};
 use http_body::{Body, Frame};
 use http_body_util::BodyExt;
-use ingest::{Ingest, IngestSettings, Ledger, Refused, Telemetry, TenantDirectory};
+use ingest::{Ingest, IngestSettings, Ledger, Refused, Telemetry, TelemetryLog, TenantDirectory};
 use service::{Caller, Proof};
 use std::collections::VecDeque;
 use std::io;
@@ -51,14 +51,13 @@ impl House {
 
     /// On a disk, which writes through to `faulty`.
     fn on(disk: Arc<dyn Disk>, faulty: FaultyDisk) -> House {
-        let opened = wal::open(disk.clone(), WalSettings::new("/data/wal/logs"), 7).unwrap();
+        let opened = wal::open(disk.clone(), WalSettings::new("/data/wal"), 7).unwrap();
         let tenants = TenantDirectory::open(disk, Path::new("/data")).unwrap();
         let ingest = Arc::new(Ingest::new(
             Telemetry::Logs,
-            opened.wal.clone(),
+            Arc::new(TelemetryLog::new(opened.wal.clone(), Arc::new(StandingClock))),
             Arc::new(Ledger::new()),
             Arc::new(tenants),
-            Arc::new(StandingClock),
             MemoryBudget::new(256 * MIB),
             IngestSettings::default(),
         ));

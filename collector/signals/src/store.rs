@@ -4,7 +4,7 @@ use crate::assemble::{NewRecords, assemble, position_of};
 use crate::columns::layout;
 use crate::streams::StreamTable;
 use basics::{Disk, MemoryBudget, TenantId, Timestamp};
-use model::Signal;
+use model::{CollectorId, Signal};
 use parts::manifest::PartEntry;
 use parts::retention::{DaysLeft, RetentionSettings};
 use parts::{
@@ -66,7 +66,18 @@ impl RecordStore {
         dir: &Path,
         settings: PartSettings,
     ) -> Result<RecordStore, StoreError> {
-        Ok(RecordStore::with(signal, PartStore::open(disk, dir, layout(signal), settings)?))
+        RecordStore::open_for(CollectorId::default(), signal, disk, dir, settings)
+    }
+
+    /// Like [`RecordStore::open_with`], for the records that `collector` took in.
+    pub fn open_for(
+        collector: CollectorId,
+        signal: Signal,
+        disk: Arc<dyn Disk>,
+        dir: &Path,
+        settings: PartSettings,
+    ) -> Result<RecordStore, StoreError> {
+        Ok(RecordStore::with(signal, PartStore::open(disk, dir, layout(signal).taken_in_by(collector), settings)?))
     }
 
     /// Rebuilds the damaged indexes of a store that is not in use; `None` when there is none. See [`RebuildReport::run`].

@@ -125,7 +125,7 @@ async fn both_otlp_ports_and_the_pages_for_operators_are_served() {
     let metrics = ask(web, "/metrics").await.text();
     for line in [
         "outrigger_received_records_total{tenant=\"default\",signal=\"logs\"} 2",
-        "outrigger_wal_condition_info{signal=\"logs\",condition=\"ok\"} 1",
+        "outrigger_wal_condition_info{condition=\"ok\"} 1",
         "outrigger_parts{signal=\"logs\"} 0",
         "outrigger_quarantined_parts{signal=\"logs\"} 0",
         "outrigger_memory_limit_bytes 1073741824",
@@ -198,9 +198,9 @@ async fn a_stop_in_the_middle_of_a_replay_ends_at_once_and_costs_nothing_however
     // More often than a replay may fail before its segment is passed over as poisonous.
     for _ in 0..5 {
         let collector = started(dir.path()).await;
-        let (ingest, store) = (collector.rooms.logs.ingest.clone(), collector.rooms.logs.store.clone());
+        let (log, store) = (collector.rooms.log.clone(), collector.rooms.logs.store.clone());
         stopped_whole(collector).await;
-        let (position, end) = ingest.replay_progress();
+        let ingest::ReplayProgress { replayed_entries: position, entries: end, .. } = log.replay_progress();
         interrupted += usize::from(position < end);
         let is_replaying = store.snapshot(basics::TenantId::DEFAULT).is_replaying();
         assert_eq!(is_replaying, position < end, "a search says that it is not whole exactly as long as it is not");
@@ -211,7 +211,7 @@ async fn a_stop_in_the_middle_of_a_replay_ends_at_once_and_costs_nothing_however
     assert_eq!(found(collector.addresses().web).await, 0, "no record holds the word");
     let ledger = page("/api/v1/ingest").await.json().unwrap();
     assert_eq!(ledger["accounts"][0]["stored"], LONG_REQUESTS * LONG_RECORDS, "{ledger}");
-    assert_eq!(ledger["log"]["lost_entries"], 0, "{ledger}");
+    assert_eq!(ledger["wal"]["lost_entries"], 0, "{ledger}");
     stopped_whole(collector).await;
 }
 

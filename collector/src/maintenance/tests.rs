@@ -87,7 +87,7 @@ const EAGER: Sealing = Sealing { is_on: true, head_bytes: 1, head_age: Duration:
 /// Adds one record of this time.
 fn append_one(store: &RecordStore, position: u64, time: i64) {
     let record = Record {
-        position: RecordPosition { time: Timestamp(time), sequence: 0 },
+        position: RecordPosition { time: Timestamp(time), sequence: 0, collector: model::CollectorId(0) },
         observed: Timestamp(time),
         severity: Severity(9),
         severity_text: "".into(),

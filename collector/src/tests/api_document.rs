@@ -222,7 +222,6 @@ async fn every_json_answer_fits_the_schema_of_its_operation() {
     check("get", "/api/v1/logs/search", 400, house.get("/api/v1/logs/search?q=level:eror").await);
     check("get", "/api/v1/query", 400, house.get("/api/v1/query").await);
 
-    let position = |record: &Value| format!("{}_{}", record["time_unix_nano"], record["sequence"]).replace('"', "");
     let span = house.get("/api/v1/spans/search").await.1["records"][0].clone();
     let ids = [house.record("disk").await, span].map(|record| record["id"].as_str().unwrap().to_owned());
     let mut asked = 0;

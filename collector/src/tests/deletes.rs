@@ -102,13 +102,15 @@ async fn a_token_that_goes_while_its_request_comes_in_does_nothing_more() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_would_be_half_a_delete_deletes_nothing_and_says_so() {
-    let house = Harness::open_held(super::harness::Setup::default());
+    let house = Harness::start();
+    send_as(&house, caller(), &["one"]).await;
+    let house = Harness::open_held(house.stop());
     let (status, answer) = house.post_as(caller(), DELETE, JSON, r#"{"q":"*"}"#.into()).await;
     assert_eq!(status, 503);
     let message = answer["error"]["message"].as_str().unwrap();
     assert!(message.starts_with("nothing was deleted") && message.contains("read back"), "{message}");
     house.begin_replay();
-    send_as(&house, caller(), &["one", "two"]).await;
+    send_as(&house, caller(), &["two"]).await;
     for (body, want) in [("{}", "* stands for all"), (r#"{"q":"a:"}"#, ""), (r#"{"q":"*","since":"x"}"#, "15m")] {
         let (status, answer) = house.post_as(caller(), DELETE, JSON, body.into()).await;
         assert_eq!(status, 400, "{body}");

@@ -90,11 +90,9 @@ async fn patterns_have_counts_records_and_trends() {
 async fn context_is_around_a_record_that_a_search_gave() {
     let house = stored().await;
     let found = get(&house, "search?since=2h&q=disk").await["records"][0].clone();
-    let (time, sequence) = (found["time_unix_nano"].as_str().unwrap(), found["sequence"].as_str().unwrap());
-    let by_position = get(&house, &format!("context?position={time}_{sequence}&before=1&after=5")).await;
-    let by_parts =
-        get(&house, &format!("context?time_unix_nano={time}&sequence={sequence}&before=1&after=5&of=all")).await;
-    for answer in [by_position, by_parts] {
+    let id = found["id"].as_str().unwrap();
+    for of in ["stream", "all"] {
+        let answer = get(&house, &format!("context?id={id}&before=1&after=5&of={of}")).await;
         assert_eq!(answer["record"], found);
         let bodies = |key: &str| -> Vec<String> {
             answer[key].as_array().unwrap().iter().map(|record| record["body"].as_str().unwrap().to_owned()).collect()
@@ -104,7 +102,9 @@ async fn context_is_around_a_record_that_a_search_gave() {
             (vec!["payment timeout after 7ms".to_owned()], vec!["payment timeout after 9ms".to_owned()])
         );
     }
-    let (status, answer) = house.get(&format!("/api/v1/logs/context?position={time}_1")).await;
+    let mut of_another_collector = model::RecordPosition::parse(id).unwrap();
+    of_another_collector.collector.0 ^= 1;
+    let (status, answer) = house.get(&format!("/api/v1/logs/context?id={of_another_collector}")).await;
     assert_eq!((status.as_u16(), &answer["error"]["class"]), (404, &json!("not_found")));
 }
 
@@ -225,12 +225,12 @@ async fn a_mistaken_parameter_of_these_pages_is_named() {
         ("field-values?field=user&limit=10001", "limit"),
         ("patterns?limit=501", "limit"),
         ("patterns?since=7d&interval=1m", "interval"),
-        ("context", "position"),
-        ("context?position=5", "position"),
-        ("context?time_unix_nano=5&sequence=x", "sequence"),
-        ("context?position=5_1&sequence=1", "position"),
-        ("context?position=5_1&before=1001", "before"),
-        ("context?position=5_1&of=tenant", "of"),
+        ("context", "id"),
+        ("context?id=5", "id"),
+        ("context?id=5_1", "id"),
+        ("context?id=5_x_1", "id"),
+        ("context?id=5_1_1&before=1001", "before"),
+        ("context?id=5_1_1&of=tenant", "of"),
         ("tail?after=x", "after"),
         ("export?format=json", "format"),
         ("export?columns=user", "columns"),
@@ -261,7 +261,7 @@ fn other_caller(tenant: &str, scopes: service::Scopes) -> Caller {
 async fn another_tenant_is_told_nothing_of_these_records() {
     let house = stored().await;
     let found = get(&house, "search?since=2h&q=disk").await["records"][0].clone();
-    let position = format!("{}_{}", found["time_unix_nano"].as_str().unwrap(), found["sequence"].as_str().unwrap());
+    let id = found["id"].as_str().unwrap();
     let stranger = || other_caller("stranger", caller().scopes);
     let paths = [
         ("fields?since=2h".to_owned(), json!([]), "fields"),
@@ -272,12 +272,12 @@ async fn another_tenant_is_told_nothing_of_these_records() {
         let (status, answer) = house.get_as(stranger(), &format!("/api/v1/logs/{path}")).await;
         assert_eq!((status.as_u16(), &answer[key]), (200, &want), "{path}");
     }
-    let (status, _) = house.get_as(stranger(), &format!("/api/v1/logs/context?position={position}")).await;
+    let (status, _) = house.get_as(stranger(), &format!("/api/v1/logs/context?id={id}")).await;
     assert_eq!(status, 404);
     let (_, answer) = house.get_as(stranger(), "/api/v1/logs/search?since=2h&q=timeuot&why=true").await;
     assert_eq!((&answer["nothing"]["near"], &answer["nothing"]["conditions"][0]["matched"]), (&json!([]), &json!(0)));
     // Whoever may only send asks in vain.
-    for path in ["fields", "field-values?field=x", "patterns", "context?position=1_1", "tail", "export"] {
+    for path in ["fields", "field-values?field=x", "patterns", "context?id=1_1_1", "tail", "export"] {
         let sender = other_caller("default", [service::Scope::Ingest].into_iter().collect());
         let (status, _) = house.get_as(sender, &format!("/api/v1/logs/{path}")).await;
         assert_eq!(status, 403, "{path}");

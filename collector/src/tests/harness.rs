@@ -1,9 +1,9 @@
 //! A collector on a temporary directory, spoken to without sockets.
 
-use crate::caretaker::Sealing;
-use crate::metrics_rooms::{MetricsKeeper, OpenMetrics};
+use crate::maintenance::{Maintenance, Sealing};
+use crate::metrics_rooms::OpenMetrics;
 use crate::own_metrics::OwnMetrics;
-use crate::rooms::{self, KeepingSettings, RoomSettings, Rooms, World};
+use crate::rooms::{self, AllWorkers, KeepingSettings, RoomSettings, Rooms, World};
 use api::ApiSettings;
 use basics::{Disk, GIB, MIB, MemoryBudget, OsDisk};
 use bytes::{BufMut, Bytes, BytesMut};
@@ -37,8 +37,8 @@ pub(super) struct Harness {
     pub(super) rooms: Rooms,
     budget: MemoryBudget,
     threads: Vec<JoinHandle<()>>,
-    start_of_replay: Vec<SyncSender<()>>,
-    pub(super) metrics_keeper: Mutex<MetricsKeeper>,
+    start_of_replay: Option<SyncSender<()>>,
+    pub(super) maintenance: Mutex<Maintenance>,
     setup: Setup,
 }
 
@@ -171,36 +171,20 @@ impl Harness {
         let world =
             World { disk: setup.disk(), clock: Arc::new(SystemClock::new()), budget: budget.clone(), salt_seed: 7 };
         let (rooms, workers) = rooms::open(settings, world).unwrap();
-        let mut threads = Vec::new();
-        let mut starts = Vec::new();
-        for (of, workers) in rooms.signals().into_iter().zip(workers.records) {
-            let store = of.store.clone();
-            let (first, next) = (workers.replay_first, workers.recovery.next);
-            let store_writer = workers.store_writer;
-            let (start_of_replay, start) = std::sync::mpsc::sync_channel(1);
-            starts.push(start_of_replay);
-            threads.push(std::thread::spawn(move || workers.wal_writer.run()));
-            threads.push(std::thread::spawn(move || workers.segment_preparer.run()));
-            threads.push(std::thread::spawn(move || {
-                // Whoever lets go of the harness without a replay wants none.
-                let Ok(()) = start.recv() else { return };
-                store_writer.replay(first, next).unwrap();
-                store.set_replaying(false);
-                store_writer.run();
-            }));
-        }
-        let metrics = workers.metrics;
-        let (first, next) = (metrics.recovery.first, metrics.recovery.next);
+        let AllWorkers { wal_writer, segment_preparer, store_writer, .. } = workers;
         let (start_of_replay, start) = std::sync::mpsc::sync_channel(1);
-        starts.push(start_of_replay);
-        threads.push(std::thread::spawn(move || metrics.wal_writer.run()));
-        threads.push(std::thread::spawn(move || metrics.segment_preparer.run()));
-        threads.push(std::thread::spawn(move || {
-            let Ok(()) = start.recv() else { return };
-            metrics.store_writer.replay(first, next).unwrap();
-            metrics.store_writer.run();
-        }));
-        Harness { rooms, budget, threads, start_of_replay: starts, metrics_keeper: Mutex::new(metrics.keeper), setup }
+        let threads = vec![
+            std::thread::spawn(move || wal_writer.run()),
+            std::thread::spawn(move || segment_preparer.run()),
+            std::thread::spawn(move || {
+                // A harness that is dropped before its replay began gets none.
+                let Ok(()) = start.recv() else { return };
+                store_writer.replay().unwrap();
+                store_writer.run();
+            }),
+        ];
+        let maintenance = Mutex::new(workers.maintenance);
+        Harness { rooms, budget, threads, start_of_replay: Some(start_of_replay), maintenance, setup }
     }
 
     pub(super) fn begin_replay(&self) {
@@ -229,7 +213,7 @@ impl Harness {
 
     /// Turns requests away, as the first step of a stop does.
     pub(super) fn stop_admission(&self) {
-        self.rooms.logs.ingest.stop();
+        self.rooms.log.stop_admission();
     }
 
     /// Bytes in use of the whole memory budget, searches and their answers included.
@@ -335,7 +319,9 @@ impl Harness {
 
     /// Saves the newest metrics, after which their log is trimmed.
     pub(super) fn save_metrics(&self) {
-        self.metrics_keeper.lock().unwrap().seal_now();
+        self.maintenance.lock().unwrap().seal_unlogged();
+        let OpenMetrics { fleet, history, .. } = &self.rooms.metrics;
+        assert_eq!(fleet.next(), history.sealed(), "the disk of a test takes parts");
     }
 
     /// Has the process see to it that its own metrics can be saved, and waits until they can.
@@ -453,16 +439,9 @@ impl Harness {
 /// Every test ends with an orderly stop and a look at the ledger.
 impl Drop for Harness {
     fn drop(&mut self) {
-        for of in self.rooms.signals() {
-            of.ingest.stop();
-            of.wal.close();
-            of.ingest.close();
-        }
-        let metrics = &self.rooms.metrics;
-        metrics.ingest.stop();
-        metrics.wal.close();
-        metrics.ingest.close();
-        self.start_of_replay.clear();
+        self.rooms.log.close();
+        self.rooms.log.close_queue();
+        self.start_of_replay = None;
         for thread in self.threads.drain(..) {
             let ended = thread.join();
             assert!(ended.is_ok() || std::thread::panicking(), "a thread of the house panicked");

@@ -39,15 +39,15 @@ async fn counts_of_other_tenants_are_for_admin() {
     house.wait_until_stored().await;
     house.seal_head();
     let (_, all) = house.get("/api/v1/ingest").await;
-    assert_eq!((&all["parts"]["records"], all["log"].is_object()), (&json!(2), true), "{all}");
+    assert_eq!((&all["parts"]["records"], all["wal"].is_object()), (&json!(2), true), "{all}");
     let own = TokenHolder::new(&[Scope::Query]).caller;
     let other = Caller { tenant: "other".parse().unwrap(), ..own.clone() };
     for (caller, records) in [(own, 2), (other, 0)] {
         let (status, page) = house.get_as(caller, "/api/v1/ingest").await;
         assert_eq!(status, 200);
+        assert!(page["wal"].is_null(), "{page}");
+        assert_eq!(page["replay"], json!({ "is_replaying": false }));
         for of_signal in [&page, &page["spans"]] {
-            assert!(of_signal["log"].is_null(), "{page}");
-            assert_eq!(of_signal["replay"], json!({ "is_replaying": false }));
             assert_eq!(
                 (&of_signal["parts"]["bytes_per_day"], &of_signal["parts"]["days_left"]),
                 (&Value::Null, &Value::Null)

@@ -237,7 +237,7 @@ async fn an_export_has_the_records_of_the_search_in_its_order_and_form() {
     let mut got = lines(&house.get_text("/api/v1/logs/export?q=export&limit=7").await);
     assert_eq!(got.pop().unwrap()["summary"]["records"], 7);
     assert_eq!(got, want[..7]);
-    let place = format!("{}_{}", want[9]["time_unix_nano"].as_str().unwrap(), want[9]["sequence"].as_str().unwrap());
+    let place = want[9]["id"].as_str().unwrap();
     let mut got = lines(&house.get_text(&format!("/api/v1/logs/export?q=export&cursor={place}")).await);
     got.pop();
     assert_eq!(got, want[10..]);

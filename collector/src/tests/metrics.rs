@@ -141,6 +141,6 @@ async fn a_small_log_does_not_make_a_snapshot_of_each_request() {
     let house = Harness::with_wal_budget(4 * MIB);
     send(&house, request(vec![step("orders", 1, now())])).await;
     see(&house, "orders_total").await;
-    house.metrics_keeper.lock().unwrap().look();
-    assert!(!house.stop().dir().join("metrics/newest").exists());
+    house.maintenance.lock().unwrap().run_round(&crate::maintenance::StopFlag::default());
+    assert_eq!(house.rooms.metrics.history.sealed(), 0);
 }

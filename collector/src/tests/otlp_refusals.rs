@@ -268,7 +268,7 @@ async fn a_broken_or_full_disk_is_unavailable_with_a_hint() {
         check_overloaded(&house, reason).await;
         assert_eq!(house.found("before").await, ["before"], "searches go on");
         let (_, page) = house.get("/api/v1/ingest").await;
-        assert_ne!(page["log"]["state"], "ok");
+        assert_ne!(page["wal"]["state"], "ok");
         disk.fail_no_more();
     }
 }

@@ -182,7 +182,7 @@ async fn another_retention_does_not_change_a_verdict() {
 
 fn segments(dir: &Path) -> Vec<PathBuf> {
     let mut paths: Vec<PathBuf> =
-        std::fs::read_dir(dir.join("wal/logs")).unwrap().map(|entry| entry.unwrap().path()).collect();
+        std::fs::read_dir(dir.join("wal")).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
     paths
 }
@@ -210,8 +210,8 @@ async fn a_damaged_entry_is_counted_and_the_others_are_served() {
     assert_eq!(times.len(), 39);
     assert!(!times.contains_key("entry 17") && !times.contains_key("entry 16 "), "{times:?}");
     let (_, page) = house.get("/api/v1/ingest").await;
-    assert_eq!(page["log"]["lost_entries"], 1, "{page}");
-    assert!(page["log"]["quarantined_bytes"].as_u64().unwrap() > 0, "{page}");
+    assert_eq!(page["wal"]["lost_entries"], 1, "{page}");
+    assert!(page["wal"]["quarantined_bytes"].as_u64().unwrap() > 0, "{page}");
     send(&house, vec![record("goes on")]).await;
     let house = Harness::open(house.stop());
     assert_eq!(everything(&house).await.len(), 40);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 fn record() -> Record {
     Record {
-        position: RecordPosition { time: Timestamp(1000), sequence: 7 },
+        position: RecordPosition { time: Timestamp(1000), sequence: 7, collector: model::CollectorId(0) },
         observed: Timestamp(1000),
         severity: Severity(13),
         severity_text: "Attention".into(),

@@ -67,7 +67,7 @@ fn reading_begins_where_it_is_asked_to() {
 
 #[test]
 fn an_entry_over_16_mib_gets_a_segment_of_its_own_length() {
-    assert_eq!(shared_entry_bytes_max(SEGMENT_BYTES), 16 * MIB);
+    assert_eq!([SEGMENT_BYTES, 64 * MIB, 128 * MIB].map(shared_entry_bytes_max), [4 * MIB, 16 * MIB, 16 * MIB]);
     let mut log = PlainLog::with(WalSettings::new("log"));
     let long = usize::try_from(17 * MIB).unwrap();
     assert_eq!((log.add(1, 500), log.add(2, long), log.add(3, 500)), (1, 2, 3));
@@ -413,6 +413,7 @@ fn abandoned_with_an_entry() -> (PlainLog, std::path::PathBuf) {
     let mut log = PlainLog::new();
     while log.opened.preparer.step() == Step::Worked {}
     log.add(1, 100);
+    while log.opened.preparer.step() == Step::Worked {}
     let abandoned = log.segments()[0].clone();
     log.append(2, 100).unwrap();
     log.disk.fail_at(log.disk.call_count() + 1, Fault::LyingSync);
@@ -453,4 +454,33 @@ fn a_header_that_rots_does_not_make_the_file_before_it_fit_for_use() {
     assert_eq!(log.read_all(), [(1, 1), (2, 3)]);
     log.opened.wal.trim(Position(2)).unwrap();
     assert!(!log.files().contains(&abandoned), "it is not kept for use");
+}
+
+#[test]
+fn spares_that_a_trim_left_are_kept_while_the_log_is_busy_and_deleted_when_it_is_quiet() {
+    let mut log = PlainLog::new();
+    let last = (0..40).map(|number| log.add(number, 7_000)).last().unwrap();
+    log.opened.wal.trim(Position(last)).unwrap();
+    let spares = log.stats().spares;
+    assert!(spares > 2, "{spares}");
+    log.opened.preparer.delete_surplus();
+    assert_eq!(log.stats().spares, spares, "segments were begun since the last look");
+    log.opened.preparer.delete_surplus();
+    assert_eq!((log.stats().spares, log.files().len()), (1, 2));
+    assert_eq!(log.restarted().read_all(), [(last, 39)]);
+}
+
+#[test]
+fn the_space_that_a_trim_would_leave_is_known_in_advance() {
+    let mut log = PlainLog::new();
+    let last = (0..20).map(|number| log.add(number, 7_000)).last().unwrap();
+    let wal = log.opened.wal.clone();
+    let half = log.stats().used_bytes / 2;
+    let within = wal.first_within(half);
+    assert!(wal.bytes_from(within) <= half && wal.bytes_from(Position(within.0 - 1)) > half);
+    for position in (1..=last + 1).map(Position) {
+        let expected = wal.bytes_from(position);
+        wal.trim(position).unwrap();
+        assert_eq!(log.stats().used_bytes, expected, "{position}");
+    }
 }

@@ -1,4 +1,4 @@
-use super::{Cursor, LogRange};
+use super::Cursor;
 use basics::OsDisk;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -13,28 +13,27 @@ impl Case {
     fn at_90() -> Case {
         let dir = tempfile::tempdir().unwrap();
         let case = Case { path: dir.path().join("forward/central-logs"), _dir: dir };
-        let mut cursor = case.open(1, 70);
-        assert_eq!(cursor.position(), 70, "a new destination begins with what comes now");
-        cursor.advance(90);
-        cursor.save().unwrap();
+        let (mut cursor, position) = case.open(1, 70);
+        assert_eq!(position, 70, "a new destination begins with what comes now");
+        cursor.save(90).unwrap();
         case
     }
 
-    fn open(&self, first: u64, next: u64) -> Cursor {
-        Cursor::open(Arc::new(OsDisk), &self.path, LogRange { first, next })
+    fn open(&self, first: u64, next: u64) -> (Cursor, u64) {
+        Cursor::open(Arc::new(OsDisk), &self.path, first..next)
     }
 }
 
 #[test]
 fn a_destination_goes_on_where_it_was() {
     let case = Case::at_90();
-    assert_eq!(case.open(10, 200).position(), 90);
+    assert_eq!(case.open(10, 200).1, 90);
 }
 
 #[test]
 fn a_position_behind_the_end_of_the_log_sends_again_rather_than_skips() {
     let case = Case::at_90();
-    assert_eq!(case.open(10, 50).position(), 10);
+    assert_eq!(case.open(10, 50).1, 10);
 }
 
 #[test]
@@ -52,9 +51,9 @@ fn a_damaged_position_sends_again_rather_than_skips() {
     for damaged in [b"x90\n".to_vec(), Vec::new(), cut(20), flipped(3), flipped(21), flipped(24), flipped(31)] {
         let case = Case::at_90();
         std::fs::write(&case.path, damaged).unwrap();
-        assert_eq!(case.open(10, 200).position(), 10);
-        let mut again = case.open(10, 200);
-        again.save().unwrap();
-        assert_eq!(case.open(5, 200).position(), 10, "it is written down, and not said again at the next start");
+        assert_eq!(case.open(10, 200).1, 10);
+        let (mut again, position) = case.open(10, 200);
+        again.save(position).unwrap();
+        assert_eq!(case.open(5, 200).1, 10, "it is written down, and not said again at the next start");
     }
 }

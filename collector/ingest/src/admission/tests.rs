@@ -21,7 +21,7 @@ fn a_sender_hears_yes_only_after_the_sync() {
     let mut shop = Shop::open(Setup::default());
     let reply = shop.send(vec![record("one"), record("two")]);
     assert!(reply.is_open(), "nothing is durable yet");
-    assert_eq!((shop.account().received, shop.ingest.queued_requests()), (0, 0));
+    assert_eq!((shop.account().received, shop.log.queued_requests()), (0, 0));
     let syncs = shop.setup.disk.calls().iter().filter(|call| **call == Call::Sync).count();
     shop.sync();
     assert!(shop.setup.disk.calls().iter().filter(|call| **call == Call::Sync).count() > syncs);
@@ -264,7 +264,7 @@ fn a_full_log_refuses_and_takes_again_what_is_trimmed() {
     };
     shop.feed();
     assert_eq!((error.class(), error.refuse_reason()), (ErrorClass::Overloaded, RefuseReason::LogFull));
-    assert_eq!(shop.ingest.log_view().limit_bytes, 512 * KIB);
+    assert_eq!(shop.log.view().limit_bytes, 512 * KIB);
     let message = error.to_string();
     assert!(message.contains("log is full") && message.contains("raise collector.wal.budget"), "{message}");
     let account = shop.account();
@@ -286,7 +286,7 @@ fn a_disk_that_is_full_is_told_from_one_that_is_broken() {
         shop.sync();
         let error = reply.error();
         assert_eq!((error.class(), error.refuse_reason()), (ErrorClass::Unavailable, reason), "{fault:?}: {error:?}");
-        assert_eq!(shop.ingest.log_view().condition, condition);
+        assert_eq!(shop.log.view().condition, condition);
         assert_eq!(
             shop.send(vec![record("turned away")]).error().refuse_reason(),
             reason,
@@ -296,7 +296,7 @@ fn a_disk_that_is_full_is_told_from_one_that_is_broken() {
         assert_eq!(shop.account().received, 1);
         shop.setup.disk.fail_no_more();
         shop.wal_writer.probe();
-        assert!(shop.ingest.log_view().is_ok());
+        assert!(shop.log.view().is_ok());
         shop.deliver(vec![record("again")]);
         assert_eq!(shop.bodies(), ["before", "again"]);
         let stats = shop.store.stats();
@@ -308,7 +308,7 @@ fn a_disk_that_is_full_is_told_from_one_that_is_broken() {
 fn a_collector_that_stops_refuses_and_finishes_what_it_took() {
     let mut shop = Shop::open(Setup::default());
     let taken = shop.send(vec![record("taken")]);
-    shop.ingest.stop();
+    shop.ingest.log().stop_admission();
     let error = shop.send(vec![record("late")]).error();
     assert!(matches!(error, IngestError::Stopping));
     assert_eq!((error.class(), error.refuse_reason()), (ErrorClass::Overloaded, RefuseReason::Stopping));

@@ -7,7 +7,6 @@ use super::{Known, RequestKey, Retries};
 use crate::admission::Receipt;
 use crate::limits::{MESSAGE_BYTES_MAX, RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX};
 use basics::{ByteReader, Disk, StateError, StateFormat, StateLayout, TenantId, Timestamp};
-use model::Telemetry;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -27,13 +26,8 @@ pub(crate) struct RetriesFile {
 }
 
 impl RetriesFile {
-    pub(crate) fn in_dir(disk: Arc<dyn Disk>, dir: &Path, signal: Telemetry) -> RetriesFile {
-        let name = match signal {
-            Telemetry::Logs => "retries",
-            Telemetry::Spans => "retries-spans",
-            Telemetry::Metrics => "retries-metrics",
-        };
-        RetriesFile { disk, path: dir.join(name) }
+    pub(crate) fn in_dir(disk: Arc<dyn Disk>, dir: &Path) -> RetriesFile {
+        RetriesFile { disk, path: dir.join("retries") }
     }
 
     /// Reads the file into `retries`; there may be none.

@@ -4,7 +4,7 @@ use std::time::Duration;
 const NOW: Timestamp = Timestamp(1_800_000_000_000_000_000);
 
 fn key(number: u64) -> RequestKey {
-    RequestKey::of(TenantId(16), &number.to_le_bytes())
+    RequestKey::of(TenantId(16), Telemetry::Logs, &number.to_le_bytes())
 }
 
 fn known(position: u64, received_at: Timestamp) -> Known {
@@ -25,7 +25,10 @@ fn a_request_is_known_for_ten_minutes() {
     retries.remember(key(1), known(1, NOW));
     assert!(!is_first(&retries, key(1), NOW.saturating_add(RETRY_WINDOW)));
     assert!(is_first(&retries, key(1), NOW.saturating_add(RETRY_WINDOW + Duration::from_nanos(1))));
-    assert!(is_first(&retries, RequestKey::of(TenantId(17), &1u64.to_le_bytes()), NOW), "another tenant's");
+    assert!(
+        is_first(&retries, RequestKey::of(TenantId(17), Telemetry::Logs, &1u64.to_le_bytes()), NOW),
+        "another tenant's"
+    );
 }
 
 #[test]

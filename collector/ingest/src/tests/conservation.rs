@@ -176,7 +176,7 @@ fn the_equation_holds_while_everybody_works_at_once() {
             sender.join().unwrap();
         }
         // The order in which a process stops.
-        ingest.stop();
+        ingest.log().stop_admission();
         wal.close();
         while wal.stats().entries < SENDERS * REQUESTS {
             std::thread::yield_now();
@@ -184,7 +184,7 @@ fn the_equation_holds_while_everybody_works_at_once() {
         while answers.load(Ordering::Acquire) < SENDERS * REQUESTS {
             std::thread::yield_now();
         }
-        ingest.close();
+        ingest.log().close_queue();
         feeder.join().unwrap();
         is_done.store(true, Ordering::Release);
     });

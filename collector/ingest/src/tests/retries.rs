@@ -132,8 +132,7 @@ fn a_retry_after_a_restart_is_stored_once_whether_it_comes_before_or_behind_the_
     shop.clock.set(NOW.saturating_add(100 * RETRY_WINDOW));
     shop.replay();
     assert_eq!(shop.stored(), stored);
-    shop.ingest.save_retries(2).unwrap();
-    shop.wal.trim(Position(2)).unwrap();
+    shop.ingest.consumer().release(Position(2)).unwrap();
     finish(&mut shop);
     let shop = shop.crash();
     shop.replay();
@@ -148,8 +147,7 @@ fn a_retry_of_a_request_that_the_log_has_forgotten_is_known_from_the_file() {
     finish(&mut shop);
     let first = first.receipt();
     // As a seal does.
-    shop.ingest.save_retries(2).unwrap();
-    shop.wal.trim(Position(2)).unwrap();
+    shop.ingest.consumer().release(Position(2)).unwrap();
 
     for _ in 0..2 {
         let mut next = shop.crash();

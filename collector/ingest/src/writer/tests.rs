@@ -1,4 +1,5 @@
 use super::*;
+use crate::entry::entry_kind;
 use crate::ledger::RefuseReason;
 use crate::tests::{DAY, NOW, Setup, Shop, TENANT, bad_record, encoded, entry_body, record};
 use crate::{IngestSettings, ReplayReport};
@@ -53,7 +54,10 @@ fn a_restart_finds_the_same_records_with_the_same_sequences() {
     assert_eq!(shop.replay(), ReplayReport { entries: 6, records: 7, dropped: 0, damages: 0 });
     assert_eq!(shop.stored(), stored);
     assert_eq!(shop.account(), account, "rejected records stay rejected and are counted again");
-    assert_eq!(shop.ingest.replay_progress(), (6, 6));
+    assert_eq!(
+        shop.log.replay_progress(),
+        crate::ReplayProgress { is_replaying: false, replayed_entries: 6, entries: 6 }
+    );
 }
 
 #[test]
@@ -100,7 +104,7 @@ fn requests_that_come_during_a_replay_stand_behind_it() {
     let reply = shop.send(vec![record("meanwhile")]);
     shop.sync();
     reply.receipt();
-    assert_eq!((shop.ingest.queued_requests(), shop.stored().len()), (1, 0));
+    assert_eq!((shop.log.queued_requests(), shop.stored().len()), (1, 0));
     let report = shop.replay();
     assert_eq!(report.records, 1, "up to where the log ended at the start");
     shop.feed();
@@ -165,7 +169,7 @@ fn damage_in_the_log_is_reported_and_what_lies_around_it_is_served() {
     });
     let report = shop.replay();
     assert!(report.damages >= 1, "{report:?}");
-    assert_eq!(shop.ingest.log_view().lost_entries, 1);
+    assert_eq!(shop.log.view().lost_entries, 1);
     let bodies = shop.bodies();
     assert_eq!(bodies.len(), 29);
     assert!(!bodies.contains(&"record 15".to_owned()) && bodies.contains(&"record 29".to_owned()));
@@ -199,9 +203,8 @@ fn a_replay_ends_with_what_the_disk_says_when_it_does_not_recover() {
     shop.deliver(vec![record("a")]);
     let shop = shop.crash();
     shop.setup.disk.fail_from(shop.setup.disk.call_count(), Fault::Eio);
-    let found = shop.found;
     let error = std::thread::scope(|scope| {
-        let replay = scope.spawn(|| shop.log_writer.replay(found.0, found.1).unwrap_err());
+        let replay = scope.spawn(|| shop.log_writer.replay().unwrap_err());
         while !replay.is_finished() {
             shop.clock.pass(REPLAY_READ_PATIENCE / 4);
             std::thread::sleep(Duration::from_millis(1));
@@ -218,8 +221,8 @@ fn a_replay_ends_when_the_collector_is_stopped() {
     let settings = IngestSettings { replay_memory_wait: Duration::from_secs(3_600), ..IngestSettings::default() };
     let shop = shop.crash_into(|setup| setup.settings = settings);
     let held = shop.budget.try_reserve(shop.budget.limit_bytes()).unwrap();
-    shop.ingest.close();
-    let report = shop.log_writer.replay(shop.found.0, shop.found.1).unwrap();
+    shop.ingest.log().close_queue();
+    let report = shop.log_writer.replay().unwrap();
     assert_eq!((report.entries, report.records), (1, 0));
     drop(held);
 }
@@ -246,15 +249,15 @@ fn a_replay_takes_no_more_than_a_share_beyond_its_budget() {
         shop.deliver(vec![record(&"x".repeat(50_000))]);
     }
     let shop = shop.crash_into(|setup| setup.memory_bytes = 400 * KIB);
-    let (found, ingest) = (shop.found, shop.ingest.clone());
+    let ingest = shop.ingest.clone();
     std::thread::scope(|scope| {
-        let replay = scope.spawn(|| shop.log_writer.replay(found.0, found.1).unwrap());
+        let replay = scope.spawn(|| shop.log_writer.replay().unwrap());
         // It waits once the share is used up: a process that the system kills would only begin again.
         while shop.store.stats().uncharged_bytes < 100 * KIB {
             assert!(!replay.is_finished(), "{:?}", shop.store.stats());
             std::thread::yield_now();
         }
-        ingest.close();
+        ingest.log().close_queue();
         let report = replay.join().unwrap();
         assert!(report.records < 20, "{report:?}");
     });
@@ -281,14 +284,14 @@ fn a_replay_pays_for_what_comes_out_of_compressed_entries() {
         setup.settings = settings;
     });
     let held = shop.budget.try_reserve(512 * KIB).unwrap();
-    let (found, ingest, budget) = (shop.found, shop.ingest.clone(), shop.budget.clone());
+    let (ingest, budget) = (shop.ingest.clone(), shop.budget.clone());
     std::thread::scope(|scope| {
-        let replay = scope.spawn(|| shop.log_writer.replay(found.0, found.1).unwrap());
+        let replay = scope.spawn(|| shop.log_writer.replay().unwrap());
         while budget.used_bytes() < MIB {
             assert!(!replay.is_finished(), "4 MiB do not fit");
             std::thread::yield_now();
         }
-        ingest.close();
+        ingest.log().close_queue();
         assert_eq!(replay.join().unwrap().records, 0);
     });
     drop(held);
@@ -318,7 +321,7 @@ fn the_writer_ends_when_everything_taken_is_stored() {
     let replies: Vec<_> = (0..20).map(|number| shop.send(vec![record(&number.to_string())])).collect();
     shop.sync();
     shop.wal.close();
-    shop.ingest.close();
+    shop.ingest.log().close_queue();
     shop.log_writer.run();
     replies.iter().for_each(|reply| drop(reply.receipt()));
     assert_eq!(shop.account().stored, 20);

@@ -65,7 +65,8 @@ fn logs(bad: impl Fn(i64) -> Option<String>) -> Snapshot {
     let store = RecordStore::new(Signal::Logs);
     let say = |number: i64, severity: u8, text: String| {
         let record = of_version(if number < 90 { "1" } else { "2" }, span("pay", &text, (1, 1, 0), minute(number), 0));
-        let position = RecordPosition { time: Timestamp(minute(number)), sequence: 0 };
+        let position =
+            RecordPosition { time: Timestamp(minute(number)), sequence: 0, collector: model::CollectorId(0) };
         Record { position, severity: Severity(severity), span: None, ..record }
     };
     let all = (0..120i64).flat_map(|number| {

@@ -15,7 +15,11 @@ fn span(
     let text = |text: &str| Value::Str(text.into());
     let id_of = |id: u8| SpanId::new([id; 8]);
     Record {
-        position: RecordPosition { time: Timestamp(start * MILLI), sequence: id.into() },
+        position: RecordPosition {
+            time: Timestamp(start * MILLI),
+            sequence: id.into(),
+            collector: model::CollectorId(0),
+        },
         observed: Timestamp(start * MILLI),
         severity: Severity::default(),
         severity_text: "".into(),

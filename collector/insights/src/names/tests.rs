@@ -51,7 +51,7 @@ fn log(service: &str, attributes: &[(&str, &str)]) -> Record {
 }
 
 fn at(time: Timestamp, record: Record) -> Record {
-    Record { position: RecordPosition { time, sequence: 0 }, ..record }
+    Record { position: RecordPosition { time, sequence: 0, collector: model::CollectorId(0) }, ..record }
 }
 
 fn seal(store: &RecordStore) {

@@ -50,7 +50,11 @@ fn records_of_all_kinds() -> Vec<Record> {
                 attributes.push(("del".into(), text("yes")));
             }
             Record {
-                position: RecordPosition { time: Timestamp(NOW.0 + number * 37 % 100), sequence: 0 },
+                position: RecordPosition {
+                    time: Timestamp(NOW.0 + number * 37 % 100),
+                    sequence: 0,
+                    collector: model::CollectorId(0),
+                },
                 severity: Severity(if is_deleted && !has_twin { 21 } else { 9 }),
                 stream: if is_deleted && !has_twin { gone.clone() } else { kept[usize::from(!has_twin)].clone() },
                 body: text(&body),
@@ -177,7 +181,8 @@ fn what_was_deleted_is_in_no_pattern_value_field_or_neighbourhood() {
         for sequence in sequences {
             let place = |number: u64| usize::try_from(number).unwrap();
             let number = place((sequence >> 20) - 1) * REQUEST_RECORDS + place(sequence & 0xf_ffff);
-            let position = RecordPosition { time: records[number].position.time, sequence };
+            let position =
+                RecordPosition { time: records[number].position.time, sequence, collector: model::CollectorId(0) };
             let asked = ContextRequest { position, before: 1, after: 1, is_of_stream: false };
             assert_eq!(context(&snapshot, &asked, &patient_guard()).unwrap().record, None);
         }

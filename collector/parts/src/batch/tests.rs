@@ -12,7 +12,10 @@ fn a_batch_shows_its_records_in_the_order_of_answers() {
     ];
     let batch = batch(&sent);
     assert_eq!(shown(&read(&batch)), shown(&[sent[2].clone(), sent[1].clone(), sent[0].clone()]));
-    assert_eq!(batch.position(0), RecordPosition { time: Timestamp(10), sequence: 3 });
+    assert_eq!(
+        batch.position(0),
+        RecordPosition { time: Timestamp(10), sequence: 3, collector: model::CollectorId(0) }
+    );
     assert_eq!((batch.len(), batch.is_empty(), batch.streams().len()), (3, false, 2));
 }
 

@@ -52,7 +52,11 @@ fn neighbours_are_found_however_far_away_they_are() {
         .collect();
     for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
         for place in 0..records.len() {
-            let position = RecordPosition { time: records[place].position.time, sequence: 1 << 20 | place as u64 };
+            let position = RecordPosition {
+                time: records[place].position.time,
+                sequence: 1 << 20 | place as u64,
+                collector: model::CollectorId(0),
+            };
             let request = ContextRequest { position, before: 2, after: 100, is_of_stream: true };
             let answer = context(&snapshot, &request, &patient_guard()).unwrap();
             let near: Vec<Record> = records[place.saturating_sub(2)..place].iter().rev().cloned().collect();

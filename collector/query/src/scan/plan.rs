@@ -105,7 +105,7 @@ impl Window {
     /// The newest position that a record with one of these times can have inside.
     fn newest_of(&self, times: TimeRange) -> RecordPosition {
         let last = self.range.intersect(times).end.0.saturating_sub(1);
-        let newest = RecordPosition { time: basics::Timestamp(last), sequence: u64::MAX };
+        let newest = RecordPosition::last_at(basics::Timestamp(last));
         self.before.map_or(newest, |before| newest.min(before))
     }
 
@@ -122,10 +122,8 @@ impl Window {
             candidates = candidates.retain(|row| self.range.contains(basics::Timestamp(times[row])));
         }
         if let Some(before) = self.before.filter(|_| !batch.is_sorted()) {
-            let (times, sequences) = (&batch.times()[rows.clone()], &batch.sequences()[rows]);
-            candidates = candidates.retain(|row| {
-                RecordPosition { time: basics::Timestamp(times[row]), sequence: sequences[row] } < before
-            });
+            let position = batch.positions();
+            candidates = candidates.retain(|row| position(rows.start + row) < before);
         }
         candidates
     }
@@ -136,7 +134,9 @@ fn first_row_from(batch: &Batch, position: RecordPosition) -> usize {
     let (times, sequences) = (batch.times(), batch.sequences());
     let start = times.partition_point(|time| *time < position.time.0);
     let end = times.partition_point(|time| *time <= position.time.0);
-    start + sequences[start..end].partition_point(|sequence| *sequence < position.sequence)
+    let row = start + sequences[start..end].partition_point(|sequence| *sequence < position.sequence);
+    // With equal time and sequence, the collector decides.
+    row + usize::from(row < end && batch.position(row) < position)
 }
 
 impl<'s> ReadPlan<'s> {
@@ -250,18 +250,14 @@ impl<'s> ReadPlan<'s> {
             self.unread.extend(slices);
             return;
         }
-        let (times, sequences) = (batch.times(), batch.sequences());
+        let position = batch.positions();
         if self.sources.is_damaged(unread.source, batch) {
             return;
         }
         for start in (0..unread.end).step_by(self.slice_records) {
             let end = unread.end.min(start + self.slice_records);
             let candidates = self.candidates(batch, start..end);
-            let position = |row: usize| RecordPosition {
-                time: basics::Timestamp(times[start + row]),
-                sequence: sequences[start + row],
-            };
-            if let Some(newest) = candidates.rows().map(position).max() {
+            if let Some(newest) = candidates.rows().map(|row| position(start + row)).max() {
                 self.unread.push(Unread { newest, source: unread.source, start, end, is_closed: false });
             }
         }

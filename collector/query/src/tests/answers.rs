@@ -10,15 +10,20 @@ use testkit::generate;
 /// A place at a record or beside it: where the ends of what is asked are told apart.
 fn position_near(world: &World, (index, shift): (Index, u64)) -> RecordPosition {
     let Some(last) = world.records.len().checked_sub(1) else {
-        return RecordPosition { time: Timestamp(5), sequence: 1 << 20 };
+        return RecordPosition { time: Timestamp(5), sequence: 1 << 20, collector: model::CollectorId(0) };
     };
     let position = world.records[index.index(last + 1)].position;
-    RecordPosition { sequence: position.sequence + shift - 1, ..position }
+    // The last shift gives the same time and sequence at another collector.
+    if shift == 3 {
+        position.successor()
+    } else {
+        RecordPosition { sequence: position.sequence + shift - 1, ..position }
+    }
 }
 
 fn world_and_request() -> impl Strategy<Value = (World, SearchRequest)> {
     let filter = prop_oneof![4 => generate::filter(), 1 => Just(Filter::All)];
-    let before = proptest::option::weighted(0.3, (any::<Index>(), 0..3u64));
+    let before = proptest::option::weighted(0.3, (any::<Index>(), 0..4u64));
     let after = proptest::option::weighted(0.3, (any::<Index>(), 0..3u64));
     (world(), filter, range(), 1..9usize, before, after).prop_map(|(world, filter, range, limit, before, after)| {
         let before = before.map(|near| position_near(&world, near));

@@ -103,7 +103,11 @@ fn records(count: i64) -> Vec<Record> {
                 attributes.push(("rare".into(), Value::Array(vec![Value::Int(1), own("x".to_owned())])));
             }
             Record {
-                position: model::RecordPosition { time: Timestamp(NOW.0 + number * 1_000), sequence: 0 },
+                position: model::RecordPosition {
+                    time: Timestamp(NOW.0 + number * 1_000),
+                    sequence: 0,
+                    collector: model::CollectorId(0),
+                },
                 observed: Timestamp(NOW.0 + number * 1_000 + 7),
                 severity: Severity([9, 17, 13][at(number, 3)]),
                 severity_text: ["INFO", "ERROR", "WARN"][at(number, 3)].into(),

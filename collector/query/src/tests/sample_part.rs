@@ -105,6 +105,7 @@ fn sample_record(number: i64, day_before: bool) -> Record {
         position: RecordPosition {
             time: Timestamp(NOW.0 + number / 2 * 1_000_001).saturating_sub(earlier),
             sequence: 0,
+            collector: model::CollectorId(0),
         },
         observed: Timestamp(NOW.0 + number * 3),
         severity: Severity([9, 17, 13, 0][at(4)]),

@@ -87,7 +87,7 @@ impl Crew for ThreeWorkers {
 
 pub(crate) fn record(body: &str) -> Record {
     Record {
-        position: RecordPosition { time: NOW, sequence: 0 },
+        position: RecordPosition { time: NOW, sequence: 0, collector: model::CollectorId(0) },
         observed: NOW,
         severity: Severity(9),
         severity_text: "".into(),

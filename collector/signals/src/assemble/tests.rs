@@ -10,7 +10,7 @@ static ALLOCATOR: Counting = Counting;
 fn record(number: usize, keys: usize) -> Record {
     let time = Timestamp(i64::try_from(number).unwrap());
     Record {
-        position: RecordPosition { time, sequence: 0 },
+        position: RecordPosition { time, sequence: 0, collector: model::CollectorId(0) },
         observed: time,
         severity: Severity(0),
         severity_text: "".into(),

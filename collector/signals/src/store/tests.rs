@@ -37,7 +37,7 @@ fn exact<T: std::fmt::Debug>(value: &T) -> String {
 
 fn record(time: i64, body: &str) -> Record {
     Record {
-        position: model::RecordPosition { time: Timestamp(time), sequence: 0 },
+        position: model::RecordPosition { time: Timestamp(time), sequence: 0, collector: model::CollectorId(0) },
         observed: Timestamp(time),
         severity: Severity(0),
         severity_text: "".into(),

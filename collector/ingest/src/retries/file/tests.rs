@@ -1,4 +1,5 @@
 use super::*;
+use model::Telemetry;
 use proptest::prelude::*;
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 
@@ -8,7 +9,7 @@ fn filled(requests: u64) -> Retries {
     let retries = Retries::default();
     for position in 1..=requests {
         let receipt = Receipt { received: 3, rejected: 1, message: format!("odd {position}") };
-        let key = RequestKey::of(TenantId(16), &position.to_le_bytes());
+        let key = RequestKey::of(TenantId(16), Telemetry::Logs, &position.to_le_bytes());
         retries.remember(key, Known { position, received_at: Timestamp(NOW.0 + position.cast_signed()), receipt });
     }
     retries
@@ -17,9 +18,9 @@ fn filled(requests: u64) -> Retries {
 #[test]
 fn what_was_saved_is_known_after_a_power_cut_and_no_entry_that_the_log_still_has() {
     let disk = FaultyDisk::new(1);
-    let file = RetriesFile::in_dir(Arc::new(disk.clone()), Path::new("/"), Telemetry::Logs);
+    let file = RetriesFile::in_dir(Arc::new(disk.clone()), Path::new("/"));
     let retries = filled(3_000);
-    let last = RequestKey::of(TenantId(16), &3_000u64.to_le_bytes());
+    let last = RequestKey::of(TenantId(16), Telemetry::Logs, &3_000u64.to_le_bytes());
     assert!(retries.is_repeat(last, 5_000, NOW));
     file.save(&retries, 2_500, NOW).unwrap();
     disk.cut_power(Unsynced::Lost);
@@ -36,7 +37,7 @@ fn what_was_saved_is_known_after_a_power_cut_and_no_entry_that_the_log_still_has
 fn a_disk_that_fails_leaves_a_whole_file() {
     for number in 0usize.. {
         let disk = FaultyDisk::new(3);
-        let file = RetriesFile::in_dir(Arc::new(disk.clone()), Path::new("/"), Telemetry::Logs);
+        let file = RetriesFile::in_dir(Arc::new(disk.clone()), Path::new("/"));
         file.save(&filled(1), u64::MAX, NOW).unwrap();
         let begin = disk.call_count();
         disk.fail_at(begin + number, Fault::Eio);

@@ -135,7 +135,7 @@ impl Tenant {
         };
         let kind = chance.index(3);
         Record {
-            position: RecordPosition { time, sequence },
+            position: RecordPosition { time, sequence, collector: model::CollectorId(0) },
             observed: time,
             severity: Severity([9, 13, 17][kind]),
             severity_text: ["INFO", "WARN", "ERROR"][kind].into(),

@@ -7,17 +7,18 @@ export interface Account extends Omit<Schemas['Ingest']['accounts'][number], 're
   refused: Record<string, { requests: number; bytes: number }>;
 }
 
-/** What one signal takes on disk: of all tenants where the token sees them, else of its own, without the log that all share. */
+/** What one signal takes on disk: of all tenants where the token sees them, else of its own. */
 export interface Stored {
-  log?: { state: string; used_bytes: number; limit_bytes: number; failures: number; lost_entries: number; quarantined_bytes: number };
   parts: { parts: number; records: number; bytes: number; quarantined: number; damaged_indexes: number; hidden_records: number; bytes_per_day: number | null; days_left: number | null };
-  replay: { is_replaying: boolean; position?: number; end?: number };
 }
 
 /** What stands here itself is of log records. */
 export interface Ledger extends Stored {
   accounts: Account[];
   spans?: Stored;
+  /** The write-ahead log of all signals; only for an admin. */
+  wal?: { used_bytes: number; limit_bytes: number };
+  replay: { is_replaying: boolean };
 }
 
 export async function ledger(signal?: AbortSignal): Promise<Ledger> {

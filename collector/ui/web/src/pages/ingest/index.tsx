@@ -9,7 +9,7 @@ import { useTitle } from '../../frame/title';
 import { texts } from '../../frame/texts';
 import { zone } from '../../frame/time';
 import { condition } from '../../parts/question';
-import { ledger, refusedOf, type Account, type Stored } from '../../parts/ledger';
+import { ledger, refusedOf, type Account, type Ledger, type Stored } from '../../parts/ledger';
 import { refusal } from '../../parts/refusals';
 import { Causes, causesOf, refusedRequests } from '../../parts/refused';
 import { Cut, Failed } from '../../parts/said';
@@ -68,13 +68,13 @@ export default function Ingest() {
         <p>{isBalanced ? text().since : text().tell}</p>
       </div>
       {error && <Failed error={error} again={again} />}
-      {(value.replay.is_replaying || value.spans?.replay.is_replaying) && <Cut reason="replaying" />}
+      {value.replay.is_replaying && <Cut reason="replaying" />}
       <Accounts accounts={value.accounts} />
       {causes.length > 0 && <section class="refusals"><h2>{text().refused} <span>{text().refusedWhy}</span></h2><Causes causes={causes} /></section>}
       {rejectedOf(value.accounts).length > 0 && (
         <Reasons title={text().rejections} rows={rejectedOf(value.accounts).map(([reason, records]) => [reason, text().records(count(records))])} />
       )}
-      <Room signals={[['logs', value], ...(value.spans ? [['spans', value.spans] as [string, Stored]] : [])]} />
+      <Storage wal={value.wal} signals={[['logs', value], ...(value.spans ? [['spans', value.spans] as [string, Stored]] : [])]} />
       <Senders />
     </>
   );
@@ -118,20 +118,22 @@ function Reasons({ title, rows }: { title: string; rows: [reason: string, size: 
   );
 }
 
-function Room({ signals }: { signals: [signal: string, stored: Stored][] }) {
+function Storage({ signals, wal }: { wal: Ledger['wal']; signals: [signal: string, stored: Stored][] }) {
   const days = ({ parts }: Stored) => (!parts.bytes_per_day ? '–' : parts.days_left === null ? text().byAge : `≈ ${text().days(short(parts.days_left))}`);
   const rows: [name: string, of: (stored: Stored) => string][] = [
     [text().disk, ({ parts }) => text().parts(bytes(parts.bytes), count(parts.records))],
     [text().daily, ({ parts }) => (parts.bytes_per_day ? `≈ ${text().aDay(bytes(parts.bytes_per_day))}` : '–')],
     [text().left, days],
   ];
-  if (signals.every(([, { log }]) => log)) rows.push([text().wal, ({ log }) => (log ? text().walUsed(bytes(log.used_bytes), bytes(log.limit_bytes)) : '–')]);
   if (signals.some(([, { parts }]) => parts.quarantined > 0)) rows.push([text().damaged, ({ parts }) => text().damagedParts(count(parts.quarantined))]);
   return (
     <section class="room">
       <table class="ledger">
         <thead><tr><th scope="col">{text().room}</th>{signals.map(([signal]) => <th key={signal} scope="col">{text().signals[signal]}</th>)}</tr></thead>
-        <tbody>{rows.map(([name, of]) => <tr key={name}><th scope="row">{name}</th>{signals.map(([signal, stored]) => <td key={signal}>{of(stored)}</td>)}</tr>)}</tbody>
+        <tbody>
+          {rows.map(([name, of]) => <tr key={name}><th scope="row">{name}</th>{signals.map(([signal, stored]) => <td key={signal}>{of(stored)}</td>)}</tr>)}
+          {wal && <tr><th scope="row">{text().wal}</th><td colSpan={signals.length}>{text().walUsed(bytes(wal.used_bytes), bytes(wal.limit_bytes))}</td></tr>}
+        </tbody>
       </table>
     </section>
   );

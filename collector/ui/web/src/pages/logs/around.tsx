@@ -16,7 +16,7 @@ export function Around({ position }: { position: string }) {
   const [before, setBefore] = useState(STEP);
   const [after, setAfter] = useState(STEP);
   const { value, error, again, isLate } = useLoad(`${position} ${of} ${before} ${after}`, (signal) =>
-    get('/api/v1/logs/context', { position, of, before, after }, signal),
+    get('/api/v1/logs/context', { id: position, of, before, after }, signal),
   );
   const record = value?.record;
   const time = record ? precise(ofNanoseconds(record.time_unix_nano)) : '';

@@ -16,11 +16,6 @@ function params({ q, range }: Question): Params {
   return { q, ...asked(range), tz: zone() };
 }
 
-/** A record's place in the order; also the cursor of what is older. */
-export function positionOf(record: Record_): string {
-  return `${record.time_unix_nano}_${record.sequence}`;
-}
-
 export function search(question: Question, signal: AbortSignal, cursor?: string) {
   return get('/api/v1/logs/search', { ...params(question), limit: cursor ? 5 * PAGE : PAGE, cursor, why: cursor ? undefined : true }, signal);
 }

@@ -10,7 +10,6 @@ import { copy } from '../../frame/copy';
 import { sign } from '../../parts/levels';
 import { bodyText } from '../../parts/message';
 import { isNarrow, useRows } from '../../parts/rows';
-import { positionOf } from './calls';
 import type { Line } from './follow';
 import { RecordRow, timeOf, valueOf } from './record';
 import { text } from './texts';
@@ -84,7 +83,7 @@ export function List({ lines, columns, q, isLate, more, centre }: Listed) {
     },
     C: () => {
       const record = chosen();
-      if (record) go(hrefWith({ around: positionOf(record), open: positionOf(record) }));
+      if (record) go(hrefWith({ around: record.id, open: record.id }));
     },
     ...(open ? { Escape: () => toggle(open) } : {}),
     w: () => change({ wrap: isWrapped ? null : '1' }, 'replace'),
@@ -102,7 +101,7 @@ export function List({ lines, columns, q, isLate, more, centre }: Listed) {
             return <li key={item.key} ref={rows.measure} data-index={item.index} style={place} class="gap"><p class="cut">{line.missed === null ? text().missedSome : text().missed(count(line.missed))}</p></li>;
           }
           const above = lines[item.index - 1];
-          const position = positionOf(line.record);
+          const position = line.record.id;
           const kind = sign(line.record.level)?.kind ?? '';
           return (
             <li key={item.key} ref={rows.measure} data-index={item.index} style={place}
@@ -126,5 +125,5 @@ function columnWidths(lines: Line[], columns: string[]): string[] {
 }
 
 function keyOf(line: Line | undefined, index: number): string {
-  return line && 'record' in line ? positionOf(line.record) : `gap${index}`;
+  return line && 'record' in line ? line.record.id : `gap${index}`;
 }

@@ -20,7 +20,7 @@ export function Logs({ records, begun, chosen, id }: { records: Record_[]; begun
         {records.slice(0, SHOWN).map((record) => {
           const mark = sign(record.level);
           return (
-            <li key={record.time_unix_nano + record.sequence} class={`${colourOf(record.service)} ${mark?.kind ?? ''}${record.span_id && record.span_id === chosen ? ' sel' : ''}`}>
+            <li key={record.id} class={`${colourOf(record.service)} ${mark?.kind ?? ''}${record.span_id && record.span_id === chosen ? ' sel' : ''}`}>
               <time>{count(Number((BigInt(record.time_unix_nano) - first) / 1_000_000n))}</time>
               {mark ? <abbr title={mark.name}>{mark.letter}</abbr> : <i />}
               <button type="button" title={record.service} onClick={() => record.span_id && change({ span: record.span_id }, 'replace')}>{record.service}</button>

@@ -1,0 +1,64 @@
+//! A store's position in the write-ahead log: the store releases what it has sealed, and learns when it should seal early.
+
+use crate::entry_map::index_of;
+use crate::error::IngestError;
+use crate::limits::{PINNED_FOR, PINNED_OVER_UNSEALED, SEAL_SHARE_OF_LOG, UNSEALED_METRICS_BYTES_MAX};
+use crate::telemetry_log::TelemetryLog;
+use model::Telemetry;
+use std::sync::Arc;
+use wal::Position;
+
+/// The handle of one store on the log.
+#[derive(Clone)]
+pub struct LogConsumer {
+    log: Arc<TelemetryLog>,
+    signal: Telemetry,
+}
+
+impl LogConsumer {
+    /// The handle of the store of `signal`.
+    pub fn new(log: Arc<TelemetryLog>, signal: Telemetry) -> LogConsumer {
+        LogConsumer { log, signal }
+    }
+
+    /// True until the entries of the previous run are stored again.
+    pub fn is_replaying(&self) -> bool {
+        self.log.is_replaying()
+    }
+
+    /// Says that the store has sealed everything before `up_to`, and trims the log as far as all consumers allow.
+    ///
+    /// # Errors
+    /// When the disk refuses the trim. The position is noted anyway, and the next call trims again.
+    pub fn release(&self, up_to: Position) -> Result<(), IngestError> {
+        let mut positions = self.log.positions();
+        let own = &mut positions.signals[index_of(self.signal)];
+        own.sealed = own.sealed.max(up_to.0);
+        own.pinning_since = None;
+        drop(positions);
+        Ok(self.log.trim()?)
+    }
+
+    /// True when the store should seal now because of the log space that its unsealed entries keep in use. Call it regularly.
+    ///
+    /// That is the case when they keep a quarter of the log's budget, and when a few of them have kept many sealed entries of
+    /// other signals on disk for a while.
+    pub fn is_holding_back(&self) -> bool {
+        let (wal, now) = (&self.log.wal, self.log.clock.monotonic());
+        let mut positions = self.log.positions();
+        let own = &mut positions.signals[index_of(self.signal)];
+        let Some(oldest) = own.oldest_unsealed() else { return false };
+        let (pinned_bytes, unsealed_bytes) = (wal.bytes_from(Position(oldest)), own.unsealed_bytes());
+        let all_unsealed_bytes: u64 = positions.signals.iter().map(|signal| signal.unsealed_bytes()).sum();
+        // The oldest segment is shared with older entries, so up to one segment is pinned whatever is sealed.
+        let wasted_bytes = pinned_bytes.saturating_sub(all_unsealed_bytes + wal.segment_bytes());
+        let since = &mut positions.signals[index_of(self.signal)].pinning_since;
+        *since = (wasted_bytes > unsealed_bytes * PINNED_OVER_UNSEALED).then(|| since.unwrap_or(now));
+
+        let is_pinning = since.is_some_and(|since| now.saturating_sub(since) >= PINNED_FOR);
+        // Below two segments a seal would be due again at once.
+        let is_large = pinned_bytes >= (wal.stats().limit_bytes / SEAL_SHARE_OF_LOG).max(2 * wal.segment_bytes());
+        let is_slow_to_replay = self.signal == Telemetry::Metrics && unsealed_bytes >= UNSEALED_METRICS_BYTES_MAX;
+        is_pinning || is_large || is_slow_to_replay
+    }
+}
