@@ -5,6 +5,7 @@ use model::RecordPosition;
 
 /// Reads the parameter `cursor`.
 pub(crate) fn parameter(text: Option<&str>) -> Result<Option<RecordPosition>, ApiError> {
-    let invalid = || ApiError::parameter("cursor", "a cursor is the `next` of an earlier answer, or the `id` of a record");
+    let invalid =
+        || ApiError::parameter("cursor", "a cursor is the `next` of an earlier answer, or the `id` of a record");
     text.map(|text| RecordPosition::parse(text).ok_or_else(invalid)).transpose()
 }

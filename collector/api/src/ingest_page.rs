@@ -125,8 +125,11 @@ fn page(question: &Question<'_>, sees_all: bool) -> Result<Answer, ApiError> {
         accounts.push(account(name, signal.name(), view));
     }
     let ReplayProgress { is_replaying, replayed_entries, entries } = state.ingest.log().replay_progress();
-    let replay =
-        Replay { is_replaying, replayed_entries: sees_all.then_some(replayed_entries), entries: sees_all.then_some(entries) };
+    let replay = Replay {
+        is_replaying,
+        replayed_entries: sees_all.then_some(replayed_entries),
+        entries: sees_all.then_some(entries),
+    };
     if !sees_all {
         let [logs, spans] = [&state.logs, &state.spans].map(|of| own_storage(of, own));
         return question.json(&IngestPage { accounts, logs, spans, wal: None, replay });
