@@ -79,7 +79,10 @@ fn around(question: &Question<'_>, params: ContextParams) -> Result<Answer, ApiE
     let is_explained = flag("explain", params.explain.as_deref())?;
     let answer = query::context(&question.snapshot(), &request, question.guard)?;
     if answer.record.is_none() && answer.cut_short.is_none() {
-        return Err(ApiError::new(ErrorClass::NotFound, "there is no record with this id; it may have expired or been deleted"));
+        return Err(ApiError::new(
+            ErrorClass::NotFound,
+            "there is no record with this id; it may have expired or been deleted",
+        ));
     }
     question.json(&Context {
         after: answer.after.iter().map(render::record).collect(),

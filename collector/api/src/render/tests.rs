@@ -6,7 +6,11 @@ use std::sync::Arc;
 
 fn sample() -> Record {
     Record {
-        position: RecordPosition { time: Timestamp::from_seconds(1), sequence: u64::MAX, collector: model::CollectorId(0) },
+        position: RecordPosition {
+            time: Timestamp::from_seconds(1),
+            sequence: u64::MAX,
+            collector: model::CollectorId(0),
+        },
         observed: Timestamp::from_seconds(2),
         severity: Severity(17),
         severity_text: "".into(),
