@@ -1,7 +1,7 @@
-//! Buckets of histograms. Bounds are shared by all series that have the same, with the texts that scrapes show.
+//! Buckets of histograms. Series with equal bounds share them, along with the texts that scrapes show.
 //!
-//! The text formats of Prometheus have no exponential histograms, so those become buckets between powers of a base. Their range
-//! only grows during the life of a series: a bucket that was shown once stays.
+//! The text formats of Prometheus have no exponential histograms, so those become buckets between powers of a base.
+//! Their range only grows during the life of a series: a bucket that was shown once stays.
 
 use crate::limits::{BOUNDS_KEPT, EXPONENTIAL_BUCKETS_MAX, EXPONENTIAL_SCALE_MAX};
 use crate::numbers;
@@ -9,11 +9,11 @@ use model::ExponentialPoint;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// Upper ends of buckets, ascending; one more bucket lies above the last.
+/// Upper bounds of buckets, ascending; there is one more bucket above the last.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Bounds {
     pub(crate) values: Box<[f64]>,
-    /// As they stand in the label `le`.
+    /// As written in the label `le`.
     pub(crate) texts: Box<[Box<str>]>,
 }
 
@@ -33,18 +33,18 @@ impl Bounds {
     }
 }
 
-/// All bounds in use, and some that were.
+/// All bounds in use, and some that are not swept yet.
 #[derive(Debug, Default)]
 pub(crate) struct BoundsTable {
     known: HashMap<Vec<u64>, Arc<Bounds>>,
     /// How many bounds there are in all.
     count: usize,
-    /// How many there were when those in use were looked for last.
+    /// How many remained after the last sweep.
     count_in_use: usize,
 }
 
 impl BoundsTable {
-    /// The one copy of these bounds.
+    /// Interns these bounds.
     pub(crate) fn shared(&mut self, values: &[f64]) -> Arc<Bounds> {
         let bits: Vec<u64> = values.iter().map(|value| value.to_bits()).collect();
         if let Some(known) = self.known.get(&bits) {
@@ -81,12 +81,12 @@ pub(crate) struct Spread {
 const SCALE_MIN: i32 = -10;
 
 impl Spread {
-    /// Scale, first index and number of buckets, to be written down.
+    /// Scale, first index and number of buckets, for a snapshot.
     pub(crate) fn into_parts(self) -> (i32, i64, u32) {
         (self.scale, self.first, u32::try_from(self.buckets).unwrap_or(0))
     }
 
-    /// What [`Spread::into_parts`] has given; `None` for what it never gives.
+    /// The inverse of [`Spread::into_parts`]; `None` for invalid values.
     pub(crate) fn from_parts(scale: i32, first: i64, buckets: u32) -> Option<Spread> {
         let buckets = usize::try_from(buckets).ok()?;
         let is_valid = (SCALE_MIN..=EXPONENTIAL_SCALE_MAX).contains(&scale)
@@ -122,7 +122,7 @@ fn coarse(index: i64, steps: i32) -> i64 {
     index >> steps.clamp(0, 63)
 }
 
-/// Counts in the buckets of a spread: what is not above 0, each bucket, and what is beyond all.
+/// The counts of a spread: values up to 0, each bucket, and values above all buckets.
 pub(crate) type SpreadCounts = Vec<u64>;
 
 /// Puts a point into buckets whose range holds that of `before` too. With `adds` the counts of `before` are added.
@@ -131,7 +131,7 @@ pub(crate) fn spread(point: &ExponentialPoint, before: Option<(Spread, &[u64])>,
     let counted = || {
         let indexes = i64::from(point.positive.offset)..;
         let counts = indexes.zip(&point.positive.counts).filter(|(_, count)| **count > 0);
-        // Coarser than any bucket that is told apart: all below 1, or all above.
+        // The point is coarser than the lowest scale, which only distinguishes values below and above 1.
         counts.map(|(index, count)| (if point.scale < SCALE_MIN { index.clamp(-1, 0) } else { index }, *count))
     };
     let mut scale = own_scale.min(EXPONENTIAL_SCALE_MAX);

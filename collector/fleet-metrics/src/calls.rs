@@ -1,7 +1,7 @@
-//! Calls between services: the span of who calls, and the span of who answers, which names it as its parent.
+//! Pairs the spans of calls between services: the client's span, and the server's span, which has it as its parent.
 //!
-//! The two come in different requests, in either order. The first waits for the other for some seconds. Some gateways have no
-//! span for what they ask of others: then the answer names the gateway's own request as its parent.
+//! The two come in different requests, in either order. The first waits a few seconds for the other. Some gateways emit
+//! no client spans: the parent of the server's span is then the gateway's own server span.
 
 use crate::limits::{CALL_WAIT, WAITING_CALLS_MAX};
 use basics::Timestamp;
@@ -13,17 +13,17 @@ use std::sync::Arc;
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Side {
     pub(crate) service: Arc<str>,
-    /// The caller's side.
+    /// True for the caller's side.
     pub(crate) is_call: bool,
-    /// By way of a queue.
+    /// True for a call through a queue.
     pub(crate) is_message: bool,
     pub(crate) seconds: f64,
     pub(crate) is_error: bool,
-    /// Of a caller: what it says of whom it calls.
+    /// For a caller: what its span says about the callee.
     pub(crate) peer: Option<Peer>,
 }
 
-/// Who calls whom.
+/// A caller and its callee.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Edge {
     pub(crate) client: Arc<str>,
@@ -33,7 +33,7 @@ pub(crate) struct Edge {
 }
 
 impl Edge {
-    /// `None` for calls within a service, and for those to nobody knows whom.
+    /// `None` for calls within a service, and for those to an unknown callee.
     pub(crate) fn of(call: &Side, answer: Option<&Side>) -> Option<Edge> {
         let client = call.service.clone();
         if let Some(answer) = answer {
@@ -50,14 +50,14 @@ impl Edge {
     }
 }
 
-/// Tells a span from all others: the second half of its trace's id, which is always random, and its own.
+/// Identifies a span: the second half of its trace id, which is always random, and its span id.
 type SpanKey = (u64, u64);
 
 /// Sides that wait for the other.
 #[derive(Debug, Default)]
 pub(crate) struct Calls {
     waiting: HashMap<SpanKey, Side>,
-    /// When each came, the oldest first. Those that have met are still in it.
+    /// When each arrived, oldest first. Still includes sides that were paired.
     order: VecDeque<(Timestamp, SpanKey)>,
     /// The services of requests, by their own spans.
     requests: HashMap<SpanKey, Arc<str>>,
@@ -71,7 +71,8 @@ fn key_of(trace_id: &[u8; 16], span_id: &[u8; 8]) -> Option<SpanKey> {
 }
 
 impl Calls {
-    /// Brings a side in; `span_id` is that of the caller's span. Returns the caller's side and the other when both are there.
+    /// Adds a side; `span_id` is that of the caller's span. Returns the caller's side and the callee's once both have
+    /// arrived.
     pub(crate) fn meet(
         &mut self,
         trace_id: &[u8; 16],
@@ -94,15 +95,15 @@ impl Calls {
         None
     }
 
-    /// Remembers whose a request is, for answers that name it as their parent.
+    /// Remembers the service of a request, for answers that have it as their parent.
     pub(crate) fn note_request(&mut self, trace_id: &[u8; 16], span_id: &[u8; 8], service: &Arc<str>, now: Timestamp) {
         let Some(key) = key_of(trace_id, span_id) else { return };
         self.requests.insert(key, service.clone());
         self.request_order.push_back((now, key));
     }
 
-    /// Takes out the calls of which only one side came in time, or that there is no room for: the caller's side, and the other
-    /// where it is known.
+    /// Removes the calls whose second side did not arrive in time, and those beyond the limit. Returns the caller's
+    /// side, and the callee's if it is known.
     pub(crate) fn ended(&mut self, now: Timestamp) -> Vec<(Side, Option<Side>)> {
         let oldest = now.saturating_sub(CALL_WAIT);
         let mut ended = Vec::new();
@@ -119,7 +120,7 @@ impl Calls {
                 None => {}
             }
         }
-        // A request is asked for when an answer has waited, so it has to stay for twice as long.
+        // A request is looked up only after an answer has timed out, so it must stay twice as long.
         let oldest = oldest.saturating_sub(CALL_WAIT);
         while let Some((since, key)) = self.request_order.front()
             && (*since < oldest || self.request_order.len() > WAITING_CALLS_MAX)

@@ -1,6 +1,7 @@
-//! Series as text: the format that Prometheus calls 0.0.4, and OpenMetrics 1.0, which has exemplars besides.
+//! Series as text: the format that Prometheus calls 0.0.4, and OpenMetrics 1.0, which adds exemplars.
 //!
-//! A scrape goes through the families in the order of their names, some series at a time, so that points come in meanwhile.
+//! A scrape walks the families in the order of their names, a few series at a time, so that points can be added
+//! meanwhile.
 
 use crate::labels::{push_escaped, push_label};
 use crate::limits::{SERIES_PER_STEP, STALE_AFTER};
@@ -50,11 +51,11 @@ pub struct Scrape {
     table: Arc<Mutex<Table>>,
     format: Format,
     now: Timestamp,
-    /// When the same scraper came last. What began at 0 since then is shown at 0 once.
+    /// The time of this scraper's previous scrape. A series that started at 0 since then is shown as 0 once.
     before: Option<Timestamp>,
     /// Families still to be written, the next one last.
     families: Vec<u32>,
-    /// Series of the next family that are written.
+    /// How many series of the next family are written already.
     written: usize,
     has_header: bool,
     is_done: bool,
@@ -124,7 +125,7 @@ impl Scrape {
         series.value != SeriesValue::Ended && !is_stale
     }
 
-    /// The name in front of a family: OpenMetrics names a counter without its `_total`.
+    /// The name in a family's header: OpenMetrics names a counter without its `_total`.
     fn family_name<'a>(&self, family: &'a Family) -> &'a str {
         match (self.format, family.kind) {
             (Format::OpenMetrics, FamilyKind::Counter) => family.name.trim_end_matches("_total"),
@@ -167,7 +168,7 @@ impl Scrape {
         let texts = histogram.bounds.texts.iter().map(|text| &**text).chain(["+Inf"]);
         for (bucket, (bound, count)) in (0..).zip(texts.zip(&histogram.counts)) {
             sum = sum.saturating_add(*count);
-            // The last bucket counts all values: what a sender says of its total and of its buckets can differ.
+            // The last bucket counts all values: a sender's total and the sum of its buckets can differ.
             let shown = if bound == "+Inf" { sum.max(histogram.count) } else { sum };
             line.begin("_bucket", Some(("le", bound)));
             numbers::push(line.out, if is_zero { 0 } else { shown });
@@ -217,7 +218,7 @@ impl Scrape {
         out.push('\n');
     }
 
-    /// What is no series that somebody sent: what is known of the sources, and what could not be taken.
+    /// Writes the series that were not sent: information about the sources, and counts of refused points.
     fn write_end(&self, table: &Table, out: &mut String) {
         let oldest = self.now.saturating_sub(STALE_AFTER);
         let known = table.sources.iter().filter(|(_, source)| source.seen >= oldest && !source.labels.is_empty());
@@ -233,7 +234,7 @@ impl Scrape {
         }
         if let Some(culprit) = &table.culprit {
             out.push_str(
-                "# HELP outrigger_series_limit_reached New series are left out; this metric has most of them, and this label \
+                "# HELP outrigger_series_limit_reached New series are left out; this metric has the most series, and this label the \
                  most values. Drop the label at its sender, or raise collector.metrics.series.\n\
                  # TYPE outrigger_series_limit_reached gauge\noutrigger_series_limit_reached{",
             );

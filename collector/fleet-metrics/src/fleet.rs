@@ -1,9 +1,9 @@
-//! The series of all tenants, and how far they have come in the write-ahead log.
+//! The series of all tenants, and their position in the write-ahead log.
 
 use crate::exposition::{Format, Scrape, lock};
 use crate::history::SeriesExemplars;
 use crate::limits::{RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
-use crate::snapshot::{self, Content};
+use crate::snapshot::{self, SnapshotContent};
 use crate::table::{Family, Table};
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp};
 use model::{DecodedMetrics, DecodedRecords, QuestionWatch, SeriesError, SeriesSink};
@@ -25,7 +25,7 @@ impl Default for FleetSettings {
     }
 }
 
-/// The newest values of all series. One thread takes points in; anybody scrapes.
+/// The newest values of all series. One thread adds points; any thread may scrape.
 #[derive(Debug)]
 pub struct FleetMetrics {
     settings: FleetSettings,
@@ -36,8 +36,8 @@ pub struct FleetMetrics {
     /// What is reserved for them.
     memory: Mutex<Option<Reservation>>,
     tables: Mutex<BTreeMap<TenantId, Arc<Mutex<Table>>>>,
-    /// The position of the write-ahead log behind the last request that was taken. Held while points are taken in, so that a
-    /// snapshot ends at one position.
+    /// The position of the write-ahead log after the last request that was added. Locked while points are added, so
+    /// that a snapshot ends at one position.
     next: Mutex<u64>,
 }
 
@@ -48,31 +48,31 @@ pub struct FleetStats {
     pub series: u64,
     /// Estimate of what they take.
     pub memory_bytes: u64,
-    /// Points of new series that there was no room for.
+    /// Points of new series that were refused at a limit.
     pub over_limit: u64,
     /// Points whose metric has the name of another kind of metric.
     pub conflicting: u64,
 }
 
-/// What is known of a metric.
+/// The metadata of a metric.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FamilyView {
-    /// As Prometheus has it.
+    /// Its name in Prometheus.
     pub name: Box<str>,
     /// `counter`, `gauge`, `histogram` or `summary`.
     pub kind: &'static str,
     /// The word that the name ends with; empty for none.
     pub unit: Box<str>,
-    /// For people.
+    /// Its help text.
     pub help: Box<str>,
 }
 
-/// A tenant has as many series as it may.
+/// A tenant has reached its limit of series.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LimitReached {
-    /// Whose they are.
+    /// The tenant.
     pub tenant: TenantId,
-    /// The metric that has most of them.
+    /// The metric with the most series.
     pub metric: Box<str>,
     /// Its label with most values.
     pub label: Box<str>,
@@ -81,7 +81,8 @@ pub struct LimitReached {
 }
 
 impl FleetMetrics {
-    /// Without any series. `seed` is to be hard to guess: it keeps strangers from choosing names that fall together.
+    /// Starts without any series. `seed` must be hard to guess: it keeps attackers from choosing names whose hashes
+    /// collide.
     pub fn new(settings: FleetSettings, budget: MemoryBudget, seed: u64) -> FleetMetrics {
         FleetMetrics {
             settings,
@@ -94,7 +95,7 @@ impl FleetMetrics {
         }
     }
 
-    /// Takes points in, and hands the samples that they make on to `sink`. Within [`FleetMetrics::advance`].
+    /// Adds points, and passes the resulting samples to `sink`. Call it within [`FleetMetrics::advance`].
     pub fn take(
         &self,
         tenant: TenantId,
@@ -105,19 +106,20 @@ impl FleetMetrics {
         self.change(&self.table(tenant), |table| table.take(batch, received, sink));
     }
 
-    /// Does `work` for the request at `position`: whoever freezes has all of it or nothing.
+    /// Runs `work` for the request at `position`. A freeze sees all of it or nothing.
     pub fn advance(&self, position: u64, work: impl FnOnce()) {
         let mut next = lock(&self.next);
         work();
         *next = (*next).max(position + 1);
     }
 
-    /// Counts spans that came in now, to rates, errors and durations of their services.
+    /// Adds newly received spans to the rates, errors and durations of their services.
     pub fn count_spans(&self, tenant: TenantId, received: Timestamp, batch: &DecodedRecords) {
         self.change(&self.table(tenant), |table| table.count_spans(batch, received));
     }
 
-    /// Hands on what is counted here from spans, and what is known of sources: to be called every quarter of a minute or so.
+    /// Passes the metrics counted from spans, and the information about sources, to the history. Call it about every 15
+    /// seconds.
     pub fn record_own(&self, now: Timestamp, mut sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
         self.still(|| {
             for (tenant, table) in self.tables() {
@@ -126,14 +128,15 @@ impl FleetMetrics {
         });
     }
 
-    /// Begins a scrape. `scraper` names who comes again and again, and is to see what began since its last visit at 0 first.
+    /// Begins a scrape. `scraper` identifies a recurring client, which first sees 0 for each series that started since
+    /// its previous scrape.
     pub fn scrape(&self, tenant: TenantId, format: Format, scraper: Option<&str>, now: Timestamp) -> Scrape {
         let table = self.table(tenant);
-        let before = scraper.and_then(|scraper| lock(&table).note_visit(scraper, now));
+        let before = scraper.and_then(|scraper| lock(&table).note_scrape(scraper, now));
         Scrape::new(table, format, now, before)
     }
 
-    /// What senders have said of the metrics that they send, by name.
+    /// The metadata that senders gave for their metrics, by name.
     pub fn families(&self, tenant: TenantId) -> Vec<FamilyView> {
         let table = self.table(tenant);
         let table = lock(&table);
@@ -148,8 +151,8 @@ impl FleetMetrics {
         families
     }
 
-    /// The newest examples in a range of milliseconds, of the metrics whose name `is_meant`. The caller matches their labels: writers
-    /// wait for the lock that this takes.
+    /// The newest exemplars in a range of milliseconds, for the metrics whose name `is_meant`. The caller matches their
+    /// labels, because writers wait for the lock that this takes.
     ///
     /// # Errors
     /// When `watch` has no memory for them.
@@ -163,7 +166,7 @@ impl FleetMetrics {
         lock(&self.table(tenant)).exemplars(&range_ms, is_meant, watch)
     }
 
-    /// Forgets what nobody has sent for long, and returns who has reached the ceiling since the last time.
+    /// Evicts idle series, and returns the tenants that have reached the ceiling since the last call.
     pub fn tend(&self, now: Timestamp) -> Vec<LimitReached> {
         let mut reached = Vec::new();
         for (tenant, table) in self.tables() {
@@ -195,31 +198,31 @@ impl FleetMetrics {
         stats
     }
 
-    /// The position of the write-ahead log behind the last request that was taken.
+    /// The position of the write-ahead log after the last request that was added.
     pub fn next(&self) -> u64 {
         *lock(&self.next)
     }
 
-    /// Writes samples that no request brought, while nobody freezes.
+    /// Runs `work`, which writes samples that belong to no request, and blocks freezes meanwhile.
     pub fn still<T>(&self, work: impl FnOnce() -> T) -> T {
         let _next = lock(&self.next);
         work()
     }
 
-    /// Has somebody freeze what came before one position of the write-ahead log, and hands out all that senders said up to there, as
-    /// bytes.
+    /// Calls `freeze` with the current position of the write-ahead log, and a function that serialises all that senders
+    /// sent up to there.
     pub fn freeze<T>(&self, freeze: impl FnOnce(u64, &dyn Fn() -> Vec<u8>) -> T) -> T {
         let next = lock(&self.next);
         let newest = || snapshot::write(*next, self.tables().iter().map(|(tenant, table)| (*tenant, lock(table))));
         freeze(*next, &newest)
     }
 
-    /// Takes over what [`FleetMetrics::freeze`] of an earlier life has handed out. Returns its position.
+    /// Restores the bytes that [`FleetMetrics::freeze`] produced in an earlier run. Returns their position.
     ///
     /// # Errors
-    /// What is wrong with the bytes; nothing of them is taken then.
+    /// What is wrong with the bytes; nothing is restored then.
     pub fn restore(&self, bytes: &[u8]) -> Result<u64, &'static str> {
-        let Content { position, tables } = snapshot::read(bytes, self.seed, self.settings.series_max)?;
+        let SnapshotContent { position, tables } = snapshot::read(bytes, self.seed, self.settings.series_max)?;
         let mut next = lock(&self.next);
         let tables = tables.into_iter().map(|(tenant, table)| (tenant, Arc::new(Mutex::new(table))));
         *lock(&self.tables) = tables.collect();
@@ -252,7 +255,7 @@ impl FleetMetrics {
         }
     }
 
-    /// Charges what the tables take, and tells whether there is room for more.
+    /// Charges the memory of the tables, and returns whether they may grow.
     fn may_grow(&self) -> bool {
         let wanted = self.bytes.load(Ordering::Relaxed) + RESERVE_BYTES;
         let mut memory = lock(&self.memory);

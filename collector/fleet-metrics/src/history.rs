@@ -1,5 +1,5 @@
-//! Hands what is taken in on to a store that keeps the history of series: the samples are those that a scrape would show, at the times
-//! that their senders gave them.
+//! Passes incoming points to a store that keeps the history of series. The samples are those that a scrape would show,
+//! at the times that their senders gave.
 
 use crate::bounds::Bounds;
 use crate::labels::{pairs, unescaped};
@@ -15,7 +15,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
 
-/// Where the history has the samples of one series: of a histogram there are several.
+/// The numbers that the history uses for one series; a histogram has several.
 #[derive(Debug, Default)]
 pub(crate) struct Recorded {
     /// Which buckets or quantiles they are.
@@ -23,8 +23,8 @@ pub(crate) struct Recorded {
     numbers: Box<[SeriesNumber]>,
 }
 
-/// What its series are called.
-pub(crate) struct Named<'a> {
+/// The name and labels of a series.
+pub(crate) struct SeriesName<'a> {
     pub(crate) family: &'a str,
     /// Labels as text.
     pub(crate) source: &'a str,
@@ -37,13 +37,19 @@ impl Recorded {
         size_of_val(&*self.numbers)
     }
 
-    /// Hands a value on.
-    pub(crate) fn record(&mut self, named: &Named<'_>, value: &SeriesValue, time_ms: i64, sink: &mut dyn SeriesSink) {
+    /// Passes a value to the history.
+    pub(crate) fn record(
+        &mut self,
+        named: &SeriesName<'_>,
+        value: &SeriesValue,
+        time_ms: i64,
+        sink: &mut dyn SeriesSink,
+    ) {
         let form = form_of(value);
         if *value != SeriesValue::Ended && (self.numbers.is_empty() || self.form != form) {
             let mut numbers = Vec::new();
             each_sample(value, &mut |sample| {
-                // Without room the place is kept, and the store asked again the next time.
+                // If the store refuses, a placeholder is kept, and the store is asked again next time.
                 numbers.push(sink.series(&named.labels_of(&sample)).unwrap_or(NO_SERIES));
             });
             self.end(time_ms, sink);
@@ -64,7 +70,7 @@ impl Recorded {
         });
     }
 
-    /// Says that all of them end.
+    /// Marks all of its series as ended.
     fn end(&self, time_ms: i64, sink: &mut dyn SeriesSink) {
         for number in self.numbers.iter().filter(|number| **number != NO_SERIES) {
             sink.append(*number, time_ms, STALE);
@@ -72,8 +78,9 @@ impl Recorded {
     }
 }
 
-/// Hands on what a point has changed, or what a late one says for its own time. A total that began at 0 under our eyes is 0 at its
-/// start, so that its first step counts. `born` is when the series had begun before the point.
+/// Records the value after a point, or the value of a late point at its own time. A total that was seen to start at 0
+/// gets a sample of 0 at its start, so that its first increase counts. `born` is the start of the series before this
+/// point.
 pub(crate) fn record_point(
     series: &mut Series,
     named: (&str, &str),
@@ -82,7 +89,7 @@ pub(crate) fn record_point(
     sink: &mut dyn SeriesSink,
 ) {
     let mut recorded = std::mem::take(&mut series.recorded);
-    let named = Named { family: named.0, source: named.1, labels: &series.labels };
+    let named = SeriesName { family: named.0, source: named.1, labels: &series.labels };
     let sent = Timestamp::from_unsigned_nanos(if late.is_some() { times.time } else { series.time });
     let time_ms = millis(sent.filter(|sent| sent.0 != 0).unwrap_or(times.received));
     let has_begun = late.is_none() && series.born != born && series.born == times.shown;
@@ -90,7 +97,7 @@ pub(crate) fn record_point(
         recorded.record(&named, &series.value.at_zero(), start_ms, sink);
     }
     match late {
-        // The series that are written today go on, whatever they were at that time.
+        // The current series continue, whatever buckets or quantiles the late point has.
         Some(late) if form_of(late) != recorded.form => Recorded::default().record(&named, late, time_ms, sink),
         _ => recorded.record(&named, late.unwrap_or(&series.value), time_ms, sink),
     }
@@ -98,14 +105,15 @@ pub(crate) fn record_point(
 }
 
 impl Table {
-    /// Hands on what no point brings: what is counted from spans, and what is known of the sources that sent something lately.
+    /// Records the series that come from no point: metrics counted from spans, and information about recently active
+    /// sources.
     pub(crate) fn record_own(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
         let now_ms = millis(now);
         for (_, series) in self.series.iter_mut().filter(|(_, series)| series.is_counted) {
             let Some(family) = self.families.get(series.family) else { continue };
             let source = self.sources.get(series.source).map_or("", |source| &source.labels);
             let mut recorded = std::mem::take(&mut series.recorded);
-            let named = Named { family: &family.name, source, labels: &series.labels };
+            let named = SeriesName { family: &family.name, source, labels: &series.labels };
             if series.born > self.recorded_own && series.born != Timestamp::MIN {
                 recorded.record(&named, &series.value.at_zero(), millis(series.born).min(now_ms - 1), sink);
             }
@@ -116,13 +124,13 @@ impl Table {
         let oldest = now.saturating_sub(STALE_AFTER);
         let value = SeriesValue::Number(1.0, None);
         for (_, source) in self.sources.iter().filter(|(_, source)| source.seen >= oldest && !source.info.is_empty()) {
-            let named = Named { family: "target_info", source: &source.labels, labels: &source.info };
+            let named = SeriesName { family: "target_info", source: &source.labels, labels: &source.info };
             Recorded::default().record(&named, &value, now_ms, sink);
         }
     }
 }
 
-/// Examples of what a series has measured.
+/// The exemplars of a series.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SeriesExemplars {
     /// Which series.
@@ -132,7 +140,7 @@ pub struct SeriesExemplars {
 }
 
 impl Table {
-    /// The examples of all series.
+    /// The exemplars of all series.
     pub(crate) fn exemplars(
         &self,
         range_ms: &RangeInclusive<i64>,
@@ -148,7 +156,7 @@ impl Table {
                 continue;
             };
             let source = self.sources.get(series.source).map_or("", |source| &source.labels);
-            let named = Named { family: &family.name, source, labels: &series.labels };
+            let named = SeriesName { family: &family.name, source, labels: &series.labels };
             let mut add = |suffix, own_label, exemplar: &PointExemplar| {
                 if !is_in_range(exemplar) {
                     return Ok(());
@@ -181,7 +189,7 @@ fn millis(time: Timestamp) -> i64 {
     time.0.div_euclid(1_000_000)
 }
 
-/// Stands for a series that there was no room for.
+/// The placeholder for a series that the store refused.
 const NO_SERIES: SeriesNumber = SeriesNumber(u64::MAX);
 
 /// One line of a scrape.
@@ -191,7 +199,7 @@ struct Sample<'a> {
     value: f64,
 }
 
-impl Named<'_> {
+impl SeriesName<'_> {
     fn labels_of(&self, sample: &Sample<'_>) -> LabelSet {
         let text = |text: &str| Arc::from(text);
         let mut labels = vec![(text(NAME_LABEL), text(&format!("{}{}", self.family, sample.suffix)))];
@@ -203,7 +211,7 @@ impl Named<'_> {
     }
 }
 
-/// Tells buckets and quantiles from others.
+/// Identifies the buckets or quantiles of a value.
 fn form_of(value: &SeriesValue) -> u64 {
     let mut hash = Xxh3::new();
     match value {

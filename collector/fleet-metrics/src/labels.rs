@@ -1,4 +1,4 @@
-//! Labels as they stand in a scrape: `job="shop/cart",instance="cart-1"`, sorted by name and escaped.
+//! Labels as a scrape shows them: `job="shop/cart",instance="cart-1"`, sorted by name and escaped.
 
 use crate::limits::LABEL_BYTES_MAX;
 use crate::names::label_name;
@@ -13,7 +13,7 @@ pub(crate) struct Labels {
 }
 
 impl Labels {
-    /// Adds an attribute under its name for Prometheus. One whose name has nothing that Prometheus takes is left out.
+    /// Adds an attribute under its Prometheus name. Skips it when its name has no character that Prometheus accepts.
     pub(crate) fn add(&mut self, key: &str, value: String) {
         if let Some(name) = label_name(cut(key, LABEL_BYTES_MAX)) {
             self.pairs.push((name, value));
@@ -32,7 +32,8 @@ impl Labels {
         self.pairs.len()
     }
 
-    /// Gives way to the labels of sources: an attribute of such a name gets the prefix that Prometheus gives it.
+    /// Avoids collisions with the labels of sources: an attribute with such a name gets the prefix that Prometheus
+    /// would give it.
     pub(crate) fn beside_source(mut self) -> Labels {
         for (name, _) in &mut self.pairs {
             if matches!(&**name, "job" | "instance") {
@@ -48,7 +49,7 @@ impl Labels {
         self
     }
 
-    /// The labels as text. The values of attributes that share a name are joined, since no label may stand there twice.
+    /// The labels as text. The values of attributes that share a name are joined, since a label may not appear twice.
     pub(crate) fn into_text(mut self) -> Box<str> {
         // Stable: the values of one name stay in the order in which they came.
         self.pairs.sort_by(|(one, _), (other, _)| one.cmp(other));
@@ -59,7 +60,7 @@ impl Labels {
                 value.push(';');
                 value.push_str(&more);
             }
-            // Prometheus takes an empty label for none.
+            // Prometheus treats an empty label as absent.
             if !value.is_empty() {
                 push_label(&mut text, &name, &value);
             }
@@ -68,7 +69,7 @@ impl Labels {
     }
 }
 
-/// Appends `name="value"`, with a comma before it when something stands there.
+/// Appends `name="value"`, after a comma unless it is the first label.
 pub(crate) fn push_label(out: &mut String, name: &str, value: &str) {
     if !out.is_empty() && !out.ends_with('{') {
         out.push(',');
@@ -79,7 +80,7 @@ pub(crate) fn push_label(out: &mut String, name: &str, value: &str) {
     out.push('"');
 }
 
-/// Appends a text with its line ends and backslashes escaped, and its quotes when it stands in quotes.
+/// Appends a text with its line ends and backslashes escaped, and its quotes too if `is_quoted`.
 pub(crate) fn push_escaped(out: &mut String, text: &str, is_quoted: bool) {
     for letter in text.chars() {
         match letter {
@@ -91,7 +92,7 @@ pub(crate) fn push_escaped(out: &mut String, text: &str, is_quoted: bool) {
     }
 }
 
-/// The longest front of `text` that has at most so many bytes and ends at a character.
+/// The longest prefix of `text` that has at most `bytes_max` bytes and ends at a character boundary.
 pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
     &text[..text.floor_char_boundary(bytes_max)]
 }
@@ -112,7 +113,7 @@ pub(crate) fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// What [`push_escaped`] made of a text, made back.
+/// The inverse of [`push_escaped`].
 pub(crate) fn unescaped(text: &str) -> Cow<'_, str> {
     if !text.contains('\\') {
         return Cow::Borrowed(text);

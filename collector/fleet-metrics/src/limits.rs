@@ -3,27 +3,28 @@
 use basics::KIB;
 use std::time::Duration;
 
-/// Most series of a tenant unless set. Points of further ones are acknowledged and not shown, and the metric and label that
-/// have most of them are named.
+/// The default limit of series for a tenant. Points of further series are acknowledged but not shown, and the metric
+/// and label with the most series are named.
 pub const SERIES_MAX: u32 = 200_000;
 
-/// The series of all tenants take this part of the memory for telemetry at most, and one tenant leaves room for others. Beyond it
-/// the same happens as at [`SERIES_MAX`]. Series stay for an hour, and without this ceiling would take the memory of requests.
+/// The series of all tenants take at most this fraction of the memory for telemetry, and one tenant cannot take all of
+/// it. Beyond it, new series are treated as at [`SERIES_MAX`]. Series stay for an hour, and without this ceiling would
+/// take the memory of requests.
 pub const SHARE_OF_BUDGET: u64 = 3;
 
-/// A series that its sender repeats, as most do every minute, is left out of scrapes when it has not for this long: as long as
-/// Prometheus looks back itself.
+/// A series that its sender repeats, as most do every minute, is left out of scrapes after this long without a point.
+/// Equal to the lookback of Prometheus.
 pub const STALE_AFTER: Duration = Duration::from_secs(300);
 
-/// A series is forgotten when nothing came for this long. Sums that are added up here are shown until then, because nobody
-/// repeats them.
+/// A series is evicted after this long without a point. Sums that are accumulated here are shown until then, because
+/// senders do not repeat them.
 pub const FORGET_AFTER: Duration = Duration::from_secs(3_600);
 
-/// A sum began at 0 for whoever scrapes when it first came in this short a time after its start. One that has counted for longer
-/// is shown as it is, since its growth lies in the past.
+/// Scrapers see a sum begin at 0 when its first point arrives within this time of its start. An older sum is shown as
+/// it is, since its growth happened in the past.
 pub const FRESH: Duration = Duration::from_secs(600);
 
-/// Scrapers of a tenant whose last visit is remembered; beyond it the one that came least recently is taken for new.
+/// Most scrapers of a tenant whose last scrape is remembered; beyond it the least recent one is treated as new.
 pub const SCRAPERS_MAX: usize = 64;
 
 /// Longest name and longest value of a label, in bytes; the rest is cut.
@@ -38,10 +39,10 @@ pub const RESOURCE_LABELS_MAX: usize = 128;
 /// Most exemplars of a series, one for each bucket; further buckets have none.
 pub const EXEMPLARS_MAX: usize = 64;
 
-/// Resources and scopes are remembered as they were sent until their texts take so much; then they are read anew.
+/// Resources and scopes are cached as they were sent until their texts take this much; then they are translated again.
 pub const STREAM_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// Bounds in memory from which those that no series has any more are looked for.
+/// Unused bounds are swept only above this many bounds in memory.
 pub const BOUNDS_KEPT: usize = 64 * 1024;
 
 /// Longest help text, in bytes; the rest is cut.
@@ -62,11 +63,11 @@ pub const WAITING_CALLS_MAX: usize = 50_000;
 /// How long a call waits for the span of the other side. Exporters send their batches every few seconds.
 pub const CALL_WAIT: Duration = Duration::from_secs(15);
 
-/// What a series is charged besides its texts and buckets: its place in a table and in the index of what was sent.
+/// What a series is charged besides its texts and buckets: its entries in a table and in the index of points as sent.
 pub const SERIES_CHARGE_BYTES: u64 = 320;
 
 /// What a metric and a source are charged besides their texts.
 pub const NAME_CHARGE_BYTES: u64 = 512;
 
-/// Memory is reserved for this much more than is used, so that not every series asks for it.
+/// Memory is reserved this far ahead of use, so that not every series needs a reservation.
 pub const RESERVE_BYTES: u64 = 256 * KIB;

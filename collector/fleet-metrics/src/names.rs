@@ -42,7 +42,7 @@ const UNITS: [(&str, &str); 26] = [
     ("1", ""),
 ];
 
-/// What stands below the line of a fraction.
+/// Units in the denominator of a fraction.
 const PER_UNITS: [(&str, &str); 7] =
     [("s", "second"), ("m", "minute"), ("h", "hour"), ("d", "day"), ("w", "week"), ("mo", "month"), ("y", "year")];
 
@@ -78,7 +78,7 @@ pub(crate) fn metric_name(name: &str, unit: &str, ending: Ending) -> Option<(Str
     Some((joined, if is_last { main } else { String::new() }))
 }
 
-/// The word for one half of a unit. Halves in braces are remarks, such as `{request}`.
+/// The word for the numerator or denominator of a unit. Those in braces are annotations, such as `{request}`.
 fn unit_word(half: &str, known: &[(&str, &str)]) -> String {
     let half = half.trim();
     if half.is_empty() || half.contains(['{', '}']) {

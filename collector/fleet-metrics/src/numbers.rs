@@ -2,12 +2,12 @@
 
 use std::fmt::{Display, Write};
 
-/// Appends what `value` shows.
+/// Appends `value` as it is displayed.
 pub(crate) fn push(out: &mut String, value: impl Display) {
     write!(out, "{value}").expect("writing to a String does not fail");
 }
 
-/// Appends a value: whole numbers without a point, and an exponent only where digits would go on for long.
+/// Appends a value: whole numbers without a point, and an exponent only where there would be many digits.
 pub(crate) fn push_value(out: &mut String, value: f64) {
     /// Doubles below it are exact when they are whole.
     const EXACT: f64 = 9_007_199_254_740_992.0;
@@ -24,7 +24,7 @@ pub(crate) fn push_value(out: &mut String, value: f64) {
     }
 }
 
-/// Appends the bound of a bucket or a quantile. Whole numbers end in `.0`: one spelling for one bound, whoever scrapes.
+/// Appends the bound of a bucket or a quantile. Whole numbers end in `.0`, so that all scrapers see one spelling.
 pub(crate) fn push_bound(out: &mut String, bound: f64) {
     push_value(out, bound);
     if bound.is_finite() && bound.fract() == 0.0 && bound.abs() < 1e15 {
@@ -38,7 +38,7 @@ pub(crate) fn of_int(number: i64) -> f64 {
     number as f64
 }
 
-/// The same for a count.
+/// Like `of_int`, for a count.
 #[allow(clippy::cast_precision_loss)]
 pub(crate) fn of_count(count: u64) -> f64 {
     count as f64

@@ -8,7 +8,7 @@ use basics::Timestamp;
 use model::{HistogramPoint, MetricKind, PointExemplar, PointValue, SummaryPoint, Temporality};
 use std::sync::Arc;
 
-/// A start below this lies before March 1973 in nanoseconds, so it is in microseconds, as Envoy 1.40 writes it.
+/// A start below this would be before March 1973 in nanoseconds, so it is in microseconds, as Envoy 1.40 writes it.
 const MICROSECONDS_BELOW: u64 = 100_000_000_000_000_000;
 
 /// A series with its newest value.
@@ -18,20 +18,20 @@ pub(crate) struct Series {
     pub(crate) family: u32,
     /// Number of its source.
     pub(crate) source: u32,
-    /// Its labels but those of its source.
+    /// Its labels, without those of its source.
     pub(crate) labels: Box<str>,
     /// When its last point came in.
     pub(crate) seen: Timestamp,
     /// The time of the newest point, in nanoseconds as sent.
     pub(crate) time: u64,
-    /// Since when it counts, in nanoseconds as sent.
+    /// Its start time, in nanoseconds as sent.
     pub(crate) start: u64,
-    /// When it began at 0, so that who saw it last before that has missed the first step. `MIN` when it did not begin under our
-    /// eyes.
+    /// When it began at 0; a scraper whose previous scrape was earlier has missed its first increase. `MIN` when its
+    /// start was not observed.
     pub(crate) born: Timestamp,
-    /// Its sender says its value again and again, and has stopped when it does not.
+    /// Its sender repeats the value regularly, so silence means that it has ended.
     pub(crate) is_repeated: bool,
-    /// Made here from spans, and not sent by anybody.
+    /// Counted here from spans, not sent.
     pub(crate) is_counted: bool,
     pub(crate) value: SeriesValue,
     /// Where its history goes.
@@ -48,7 +48,7 @@ pub(crate) enum SeriesValue {
     Summary(Box<SummaryPoint>),
 }
 
-/// Counts by bucket, each for itself.
+/// Counts by bucket, not cumulative.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Histogram {
     pub(crate) bounds: Arc<Bounds>,
@@ -68,12 +68,12 @@ pub(crate) struct PointTimes {
     pub(crate) start: u64,
     pub(crate) time: u64,
     pub(crate) received: Timestamp,
-    /// When scrapers can see it first: behind the last scrape, which the point may have come before.
+    /// When scrapers can first see it: after the last scrape, even if the point arrived before that.
     pub(crate) shown: Timestamp,
 }
 
 impl PointTimes {
-    /// Whether what counts since the start of the point can have begun at 0 only just now.
+    /// Whether the point's start is so recent that its total may have just begun at 0.
     fn is_fresh(self) -> bool {
         self.began().is_some_and(|start| start >= self.received.saturating_sub(FRESH))
     }
@@ -86,7 +86,7 @@ impl PointTimes {
 }
 
 impl Series {
-    /// Takes a point in. One that is older than the newest changes nothing here: what it says is given back, for the history.
+    /// Applies a point. One that is older than the newest changes nothing here; its value is returned for the history.
     pub(crate) fn take(
         &mut self,
         kind: MetricKind,
@@ -118,7 +118,7 @@ impl Series {
         None
     }
 
-    /// A total that is lower than before has begun anew.
+    /// A total that is lower than before was reset.
     fn has_fallen(&self, kind: MetricKind, value: &PointValue) -> bool {
         match (&self.value, value) {
             (SeriesValue::Number(old, _), new) => {
@@ -130,13 +130,13 @@ impl Series {
         }
     }
 
-    /// Sets what the sender has added up.
+    /// Replaces the value with a cumulative one.
     fn replace(&mut self, value: PointValue, table: &mut BoundsTable) {
         let old = std::mem::replace(&mut self.value, SeriesValue::Ended);
         self.value = value_of(value, old, table);
     }
 
-    /// Adds what came since the point before.
+    /// Adds a delta.
     fn add(&mut self, value: PointValue, times: PointTimes, table: &mut BoundsTable) {
         self.is_repeated = false;
         self.time = self.time.max(times.time);
@@ -158,7 +158,7 @@ impl Series {
                     old.add_totals(step.count, step.sum);
                     old.counts = [old.count].into();
                 } else {
-                    // Other buckets are another histogram, which begins here.
+                    // Different buckets start a new histogram.
                     self.born = times.shown;
                     self.replace(PointValue::Histogram(step), table);
                 }
@@ -178,7 +178,7 @@ impl Series {
                 old.counts = counts.into();
                 old.add_totals(step.count, step.sum);
             }
-            // No value is no step.
+            // A missing value adds nothing.
             (_, PointValue::Missing) => {}
             (_, other) => {
                 self.born = times.shown;
@@ -187,7 +187,7 @@ impl Series {
         }
     }
 
-    /// Keeps an example of what was measured; one without a trace leads nowhere.
+    /// Keeps an exemplar, unless it has no trace to link to.
     pub(crate) fn keep_exemplar(&mut self, exemplar: PointExemplar) {
         if exemplar.trace_id == [0; 16] {
             return;
@@ -211,7 +211,7 @@ impl Series {
 }
 
 impl SeriesValue {
-    /// What stood there before anything was counted.
+    /// The value before anything was counted.
     pub(crate) fn at_zero(&self) -> SeriesValue {
         match self {
             SeriesValue::Ended | SeriesValue::Summary(_) => SeriesValue::Ended,
@@ -246,16 +246,16 @@ impl Histogram {
 
     pub(crate) fn keep_exemplar(&mut self, exemplar: PointExemplar) {
         let bucket = u32::try_from(self.bounds.bucket_of(exemplar.value)).unwrap_or(u32::MAX);
-        let has_room = self.exemplars.len() < EXEMPLARS_MAX;
+        let has_capacity = self.exemplars.len() < EXEMPLARS_MAX;
         match self.exemplars.iter_mut().find(|(other, _)| *other == bucket) {
             Some((_, kept)) => *kept = exemplar,
-            None if has_room => self.exemplars.push((bucket, exemplar)),
+            None if has_capacity => self.exemplars.push((bucket, exemplar)),
             None => {}
         }
     }
 }
 
-/// What a point says by itself. Of `old`, which it takes the place of, only what is the same is kept.
+/// The value of a single point. Reuses the unchanged parts of `old`, which it replaces.
 fn value_of(value: PointValue, old: SeriesValue, table: &mut BoundsTable) -> SeriesValue {
     match value {
         PointValue::Missing => SeriesValue::Ended,
@@ -298,7 +298,7 @@ fn explicit(point: HistogramPoint, old: SeriesValue, table: &mut BoundsTable) ->
         Some(old) => (old.bounds, old.exemplars),
         None => (table.shared(&bounds), Vec::new()),
     };
-    // Senders without buckets say how many values there were, and nothing of where they lay.
+    // Senders without buckets give the number of values, but not their distribution.
     let counts = if counts.is_empty() { vec![count] } else { counts };
     Histogram { bounds, counts: counts.into(), count, sum, spread: None, exemplars }
 }

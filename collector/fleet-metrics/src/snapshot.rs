@@ -1,6 +1,6 @@
-//! All series as bytes. Drawn in docs/formats/fleet-metrics.md.
+//! Serialises all series. Drawn in docs/formats/fleet-metrics.md.
 //!
-//! What is counted from spans is left out, and so are exemplars: both begin anew with the process.
+//! Metrics counted from spans are left out, and so are exemplars: both start afresh with the process.
 
 use crate::bounds::Spread;
 use crate::history::Recorded;
@@ -25,13 +25,13 @@ const NO_SUM: u64 = u64::MAX;
 
 /// What a snapshot holds.
 #[derive(Debug)]
-pub(crate) struct Content {
+pub(crate) struct SnapshotContent {
     pub(crate) position: u64,
     pub(crate) tables: Vec<(TenantId, Table)>,
 }
 
 pub(crate) fn write<T: Deref<Target = Table>>(position: u64, tables: impl Iterator<Item = (TenantId, T)>) -> Vec<u8> {
-    let mut out = Writer(MAGIC.to_vec());
+    let mut out = SnapshotWriter(MAGIC.to_vec());
     out.u32(VERSION);
     out.u64(position);
     for (tenant, table) in tables {
@@ -45,7 +45,7 @@ pub(crate) fn write<T: Deref<Target = Table>>(position: u64, tables: impl Iterat
     out.0
 }
 
-fn write_table(out: &mut Writer, table: &Table) {
+fn write_table(out: &mut SnapshotWriter, table: &Table) {
     let sources: Vec<(u32, &Source)> = table.sources.iter().collect();
     out.count(sources.len());
     for (_, source) in &sources {
@@ -73,7 +73,7 @@ fn write_table(out: &mut Writer, table: &Table) {
     }
 }
 
-fn write_series(out: &mut Writer, series: &Series) {
+fn write_series(out: &mut SnapshotWriter, series: &Series) {
     out.text(&series.labels);
     out.u64(series.seen.0.cast_unsigned());
     out.u64(series.time);
@@ -113,9 +113,9 @@ fn write_series(out: &mut Writer, series: &Series) {
     }
 }
 
-struct Writer(Vec<u8>);
+struct SnapshotWriter(Vec<u8>);
 
-impl Writer {
+impl SnapshotWriter {
     fn u32(&mut self, number: u32) {
         self.0.extend_from_slice(&number.to_le_bytes());
     }
@@ -134,31 +134,31 @@ impl Writer {
     }
 }
 
-/// Reads a snapshot. Series beyond the ceiling of now are left out.
-pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<Content, &'static str> {
+/// Reads a snapshot. Series beyond the current ceiling are left out.
+pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<SnapshotContent, &'static str> {
     const SHORT: &str = "it is cut short";
     let (content, checksum) = bytes.split_last_chunk::<CHECKSUM_BYTES>().ok_or(SHORT)?;
-    let mut rest = Reader(content.strip_prefix(MAGIC).ok_or("it does not begin as a snapshot of series")?);
+    let mut rest = SnapshotReader(content.strip_prefix(MAGIC).ok_or("it is not a snapshot of series")?);
     if rest.u32().ok_or(SHORT)? != VERSION {
-        return Err("its version is another than this program writes");
+        return Err("its version is not the one that this program writes");
     }
     if crc32c::crc32c(content) != u32::from_le_bytes(*checksum) {
-        return Err("its checksum does not fit");
+        return Err("its checksum does not match");
     }
     let position = rest.u64().ok_or(SHORT)?;
     let mut tables = Vec::new();
     while rest.u32().ok_or(SHORT)? != 0 {
         let tenant = TenantId(rest.u32().ok_or(SHORT)?);
         let mut table = Table::new(seed, series_max);
-        rest.table(&mut table).ok_or("a series of it cannot be read")?;
+        rest.table(&mut table).ok_or("one of its series cannot be read")?;
         tables.push((tenant, table));
     }
-    if rest.0.is_empty() { Ok(Content { position, tables }) } else { Err("bytes follow its last series") }
+    if rest.0.is_empty() { Ok(SnapshotContent { position, tables }) } else { Err("bytes follow its last series") }
 }
 
-struct Reader<'a>(&'a [u8]);
+struct SnapshotReader<'a>(&'a [u8]);
 
-impl<'a> Reader<'a> {
+impl<'a> SnapshotReader<'a> {
     fn take<const COUNT: usize>(&mut self) -> Option<[u8; COUNT]> {
         let (taken, rest) = self.0.split_first_chunk::<COUNT>()?;
         self.0 = rest;
@@ -208,7 +208,7 @@ impl<'a> Reader<'a> {
             for _ in 0..count {
                 let source = *sources.get(usize::try_from(self.u32()?).ok()?)?;
                 let series = self.series(number, source, table)?;
-                if table.has_room() {
+                if table.has_capacity() {
                     table.add_series(series);
                 }
             }
@@ -233,7 +233,7 @@ impl<'a> Reader<'a> {
                     _ => {
                         let (scale, first) = (self.u32()?.cast_signed(), self.u64()?.cast_signed());
                         let spread = Spread::from_parts(scale, first, self.u32()?)?;
-                        // Not compared one by one: another processor may have rounded a power of two otherwise.
+                        // Not compared one by one: another processor may have rounded a power of two differently.
                         Some(Some(spread).filter(|spread| spread.bounds().len() == bounds.len())?)
                     }
                 };
@@ -270,7 +270,7 @@ impl<'a> Reader<'a> {
     }
 
     fn list<T>(&mut self, item: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
-        // Collected one by one: a lying count allocates nothing.
+        // Collected one by one, so that a false count allocates nothing.
         let mut items = Vec::new();
         for _ in 0..self.u32()? {
             items.push(item(self)?);

@@ -1,8 +1,8 @@
-//! Rate, errors and duration of services, counted from their spans as they come in.
+//! Rate, errors and duration of services, counted from their spans as they arrive.
 //!
-//! The names are those that Grafana's boards for traces ask for. What is counted here begins at 0 with each start of the process,
-//! as the counters of any process do, and is no part of a snapshot: a total that a crash set back a little would look like a
-//! great leap to whoever scrapes it.
+//! The names are those that Grafana's dashboards for traces query. These counters start at 0 with the process, like
+//! those of any process, and are not in snapshots: to a scraper, a total that a crash set back a little would look like
+//! a large jump.
 
 use crate::bounds::Bounds;
 use crate::calls::{Calls, Edge, Side};
@@ -19,21 +19,22 @@ use std::sync::Arc;
 use std::time::Duration;
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
 
-/// Spans that ended longer ago than this are not counted: a rate is of now, and they would all count at once.
+/// Spans that ended longer ago than this are not counted: a rate describes the present, and they would all count at
+/// once.
 const LATE: Duration = Duration::from_secs(300);
 /// Bounds in seconds, each twice the one before.
 const SECONDS: [f64; 14] =
     [0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 0.512, 1.024, 2.048, 4.096, 8.192, 16.384];
-/// What a service is called that has not said its name.
+/// The name of a service that sent none.
 const UNNAMED: &str = "unknown_service";
 
-/// Where the series that are counted here stand.
+/// The slots of the series that are counted here.
 #[derive(Debug, Default)]
-pub(crate) struct Counted {
-    operations: HashMap<u128, Operation, BuildHasherDefault<crate::table::Hashed>>,
+pub(crate) struct SpanSeries {
+    operations: HashMap<u128, Operation, BuildHasherDefault<crate::table::PassThroughHasher>>,
     edges: HashMap<Edge, EdgePlaces>,
     calls: Calls,
-    /// Of what has no source of its own.
+    /// The source of series that have none of their own.
     source: Option<u32>,
 }
 
@@ -51,8 +52,8 @@ struct EdgePlaces {
     client: u32,
 }
 
-impl Counted {
-    /// Forgets the places of series that are gone.
+impl SpanSeries {
+    /// Forgets the slots of evicted series.
     pub(crate) fn sweep(&mut self, is_there: impl Fn(u32) -> bool) {
         self.operations.retain(|_, operation| is_there(operation.calls) && is_there(operation.latency));
         self.edges.retain(|_, places| {
@@ -62,15 +63,15 @@ impl Counted {
     }
 }
 
-/// What one span says to its counters.
-struct Measured {
+/// What one span adds to its counters.
+struct SpanMeasurement {
     seconds: f64,
     exemplar: PointExemplar,
     received: Timestamp,
 }
 
 impl Table {
-    /// Counts spans that came in now.
+    /// Counts newly received spans.
     pub(crate) fn count_spans(&mut self, batch: &DecodedRecords, received: Timestamp) {
         let service_of = |stream: &Stream| cut(stream.service().unwrap_or(UNNAMED), LABEL_BYTES_MAX).into();
         let services: Vec<Arc<str>> = batch.streams.iter().map(service_of).collect();
@@ -96,7 +97,7 @@ impl Table {
                 trace_id: batch.trace_id[row],
                 span_id: batch.span_id[row],
             };
-            let measured = Measured { seconds, exemplar, received };
+            let measured = SpanMeasurement { seconds, exemplar, received };
             let name = cut(batch.body.get(row), LABEL_BYTES_MAX);
             let mut form = Vec::with_capacity(name.len() + 10);
             form.extend_from_slice(&service_hashes[batch.stream[row] as usize].to_le_bytes());
@@ -140,7 +141,7 @@ impl Table {
     pub(crate) fn end_waiting(&mut self, now: Timestamp) {
         for (call, answer) in self.counted.calls.ended(now) {
             let exemplar = PointExemplar { time_unix_nano: 0, value: 0.0, trace_id: [0; 16], span_id: [0; 8] };
-            let measured = Measured { seconds: call.seconds, exemplar, received: now };
+            let measured = SpanMeasurement { seconds: call.seconds, exemplar, received: now };
             self.count_call(call, answer, &measured);
         }
     }
@@ -176,7 +177,7 @@ impl Table {
         })
     }
 
-    fn count_call(&mut self, call: Side, answer: Option<Side>, measured: &Measured) {
+    fn count_call(&mut self, call: Side, answer: Option<Side>, measured: &SpanMeasurement) {
         let Some(edge) = Edge::of(&call, answer.as_ref()) else { return };
         let known = self.counted.edges.get(&edge).copied();
         let Some(places) = known.or_else(|| self.edge(&edge, measured.received)) else { return };
@@ -185,9 +186,9 @@ impl Table {
         if call.is_error || answer.as_ref().is_some_and(|answer| answer.is_error) {
             self.count(places.failed, measured);
         }
-        self.observe(places.client, &Measured { seconds: call.seconds, ..*measured });
+        self.observe(places.client, &SpanMeasurement { seconds: call.seconds, ..*measured });
         let seconds = answer.map_or(call.seconds, |answer| answer.seconds);
-        self.observe(places.server, &Measured { seconds, ..*measured });
+        self.observe(places.server, &SpanMeasurement { seconds, ..*measured });
     }
 
     fn edge(&mut self, edge: &Edge, received: Timestamp) -> Option<EdgePlaces> {
@@ -210,9 +211,9 @@ impl Table {
         })
     }
 
-    /// A series of ours at 0.
+    /// Finds or creates a counted series, which starts at 0.
     fn counted_series(&mut self, family: Family, labels: &[(&str, &str)], received: Timestamp) -> Option<u32> {
-        let source = self.counted.source.unwrap_or_else(|| self.nobody(received));
+        let source = self.counted.source.unwrap_or_else(|| self.unlabelled_source(received));
         self.counted.source = Some(source);
         let mut text = String::new();
         labels
@@ -235,14 +236,14 @@ impl Table {
         Some(place)
     }
 
-    fn count(&mut self, place: u32, measured: &Measured) {
+    fn count(&mut self, place: u32, measured: &SpanMeasurement) {
         if let Some(Series { seen, value: SeriesValue::Number(count, _), .. }) = self.series.get_mut(place) {
             *seen = measured.received;
             *count += 1.0;
         }
     }
 
-    fn observe(&mut self, place: u32, measured: &Measured) {
+    fn observe(&mut self, place: u32, measured: &SpanMeasurement) {
         if let Some(Series { seen, value: SeriesValue::Histogram(histogram), .. }) = self.series.get_mut(place) {
             *seen = measured.received;
             histogram.observe(measured.seconds);
@@ -263,7 +264,7 @@ fn empty(bounds: Arc<Bounds>) -> Histogram {
     Histogram { bounds, counts, count: 0, sum: Some(0.0), spread: None, exemplars: Vec::new() }
 }
 
-/// What the span of a caller says of whom it calls.
+/// What a caller's span says about the callee.
 fn peer_of(batch: &DecodedRecords, row: usize, keys: &[Option<usize>]) -> Option<Peer> {
     let mut found: [Option<Box<str>>; PEER_KEYS.len()] = Default::default();
     let rows = &batch.attributes;

@@ -1,7 +1,7 @@
 //! The series of one tenant.
 //!
-//! A point finds its series by a hash of what was sent: stream, metric and attributes as they stand. Only a point that was never
-//! seen in this form is translated into names and labels; then it may turn out to belong to a series that is there already.
+//! A point finds its series by a hash of its stream, metric and attributes, exactly as sent. Only a point that was
+//! never seen in this form is translated into names and labels; it may then turn out to belong to an existing series.
 
 mod slots;
 mod source;
@@ -18,7 +18,7 @@ use crate::limits::{
 };
 use crate::names::{Ending, metric_name};
 use crate::series::{PointTimes, Series, SeriesValue};
-use crate::spans::Counted;
+use crate::spans::SpanSeries;
 use basics::Timestamp;
 use model::{DecodedMetrics, MetricHead, MetricKind, SeriesSink};
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -37,27 +37,27 @@ pub(crate) struct Table {
     pub(crate) sources: Slots<Source>,
     pub(crate) source_numbers: BTreeMap<Box<str>, u32>,
     pub(crate) series: Slots<Series>,
-    /// Where a point belongs that was sent like this, and where labels do.
-    places: HashMap<u128, u32, BuildHasherDefault<Hashed>>,
-    /// Resources and scopes that came lately.
-    streams: HashMap<u128, Stream, BuildHasherDefault<Hashed>>,
+    /// The slots of series, by the hash of a point as sent and by the hash of their labels.
+    places: HashMap<u128, u32, BuildHasherDefault<PassThroughHasher>>,
+    /// Recently seen resources and scopes.
+    streams: HashMap<u128, Stream, BuildHasherDefault<PassThroughHasher>>,
     /// What their texts take at most.
     stream_bytes: usize,
     pub(crate) bounds: BoundsTable,
     /// Estimate of the memory that it takes.
     pub(crate) bytes: u64,
-    /// From here on it takes no new series.
+    /// At this size it accepts no new series.
     pub(crate) bytes_max: u64,
     pub(crate) left_out: LeftOut,
-    /// What takes the room, while there is none for new series.
+    /// The largest metric, while new series are being refused.
     pub(crate) culprit: Option<Culprit>,
-    /// Points over the limit when that was last looked at.
+    /// Points over the limit at the last search for the culprit.
     looked_at: u64,
-    /// What is counted from spans.
-    pub(crate) counted: Counted,
-    /// When that was handed on to the history last.
+    /// The series that are counted from spans.
+    pub(crate) counted: SpanSeries,
+    /// When those were last passed to the history.
     pub(crate) recorded_own: Timestamp,
-    /// How many scrapes go through it, during which nothing changes its place.
+    /// The number of running scrapes. No series changes its slot while there is one.
     pub(crate) scrapes: u32,
     /// When the last scrape began.
     pub(crate) scraped: Timestamp,
@@ -73,7 +73,7 @@ pub(crate) struct Family {
     /// The word that the name ends with; empty for none.
     pub(crate) unit: Box<str>,
     pub(crate) help: Box<str>,
-    /// Asked for by what is counted from spans, and not by a sender.
+    /// Created for metrics counted from spans, not by a sender.
     pub(crate) is_counted: bool,
     pub(crate) series: Vec<u32>,
 }
@@ -108,7 +108,7 @@ impl FamilyKind {
         }
     }
 
-    /// What the names of its samples have behind the family's.
+    /// The suffixes that its samples add to the family's name.
     fn suffixes(self) -> &'static [&'static str] {
         match self {
             FamilyKind::Gauge | FamilyKind::Counter => &[""],
@@ -129,13 +129,13 @@ pub(crate) struct LeftOut {
     pub(crate) conflict: Option<Box<str>>,
 }
 
-/// The metric that has most series.
+/// The metric with the most series.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Culprit {
     pub(crate) metric: Box<str>,
     /// Its label with most values.
     pub(crate) label: Box<str>,
-    /// How many.
+    /// The number of those values.
     pub(crate) values: u64,
 }
 
@@ -143,16 +143,16 @@ pub(crate) struct Culprit {
 #[derive(Debug, Clone)]
 struct Stream {
     hash: u128,
-    /// `None` when there was no room for a new one.
+    /// `None` when a limit prevented a new source.
     source: Option<u32>,
     scope: std::sync::Arc<[(Box<str>, Box<str>)]>,
 }
 
-/// Takes a hash for what it is.
+/// A hasher that passes a precomputed hash through.
 #[derive(Debug, Default)]
-pub(crate) struct Hashed(u64);
+pub(crate) struct PassThroughHasher(u64);
 
-impl Hasher for Hashed {
+impl Hasher for PassThroughHasher {
     fn finish(&self) -> u64 {
         self.0
     }
@@ -188,7 +188,7 @@ impl Table {
             left_out: LeftOut::default(),
             culprit: None,
             looked_at: 0,
-            counted: Counted::default(),
+            counted: SpanSeries::default(),
             recorded_own: Timestamp::MIN,
             scrapes: 0,
             scraped: Timestamp::MIN,
@@ -196,7 +196,7 @@ impl Table {
         }
     }
 
-    /// Takes points in.
+    /// Adds points.
     pub(crate) fn take(&mut self, batch: DecodedMetrics, received: Timestamp, mut sink: Option<&mut dyn SeriesSink>) {
         let streams: Vec<Stream> = batch.streams.iter().map(|stream| self.stream(stream, received)).collect();
         let heads: Vec<u128> =
@@ -258,13 +258,13 @@ impl Table {
         }
     }
 
-    /// When scrapers see first what came at `received`: a point may wait while somebody scrapes.
+    /// When scrapers first see a point that arrived at `received`: it may have waited during a scrape.
     pub(crate) fn shown(&self, received: Timestamp) -> Timestamp {
         received.max(self.scraped.saturating_add(Duration::from_nanos(1)))
     }
 
-    /// Notes that a scraper comes now, and returns when it came last.
-    pub(crate) fn note_visit(&mut self, scraper: &str, now: Timestamp) -> Option<Timestamp> {
+    /// Records a scrape, and returns the time of this scraper's previous one.
+    pub(crate) fn note_scrape(&mut self, scraper: &str, now: Timestamp) -> Option<Timestamp> {
         let scraper = cut(scraper, LABEL_BYTES_MAX);
         if !self.scrapers.contains_key(scraper) && self.scrapers.len() >= SCRAPERS_MAX {
             let oldest = self.scrapers.iter().min_by_key(|(_, last)| **last).map(|(name, _)| name.clone());
@@ -303,7 +303,7 @@ impl Table {
         self.series_of(family, number, labels)
     }
 
-    /// The place of the series with these labels, which is made when there is none and there is room.
+    /// The slot of the series with these labels. Creates the series if it is new and the limits allow.
     pub(crate) fn series_of(&mut self, family: Family, source: u32, labels: Box<str>) -> Option<u32> {
         let known = self.sample_names.get(&family.name).copied();
         let is_other = |number: u32| {
@@ -320,7 +320,7 @@ impl Table {
                 return Some(*place);
             }
         }
-        if !self.has_room() {
+        if !self.has_capacity() {
             self.left_out.over_limit += 1;
             return None;
         }
@@ -360,7 +360,7 @@ impl Table {
     }
 
     /// True below the ceilings of series and of memory.
-    pub(crate) fn has_room(&self) -> bool {
+    pub(crate) fn has_capacity(&self) -> bool {
         self.series.len() < self.series_max as usize && self.bytes < self.bytes_max
     }
 
@@ -377,7 +377,7 @@ impl Table {
         place
     }
 
-    /// Forgets what nobody has sent for long. Does nothing while it is scraped.
+    /// Evicts idle series. Does nothing during a scrape.
     pub(crate) fn sweep(&mut self, now: Timestamp) {
         if self.scrapes > 0 {
             return;
@@ -412,7 +412,7 @@ impl Table {
         self.bounds.sweep();
     }
 
-    /// Looks what takes the room when series were left out since the last time. Returns it when that is news.
+    /// Finds the largest metric if series were refused since the last call. Returns it unless it was reported already.
     pub(crate) fn find_culprit(&mut self) -> Option<&Culprit> {
         let is_at_limit = self.left_out.over_limit > self.looked_at;
         self.looked_at = self.left_out.over_limit;
@@ -434,7 +434,7 @@ impl Table {
         self.culprit.as_ref().filter(|_| is_news)
     }
 
-    /// Forgets in which forms points came, but not where labels belong: a sender that orders its attributes anew each time
+    /// Forgets the hashes of points as sent, but not those of labels: a sender that reorders its attributes each time
     /// would fill the memory with them.
     fn forget_forms(&mut self) {
         self.places.clear();
@@ -451,7 +451,7 @@ impl Table {
         self.stream_bytes = 0;
     }
 
-    /// The resource and scope of a batch, which is known from an earlier one as a rule.
+    /// The resource and scope of a batch, usually cached from an earlier one.
     fn stream(&mut self, stream: &model::Stream, received: Timestamp) -> Stream {
         let form = source::form(stream);
         let hash = xxh3_128_with_seed(&form, self.seed);
@@ -470,7 +470,7 @@ impl Table {
                 }
                 Some(*number)
             }
-            // A source without a series is of no use, so there are never more of them.
+            // A source without a series is useless, so sources have the same limit as series.
             None if self.bytes < self.bytes_max && self.sources.len() < self.series_max as usize => {
                 Some(self.add_source(new))
             }
@@ -484,8 +484,8 @@ impl Table {
         found
     }
 
-    /// The source of what nobody sent: it has no labels, so that a scrape's own stay.
-    pub(crate) fn nobody(&mut self, seen: Timestamp) -> u32 {
+    /// The source of series that were not sent. It has no labels, so that the scraper's own labels apply.
+    pub(crate) fn unlabelled_source(&mut self, seen: Timestamp) -> u32 {
         match self.source_numbers.get("") {
             Some(number) => *number,
             None => self.add_source(Source { labels: Box::default(), info: Box::default(), seen }),
@@ -526,7 +526,7 @@ impl Table {
         form.extend_from_slice(&family.to_le_bytes());
         form.extend_from_slice(&source.to_le_bytes());
         form.extend_from_slice(labels.as_bytes());
-        // Another seed, so that it never meets the hash of a point.
+        // A different seed, so that it cannot collide with the hash of a point.
         xxh3_128_with_seed(&form, !self.seed)
     }
 }

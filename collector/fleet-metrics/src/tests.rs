@@ -400,7 +400,7 @@ fn a_snapshot_has_all_that_senders_said() {
     send(&fleet);
     send(&after);
     assert_eq!(after.scrape(), fleet.scrape(), "sums go on where they were");
-    assert_eq!(after.metrics.restore(&bytes[..bytes.len() - 1]), Err("its checksum does not fit"));
+    assert_eq!(after.metrics.restore(&bytes[..bytes.len() - 1]), Err("its checksum does not match"));
 }
 
 /// A span as its columns have it.
@@ -470,7 +470,7 @@ fn rate_errors_and_duration_of_services_come_from_their_spans() {
     let (_, bytes) = fleet.snapshot();
     let after = Fleet::new();
     after.metrics.restore(&bytes).unwrap();
-    assert_eq!(after.scrape(), "", "counted anew by each life of the process");
+    assert_eq!(after.scrape(), "", "counted again by each run of the process");
 }
 
 #[test]

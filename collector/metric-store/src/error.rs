@@ -13,7 +13,7 @@ pub enum MetricStoreError {
     /// The file of newest values is damaged or missing.
     #[error(
         "cannot use {}: {what}; it holds the newest values up to where the write-ahead log begins: restore the data directory from a \
-         backup, or move the file away to go on with what senders still repeat",
+         backup, or move the file away to continue with the values that senders still repeat",
         path.display()
     )]
     Newest {

@@ -280,7 +280,7 @@ impl Table {
         (slots + self.text_bytes + self.label_bytes + self.sample_bytes) as u64
     }
 
-    /// Reserves the table's memory, in steps. False when the budget has no room for it.
+    /// Reserves the table's memory, in steps. False when the budget cannot cover it.
     fn charge(&mut self) -> bool {
         let bytes = self.bytes();
         bytes <= self.charged.bytes()

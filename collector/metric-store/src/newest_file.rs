@@ -33,7 +33,8 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path, position: u64) -> Result<Option<
         Err(StateError::Damaged { reason, .. }) => return Err(unusable(&reason)),
         found => found.map_err(StoreError::from)?.ok_or_else(|| unusable("it is missing"))?,
     };
-    let content = bytes.strip_suffix(&position.to_le_bytes()).ok_or_else(|| unusable("it is of another position"))?;
+    let content =
+        bytes.strip_suffix(&position.to_le_bytes()).ok_or_else(|| unusable("it belongs to another position"))?;
     bytes.truncate(content.len());
     Ok(Some(bytes))
 }

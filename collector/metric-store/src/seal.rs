@@ -15,7 +15,7 @@ use std::sync::Arc;
 const MILLIS_PER_DAY: i64 = 86_400_000;
 
 /// A series of the head: its slot, and its birth, which tells whether the slot was reused.
-pub(crate) struct Ordered {
+pub(crate) struct SortedSeries {
     place: u32,
     birth: u32,
 }
@@ -24,7 +24,7 @@ pub(crate) struct Ordered {
 /// previous seal.
 pub(crate) fn write_slots(
     slots: &[Slot],
-    order: &mut Vec<Ordered>,
+    order: &mut Vec<SortedSeries>,
     positions: &Range<u64>,
     settings: SeriesSettings,
     out: &mut SealWriter<'_>,
@@ -75,7 +75,7 @@ fn write_day(
 
 /// Sorts the series as a part stores them. Only new series are sorted into `order`, the result of the previous seal: comparing all
 /// labels again would cost as much as packing the samples.
-fn in_order(slots: &[Slot], order: Vec<Ordered>) -> Vec<Ordered> {
+fn in_order(slots: &[Slot], order: Vec<SortedSeries>) -> Vec<SortedSeries> {
     let mut is_known = vec![false; slots.len()];
     let mut known = order;
     known.retain(|ordered| {
@@ -87,8 +87,8 @@ fn in_order(slots: &[Slot], order: Vec<Ordered>) -> Vec<Ordered> {
         is_same
     });
     let new = (0u32..).zip(slots).zip(&is_known).filter(|((_, slot), is_known)| !**is_known && slot.open.is_some());
-    let mut new: Vec<Ordered> = new.map(|((place, slot), _)| Ordered { place, birth: slot.birth }).collect();
-    let compare = |one: &Ordered, other: &Ordered| {
+    let mut new: Vec<SortedSeries> = new.map(|((place, slot), _)| SortedSeries { place, birth: slot.birth }).collect();
+    let compare = |one: &SortedSeries, other: &SortedSeries| {
         let (one, other) = (&slots[one.place as usize], &slots[other.place as usize]);
         one.tenant.cmp(&other.tenant).then_with(|| compare_labels(&one.labels, &other.labels))
     };

@@ -5,12 +5,12 @@
 use crate::head::Head;
 use crate::limits::{WRITE_BYTES_PER_SAMPLE, WRITE_BYTES_PER_SERIES};
 use crate::newest_file;
-use crate::seal::{Ordered, write_slots};
+use crate::seal::{SortedSeries, write_slots};
 use crate::store::MetricStoreSettings;
 use basics::{Disk, error_chain};
 use parts::manifest::{ManifestState, PartEntry};
 use parts::merge_plan::MergePolicy;
-use parts::series::{LabelHash, SERIES_FORMAT, SeriesPart, SeriesSettings, SeriesShelf, merge_series};
+use parts::series::{LabelHash, SERIES_FORMAT, SeriesContext, SeriesPart, SeriesSettings, merge_series};
 use parts::{
     FrozenHead, MergeFailure, MergeJob, MergedPart, PartError, PartFiles, PartFormat, PartKind, SealWriter, Store,
     StoreCheck, StoreError,
@@ -29,15 +29,15 @@ pub(crate) type LiveSeriesPart = parts::LivePart<SeriesPart>;
 /// The [`PartKind`] of metrics.
 pub(crate) struct SeriesKind {
     settings: SeriesSettings,
-    shelf: Arc<SeriesShelf>,
+    context: Arc<SeriesContext>,
     /// The sorted series of the previous seal.
-    order: Mutex<Vec<Ordered>>,
+    order: Mutex<Vec<SortedSeries>>,
 }
 
 impl SeriesKind {
     pub(crate) fn new(disk: Arc<dyn Disk>, settings: MetricStoreSettings, hash: LabelHash) -> SeriesKind {
-        let shelf = Arc::new(SeriesShelf::new(disk, settings.kept_bytes, hash));
-        SeriesKind { settings: settings.parts, shelf, order: Mutex::default() }
+        let context = Arc::new(SeriesContext::new(disk, settings.kept_bytes, hash));
+        SeriesKind { settings: settings.parts, context, order: Mutex::default() }
     }
 
     /// The memory for writing one row group of a part with this many samples and series.
@@ -57,7 +57,7 @@ impl PartKind for SeriesKind {
     const MERGE_POLICY: MergePolicy = MergePolicy::SERIES;
 
     fn open_part(&self, _disk: &Arc<dyn Disk>, dir: PathBuf, files: PartFiles) -> SeriesPart {
-        self.shelf.part(dir, files)
+        self.context.part(dir, files)
     }
 
     fn verify(part: &LiveSeriesPart) -> Result<Option<String>, PartError> {

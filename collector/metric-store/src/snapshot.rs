@@ -50,12 +50,12 @@ pub(crate) struct Sources {
 type EachOpen<'e> = &'e mut dyn FnMut(usize, u32, &Slot, &OpenSamples) -> Result<(), SeriesError>;
 
 /// The results of a regular expression, by the address of the interned text. Holding the text keeps its address from being reused.
-type Known = HashMap<usize, (Arc<str>, bool), TextHash>;
+type RegexResults = HashMap<usize, (Arc<str>, bool), TextHash>;
 
 /// The approximate memory of one found series during a query, without its samples.
 const FOUND_BYTES: isize = 160;
 
-/// An entry of [`Known`], including its share of the table's free space.
+/// An entry of [`RegexResults`], including its share of the table's free space.
 const KNOWN_BYTES: usize = 64;
 
 fn signed(bytes: usize) -> isize {
@@ -103,7 +103,7 @@ impl SeriesSnapshot {
             millis(entry.time_min.0) <= last_ms && millis(entry.time_max.0) >= first_ms && first_ms <= last_ms
         };
         for entry in self.quarantined.iter().filter(|entry| meets(entry)) {
-            self.miss(missing(entry, "were damaged and put aside"))?;
+            self.miss(missing(entry, "were damaged and are in quarantine"))?;
         }
         let parts = (0u32..).zip(self.parts.iter().map(|part| &**part));
         Ok(parts.filter(move |(_, part)| meets(part.entry())))
@@ -117,7 +117,7 @@ impl SeriesSnapshot {
         moment: Moment,
         selection: &SeriesSelection,
         place: usize,
-        known: &mut Known,
+        known: &mut RegexResults,
         watch: &dyn QuestionWatch,
     ) -> Result<(), SeriesError> {
         let matcher = &selection.matchers[place];
@@ -152,7 +152,7 @@ impl SeriesSnapshot {
         each: EachOpen<'_>,
     ) -> Result<(), SeriesError> {
         let metric = selection.matchers.iter().find_map(metric_of);
-        let mut known: Vec<Known> = vec![HashMap::default(); selection.matchers.len()];
+        let mut known: Vec<RegexResults> = vec![HashMap::default(); selection.matchers.len()];
         for (number, (head, moment)) in self.heads.iter().enumerate() {
             for (place, known) in known.iter_mut().enumerate() {
                 self.match_texts(head, *moment, selection, place, known, watch)?;
@@ -160,7 +160,7 @@ impl SeriesSnapshot {
             head.each_series(self.tenant, metric, *moment, &|| watch.worked(0), &mut |place, slot| {
                 let Some(open) = &slot.open else { return Ok(()) };
                 let is_in_range = open.least_ms <= selection.last_ms && open.most_ms >= selection.first_ms;
-                let fits = |(matcher, known): (&LabelMatcher, &Known)| {
+                let fits = |(matcher, known): (&LabelMatcher, &RegexResults)| {
                     let value = slot.labels.value(&matcher.name);
                     let told = value.and_then(|value| known.get(&value.as_ptr().addr()));
                     told.map_or_else(|| matcher.matches(value.map_or("", |value| value)), |(_, fits)| *fits)
@@ -320,7 +320,7 @@ fn missing(entry: &PartEntry, how: &str) -> String {
 fn without_paths(error: &PartError) -> String {
     match error {
         PartError::Disk { source, .. } => error_chain(source),
-        PartError::Checksum { .. } => "their checksum does not fit".to_owned(),
+        PartError::Checksum { .. } => "their checksum does not match".to_owned(),
         PartError::Version { .. } => "a newer program wrote them".to_owned(),
         PartError::Malformed { .. } | PartError::Parquet { .. } => "they are damaged".to_owned(),
     }

@@ -1,6 +1,6 @@
 //! Amounts with a unit, as logs write them: durations (`12.5s`, `900ms`, `1h2m`) and sizes (`3MiB`, `300Mi`, `10 kB`).
 
-/// What an amount is of.
+/// What an amount measures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum AmountKind {
     /// Time; counted in nanoseconds.
@@ -9,16 +9,16 @@ pub enum AmountKind {
     Size,
 }
 
-/// How much of what.
+/// A duration or a size.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Amount {
-    /// Of what.
+    /// Which of the two it is.
     pub kind: AmountKind,
     /// How much: nanoseconds or bytes.
     pub quantity: f64,
 }
 
-/// A unit, and what one of it is in millionths of the kind's own.
+/// A unit, and its value in millionths of the kind's base unit.
 type Unit = (&'static str, i128);
 
 /// Longest first where one begins like another.
@@ -40,7 +40,7 @@ const SIZES: [Unit; 20] = [
     ("GiB", MILLION << 30),
     ("TiB", MILLION << 40),
     ("PiB", MILLION << 50),
-    // As Kubernetes writes them; behind those that begin like them.
+    // As Kubernetes writes them; listed after the longer units that begin with them.
     ("Ki", MILLION << 10),
     ("Mi", MILLION << 20),
     ("Gi", MILLION << 30),
@@ -58,21 +58,21 @@ const SIZES: [Unit; 20] = [
     ("B", MILLION),
 ];
 const MILLION: i128 = 1_000_000;
-/// Digits that are read before and behind the point; more is no amount that anybody wrote by hand or program.
+/// Most digits that are read before and after the point; no real amount has more.
 const DIGITS_MAX: usize = 18;
 
 impl Amount {
-    /// So many nanoseconds.
+    /// A duration of this many nanoseconds.
     pub fn of_nanos(nanos: i64) -> Amount {
         #[expect(clippy::cast_precision_loss, reason = "exact up to 104 days")]
         let quantity = nanos as f64;
         Amount { kind: AmountKind::Duration, quantity }
     }
 
-    /// Reads a text that is an amount in full; one space may stand before the unit. Durations may have several units in
-    /// a row, as Go writes them. `None` for all else, plain numbers among it.
+    /// Parses a text that is entirely an amount; one space may precede the unit. Durations may have several units in a
+    /// row, as Go writes them. `None` for anything else, including plain numbers.
     pub fn parse(text: &str) -> Option<Amount> {
-        // Most texts are none, and their last character says so.
+        // Most texts are not amounts, and their last character shows it.
         if !text.ends_with(['s', 'm', 'h', 'd', 'w', 'B', 'e', 'i']) {
             return None;
         }
@@ -100,7 +100,7 @@ fn duration(text: &str) -> Option<i128> {
     Some(total)
 }
 
-/// A number and its unit, and what stands behind.
+/// A number with its unit, and the rest of the text.
 fn part<'t>(text: &'t str, units: &[Unit]) -> Option<(i128, &'t str)> {
     let (whole, rest) = digits(text)?;
     let (fraction, rest) = match rest.strip_prefix('.') {

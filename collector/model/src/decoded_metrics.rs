@@ -1,4 +1,4 @@
-//! Points of metrics as they come from the wire: what each says in columns, and the metric that it belongs to.
+//! Points of metrics as they come from the wire: their fields in columns, and the metrics that they belong to.
 
 use crate::decoded_records::AttributeRows;
 use crate::stream::Stream;
@@ -22,7 +22,7 @@ pub struct DecodedMetrics {
     pub value: Vec<PointValue>,
     /// The points' own attributes.
     pub attributes: AttributeRows,
-    /// Examples of what was measured, with the index of their point, ascending.
+    /// Exemplars, with the index of their point, ascending.
     pub exemplars: Vec<(u32, PointExemplar)>,
 }
 
@@ -35,13 +35,13 @@ pub struct MetricHead {
     pub name: Box<str>,
     /// As sent, in the notation of UCUM: `s`, `By`, `{request}`.
     pub unit: Box<str>,
-    /// For people.
+    /// Its help text.
     pub description: Box<str>,
-    /// What its points are.
+    /// The kind of its points.
     pub kind: MetricKind,
 }
 
-/// What the points of a metric are.
+/// The kind of a metric's points.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum MetricKind {
     /// The value at a time.
@@ -56,13 +56,13 @@ pub enum MetricKind {
     Summary,
 }
 
-/// What a sum or a count is a sum of.
+/// The period that a sum or a count covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum Temporality {
-    /// All since the start.
+    /// Everything since the start.
     #[default]
     Cumulative,
-    /// What came since the point before.
+    /// The change since the previous point.
     Delta,
 }
 
@@ -86,9 +86,9 @@ pub enum PointValue {
 /// Counts between bounds.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct HistogramPoint {
-    /// Of all values.
+    /// The number of values.
     pub count: u64,
-    /// Of all values; `None` when it is not known, as with negative values.
+    /// The sum of all values; `None` when it is not known, as with negative values.
     pub sum: Option<f64>,
     /// The upper end, inclusive, of each bucket but the last, ascending.
     pub bounds: Vec<f64>,
@@ -99,41 +99,41 @@ pub struct HistogramPoint {
 /// Counts between powers of `2^(2^-scale)`.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ExponentialPoint {
-    /// Of all values.
+    /// The number of values.
     pub count: u64,
-    /// Of all values; `None` when it is not known.
+    /// The sum of all values; `None` when it is not known.
     pub sum: Option<f64>,
     /// How fine the buckets are.
     pub scale: i32,
-    /// Of values too near to 0 for a bucket.
+    /// The number of values too near to 0 for a bucket.
     pub zero_count: u64,
-    /// Of values above 0.
+    /// The buckets of values above 0.
     pub positive: ExponentialBuckets,
-    /// Of values below 0, by their distance.
+    /// The buckets of values below 0, by absolute value.
     pub negative: ExponentialBuckets,
 }
 
-/// A run of buckets: the one at place `i` counts values above `base^(offset+i)` up to `base^(offset+i+1)`.
+/// A run of buckets: the one at index `i` counts values above `base^(offset+i)` up to `base^(offset+i+1)`.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ExponentialBuckets {
-    /// Index of the first.
+    /// The index of the first bucket.
     pub offset: i32,
-    /// Of each.
+    /// The count of each bucket.
     pub counts: Vec<u64>,
 }
 
 /// Quantiles that the sender has computed.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct SummaryPoint {
-    /// Of all values.
+    /// The number of values.
     pub count: u64,
-    /// Of all values.
+    /// The sum of all values.
     pub sum: f64,
     /// Quantile, from 0 to 1, and its value.
     pub quantiles: Vec<(f64, f64)>,
 }
 
-/// One value that was measured, and where.
+/// An exemplar: one measured value, and the span that measured it.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct PointExemplar {
     /// As sent; 0 = not given.

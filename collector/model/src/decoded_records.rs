@@ -14,7 +14,7 @@ pub struct DecodedRecords {
     pub streams: Vec<Stream>,
     /// Index into `streams`.
     pub stream: Vec<u32>,
-    /// `time_unix_nano` as sent, of a span its start; 0 = not given.
+    /// `time_unix_nano` as sent, or the start of a span; 0 = not given.
     pub time_unix_nano: Vec<u64>,
     /// `observed_time_unix_nano` as sent; 0 = not given. Logs only.
     pub observed_time_unix_nano: Vec<u64>,
@@ -22,9 +22,9 @@ pub struct DecodedRecords {
     pub severity: Vec<u8>,
     /// Severity text as sent. Logs only.
     pub severity_text: TextColumn,
-    /// The body: plain text of a string, else the value's text form; empty for no body. Of a span its name.
+    /// The body: plain text of a string, else the value's text form; empty for no body. For a span, its name.
     pub body: TextColumn,
-    /// What the body was. Logs only.
+    /// The type of the body. Logs only.
     pub body_kind: Vec<ValueKind>,
     /// Trace id; all zero = none.
     pub trace_id: Vec<[u8; 16]>,
@@ -62,7 +62,7 @@ pub struct SpanColumns {
 pub struct AttributeRows {
     /// The distinct keys, in order of appearance.
     pub keys: Vec<Box<str>>,
-    /// One per record: index behind its last entry.
+    /// One per record: the index after its last entry.
     pub ends: Vec<u32>,
     /// One per entry: index into `keys`.
     pub key: Vec<u32>,

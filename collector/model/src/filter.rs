@@ -1,23 +1,24 @@
-//! What may be asked about records. Every query language compiles to this, every store answers this.
+//! Filters on records. Every query language compiles to these, and every store evaluates them.
 //!
-//! Meaning, in one place:
+//! Their semantics:
 //! - A *text* is searched after NFC and simple case folding. A *word character* is a letter, mark or number outside
 //!   Han, Kana and Hangul; all else ends a run, and each Han, Kana or Hangul character is a word by itself.
 //! - A [`Term`] matches where its characters appear and no run of word characters that begins or ends the term
-//!   goes on beyond it; `is_open_start` / `is_open_end` drop that condition at that side. White space in a term
+//!   continues beyond it; `is_open_start` / `is_open_end` drop that condition at that side. White space in a term
 //!   matches any run of white space.
-//! - [`TextTarget::Anywhere`] is the body and every string in the record's own attributes; strings inside
-//!   arrays and maps count, map keys do not. A body that is an array or map is searched string by string alike. A term
-//!   without stars that is a number also finds an attribute that equals it, inside arrays and maps too.
+//! - [`TextTarget::Anywhere`] is the body and every string in the record's own attributes; strings inside arrays and
+//!   maps count, map keys do not. A body that is an array or map is searched string by string alike. A term without
+//!   stars that is a number also finds an attribute that equals it, inside arrays and maps too.
 //! - A field that a record lacks matches nothing; [`Filter::Not`] of that matches.
-//! - An attribute is looked up in the record, then its scope, then its resource; the first that has the key
-//!   answers. Where one place has a key several times, each of these values answers: one that matches is enough.
-//! - Where no place has the key, a key with dots is a path into a map or list: see [`path`].
-//! - [`Filter::Text`], [`Filter::Exact`], [`Filter::Wildcard`] and [`Filter::Regex`] look for something in a text. In an
-//!   array or map it is looked for in every string at any depth, in a number or bool in its text form; bytes and values
-//!   that were sent empty hold no text. A term without stars, exact or not, also matches a number that equals it.
+//! - An attribute is looked up in the record, then its scope, then its resource; the first that has the key is used. If
+//!   it has the key several times, one matching value is enough.
+//! - If none of them has the key, a key with dots is a path into a map or list: see [`path`].
+//! - [`Filter::Text`], [`Filter::Exact`], [`Filter::Wildcard`] and [`Filter::Regex`] look for something in a text. In
+//!   an array or map it is looked for in every string at any depth, in a number or bool in its text form; bytes and
+//!   values that were sent empty hold no text. A term without stars, exact or not, also matches a number that equals
+//!   it.
 //!
-//! The operators with more to say have a file each: [`wildcard`], [`ip_range`], [`body_path`], [`path`].
+//! Operators with longer rules have a file each: [`wildcard`], [`ip_range`], [`body_path`], [`path`].
 
 pub(crate) mod body_path;
 pub(crate) mod ip_range;
@@ -31,7 +32,7 @@ use body_path::BodyPath;
 use ip_range::IpRange;
 use wildcard::Wildcard;
 
-/// A question about one record.
+/// A condition on one record.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Filter {
     /// Matches every record.
@@ -86,8 +87,8 @@ pub enum Filter {
         /// The values; at most [`LIST_VALUES_MAX`](crate::limits::LIST_VALUES_MAX).
         values: Vec<Box<str>>,
     },
-    /// The field's whole value is an IP address in this range. In an array or map every string at any depth is looked
-    /// at. In [`Field::Body`] the addresses that stand in the text by themselves count, see [`ip_range`].
+    /// The field's whole value is an IP address in this range. In an array or map every string at any depth is checked.
+    /// In [`Field::Body`] stand-alone addresses in the text count; see [`ip_range`].
     InIpRange {
         /// The field.
         field: Field,
@@ -96,7 +97,7 @@ pub enum Filter {
     },
     /// The record has the field.
     Exists(Field),
-    /// The field's value stands in this relation to the literal.
+    /// The field's value has this relation to the literal.
     Compare {
         /// The field.
         field: Field,
@@ -116,7 +117,7 @@ pub enum TextTarget {
     Field(Field),
 }
 
-/// What can be named in a question.
+/// A field that a query can name.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Field {
     /// The record's time.
@@ -135,16 +136,16 @@ pub enum Field {
     EventName,
     /// The name of the instrumentation scope.
     ScopeName,
-    /// One of the fields that records have beside these.
+    /// One of the less common fields of records.
     Record(RecordField),
     /// An attribute by its key as sent, or a path into one.
     Attribute(Box<str>),
-    /// A field within a structured body; its value is judged like an attribute's.
+    /// A field within a structured body; its value is matched like an attribute's.
     BodyPath(BodyPath),
 }
 
 impl Field {
-    /// What a column of its values is called.
+    /// The name of a column of its values.
     pub fn column_name(&self) -> String {
         match self {
             Field::Time => "time".to_owned(),
@@ -162,7 +163,7 @@ impl Field {
     }
 }
 
-/// What a record also has: fields that people seldom ask for, and those that only spans have.
+/// Further fields of a record: those that are seldom queried, and those that only spans have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum RecordField {
     /// The severity as a number from 1 to 24.
@@ -173,26 +174,26 @@ pub enum RecordField {
     ObservedTime,
     /// The flags, where any is set.
     Flags,
-    /// How many attributes its sender left out, where it did.
+    /// How many attributes its sender left out, if any.
     DroppedAttributes,
     /// The version of the instrumentation scope.
     ScopeVersion,
-    /// The place of the record in the order of arrival.
+    /// The position of the record in the order of arrival.
     Sequence,
     /// The name of a span, which is its body.
     Name,
     /// How long a span took: a text that is an amount with a unit.
     Duration,
-    /// A span's part in a call.
+    /// A span's role in a call.
     Kind,
-    /// How a span ended, where that was said.
+    /// How a span ended, if that was set.
     Status,
     /// The id of the span that a span is part of.
     ParentSpanId,
 }
 
 impl RecordField {
-    /// Those that records of a signal have.
+    /// The fields that the records of a signal have.
     pub fn of(signal: Signal) -> &'static [RecordField] {
         match signal {
             Signal::Logs => &[
@@ -242,9 +243,9 @@ impl RecordField {
 pub struct Term {
     /// The characters as written; folding is the matcher's work. Never empty.
     pub text: Box<str>,
-    /// `*x`: a run of word characters may go on before the term.
+    /// `*x`: a run of word characters may continue before the term.
     pub is_open_start: bool,
-    /// `x*`: a run of word characters may go on behind the term.
+    /// `x*`: a run of word characters may continue after the term.
     pub is_open_end: bool,
 }
 
@@ -293,7 +294,7 @@ impl Literal {
     }
 }
 
-/// The language's own grammar: Rust's would let in `inf`, `nan`, `5.` and `.5`.
+/// The language's own grammar: Rust's would accept `inf`, `nan`, `5.` and `.5`.
 fn is_number(text: &[u8]) -> bool {
     let unsigned = text.strip_prefix(b"-").or_else(|| text.strip_prefix(b"+")).unwrap_or(text);
     let Some(mut rest) = behind_digits(unsigned) else { return false };
@@ -310,7 +311,7 @@ fn is_number(text: &[u8]) -> bool {
     }
 }
 
-/// What stands behind at least one digit.
+/// The text after its leading digits; `None` without any.
 fn behind_digits(text: &[u8]) -> Option<&[u8]> {
     let length = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
     text.get(length..).filter(|_| length > 0)

@@ -21,7 +21,7 @@ impl fmt::Display for CollectorId {
     }
 }
 
-/// A text that is no id.
+/// Why a text is not an id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
     /// Not the right number of hex digits.
@@ -31,7 +31,7 @@ pub enum IdError {
     #[error("an id has hexadecimal digits only")]
     Digit,
     /// All zero, which means "no id".
-    #[error("an id of zeroes names nothing")]
+    #[error("an id must not be all zeroes")]
     Zero,
 }
 

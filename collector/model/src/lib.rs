@@ -1,12 +1,11 @@
-//! The vocabulary of the collector: what a record is, a log record or a span, what may be asked about it, and what a point of
-//! a metric is.
+//! The vocabulary of the collector: records (log records and spans), queries about them, and points of metrics.
 //!
-//! This is the narrow waist: wire formats are translated into these types at the door, languages are compiled
-//! into [`Filter`], and stores and queries know nothing else. No wire format, no query syntax, no storage
-//! layout is known here, and no JSON is parsed here.
+//! This is the narrow waist: receivers translate wire formats into these types, languages are compiled into [`Filter`],
+//! and stores and queries know nothing else. No wire format, query syntax or storage layout is known here, and no JSON
+//! is parsed here.
 //!
-//! Start at [`DecodedRecords`] for what comes in, at [`Record`] for what goes out, at [`Filter`] for what is asked and at
-//! [`Pipe`] for what is made of the answer.
+//! Start at [`DecodedRecords`] for input, at [`Record`] for output, at [`Filter`] for selecting records and at [`Pipe`]
+//! for processing the matches.
 
 mod amount;
 mod decoded_metrics;

@@ -1,17 +1,17 @@
-//! What a span calls that may send no spans itself: a database, a cache, a queue, a server elsewhere.
+//! The callee of a span, which may send no spans itself: a database, a cache, a queue, an external server.
 //!
-//! Read from the attributes that OpenTelemetry names for it, the present names before the former ones.
+//! It is read from the attributes that OpenTelemetry defines for it; current names take precedence over former ones.
 
-/// What is called.
+/// The callee of a span.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Peer {
-    /// What it is.
+    /// Its kind.
     pub kind: PeerKind,
     /// Its name, such as `postgresql/orders`.
     pub name: Box<str>,
 }
 
-/// What it is.
+/// The kind of a callee.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum PeerKind {
     /// A database.
@@ -24,7 +24,7 @@ pub enum PeerKind {
     External,
 }
 
-/// The attributes that are looked at. The place in this list is their number.
+/// The attributes that are read. Their index in this list is their number.
 pub const PEER_KEYS: [&str; 13] = [
     "db.system.name",
     "db.system",
@@ -51,7 +51,7 @@ const URL: [usize; 2] = [11, 12];
 const CACHES: [&str; 4] = ["redis", "valkey", "memcached", "keydb"];
 
 impl Peer {
-    /// What the values of [`PEER_KEYS`] name. Those that name it are taken out.
+    /// The peer that the values of [`PEER_KEYS`] name. Takes the values that it uses out of `found`.
     pub fn named_by(found: &mut [Option<Box<str>>; PEER_KEYS.len()]) -> Option<Peer> {
         let mut first = |numbers: &[usize]| numbers.iter().find_map(|number| found[*number].take());
         if let Some(system) = first(&DATABASE) {

@@ -1,8 +1,8 @@
-//! What may be made of the records that match: pipes, one behind the other.
+//! Pipes: a chain of steps that process the matching records.
 //!
-//! The first pipe takes the records, each other one what the pipe before it yields. Columns that a pipe makes
-//! (`count`, a name behind `as`, the groups of a regular expression) are named like attributes: a later pipe asks for
-//! them with [`Field::Attribute`], and they answer before an attribute of that key.
+//! The first pipe takes the records, and each further one takes the output of the previous. Columns that a pipe creates
+//! (`count`, a name after `as`, the groups of a regular expression) are named like attributes: a later pipe refers to
+//! them with [`Field::Attribute`], and they shadow an attribute with that key.
 
 use crate::filter::{Field, Filter};
 use crate::zone::TimeStep;
@@ -12,39 +12,39 @@ use crate::zone::TimeStep;
 pub enum Pipe {
     /// Keeps what matches.
     Where(Filter),
-    /// Figures over all that comes in, or over each group of it.
+    /// Aggregates over the whole input, or over each group of it.
     Stats {
         /// At least one.
         columns: Vec<StatColumn>,
-        /// What makes a group; without any, all is one.
+        /// What to group by; without any, the input is one group.
         groups: Vec<GroupColumn>,
     },
     /// The most frequent values of a field, with their counts.
     Top {
         /// How many.
         count: u32,
-        /// Of what.
+        /// The field.
         field: Field,
     },
     /// The shapes of the bodies, with their counts and an example.
     Patterns {
-        /// How many; `None` leaves it to who runs it.
+        /// How many; `None` leaves it to the caller.
         count: Option<u32>,
     },
     /// Which fields are shown.
     Fields(Vec<ChosenField>),
-    /// In which order; by the first key, where that is equal by the next.
+    /// Sorts by the first key, and ties by the next.
     Sort(Vec<SortKey>),
-    /// No more than so many.
+    /// Keeps at most this many rows.
     Limit(u64),
-    /// What stands around each record in its stream.
+    /// Adds the records around each record in its stream.
     Context {
         /// Records before it.
         before: u32,
-        /// Records behind it.
+        /// Records after it.
         after: u32,
     },
-    /// Makes fields of a text.
+    /// Extracts fields from a text.
     Parse {
         /// How it is read.
         syntax: ParseSyntax,
@@ -53,23 +53,23 @@ pub enum Pipe {
     },
 }
 
-/// A figure, and what its column is called.
+/// An aggregate, and the name of its column.
 #[derive(Debug, Clone, PartialEq)]
 pub struct StatColumn {
-    /// The figure.
+    /// The aggregate function.
     pub function: StatFunction,
     /// Its name; `None` = the function's own, as it is written.
     pub name: Option<Box<str>>,
 }
 
-/// A figure over a group of records.
+/// An aggregate over a group of records.
 #[derive(Debug, Clone, PartialEq)]
 pub enum StatFunction {
     /// How many records there are, or how many that have the field.
     Count(Option<Field>),
     /// How many different values.
     CountDistinct(Field),
-    /// The sum of what are numbers.
+    /// The sum of the values that are numbers.
     Sum(Field),
     /// Their mean.
     Average(Field),
@@ -77,19 +77,19 @@ pub enum StatFunction {
     Min(Field),
     /// The greatest number.
     Max(Field),
-    /// The number below which this share of them lies.
+    /// The number that this share of them is below.
     Quantile {
         /// From 0 to 1.
         share: f64,
-        /// Of what.
+        /// The field.
         field: Field,
     },
-    /// Records in a second of the range that was asked for.
+    /// Records per second of the queried range.
     Rate,
 }
 
 impl StatColumn {
-    /// The field that the figure's column is known by.
+    /// The field that refers to the aggregate's column.
     pub fn column(&self) -> Field {
         Field::Attribute(self.name.clone().unwrap_or_else(|| self.function.name().into()))
     }
@@ -119,7 +119,7 @@ impl StatFunction {
 }
 
 impl ChosenField {
-    /// The field that its column is known by.
+    /// The field that refers to its column.
     pub fn column(&self) -> Field {
         match &self.name {
             Some(name) => Field::Attribute(name.clone()),
@@ -128,17 +128,17 @@ impl ChosenField {
     }
 }
 
-/// What parts records into groups, and what its column is called.
+/// A grouping key, and the name of its column.
 #[derive(Debug, Clone, PartialEq)]
 pub struct GroupColumn {
-    /// What parts them.
+    /// The key.
     pub by: StatGroup,
-    /// Its name; `None` = as the field.
+    /// Its name; `None` = that of the field.
     pub name: Option<Box<str>>,
 }
 
 impl GroupColumn {
-    /// The field that the group's column is known by.
+    /// The field that refers to the group's column.
     pub fn column(&self) -> Field {
         match (&self.name, &self.by) {
             (Some(name), _) => Field::Attribute(name.clone()),
@@ -148,7 +148,7 @@ impl GroupColumn {
     }
 }
 
-/// What parts records into groups.
+/// What records are grouped by.
 #[derive(Debug, Clone, PartialEq)]
 pub enum StatGroup {
     /// The value of a field.
@@ -162,13 +162,13 @@ pub enum StatGroup {
 pub struct ChosenField {
     /// The field.
     pub field: Field,
-    /// What its column is called; `None` = as the field.
+    /// The name of its column; `None` = that of the field.
     pub name: Option<Box<str>>,
     /// True for `-c`: all but this.
     pub is_left_out: bool,
 }
 
-/// What decides an order.
+/// One key of a sort.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SortKey {
     /// The field.
@@ -177,7 +177,7 @@ pub struct SortKey {
     pub is_descending: bool,
 }
 
-/// How fields are made of a text.
+/// How fields are extracted from a text.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ParseSyntax {
     /// A regular expression whose named groups are the fields.

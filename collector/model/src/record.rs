@@ -65,13 +65,13 @@ impl fmt::Display for RecordPosition {
 pub struct Record {
     /// Its time (as sent, else observed, else received) and its place in the order.
     pub position: RecordPosition,
-    /// When it was observed (as sent, else received); of a span its start.
+    /// When it was observed (as sent, else received); for a span, its start.
     pub observed: Timestamp,
-    /// Severity number; when not sent, the one its text names. Of a span that failed, that of an error.
+    /// Severity number; when not sent, the one its text names. A failed span has that of an error.
     pub severity: Severity,
     /// Severity text as sent.
     pub severity_text: Box<str>,
-    /// The body as sent; of a span its name.
+    /// The body as sent; for a span, its name.
     pub body: Value,
     /// Trace it belongs to.
     pub trace_id: Option<TraceId>,

@@ -15,7 +15,7 @@ const TABLE_COST: u64 = 20_000;
 /// Making a class in brackets.
 const BRACKET_COST: u64 = 1_000;
 
-/// Estimates the work in characters visited. A text that is no regular expression costs nothing.
+/// Estimates the work in characters visited. A text that is not a regular expression costs nothing.
 pub fn regex_cost(pattern: &str) -> u64 {
     let Ok(tree) = ast::parse::Parser::new().parse(pattern) else { return 0 };
     let Ok(cost) = ast::visit(&tree, Cost::default());
@@ -25,7 +25,7 @@ pub fn regex_cost(pattern: &str) -> u64 {
 #[derive(Default)]
 struct Cost {
     sum: u64,
-    /// Stays set behind the end of its group, which errs on the high side.
+    /// Stays set after the end of its group, which errs on the high side.
     ignores_case: bool,
 }
 

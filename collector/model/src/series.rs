@@ -1,9 +1,10 @@
-//! Series of metrics as languages ask for them and stores have them: labels, matchers, samples, and the seam between the two.
+//! Series of metrics: labels, matchers, samples, and the interface between query languages and stores.
 //!
 //! Always true:
 //! - a [`LabelSet`] is sorted by name, has each name once and no empty value, which means the same as no label;
-//! - times are in milliseconds, as everywhere in the world of Prometheus;
-//! - a sample whose value is [`STALE`] says that its series ended there. It is a signalling NaN: carry it, never calculate with it.
+//! - times are in milliseconds, as everywhere in Prometheus;
+//! - a sample whose value is [`STALE`] says that its series ended there. It is a signalling NaN: carry it, never
+//!   calculate with it.
 //!
 //! Start at [`SeriesSource`].
 
@@ -14,20 +15,20 @@ use std::sync::Arc;
 /// The label that holds the name of the metric.
 pub const NAME_LABEL: &str = "__name__";
 
-/// Says that a series ended here, as Prometheus writes it.
+/// The marker that Prometheus writes where a series ends.
 pub const STALE: f64 = f64::from_bits(0x7ff0_0000_0000_0002);
 
-/// Whether a value says that its series ended here.
+/// Whether a value is the marker for the end of a series.
 pub fn is_stale(value: f64) -> bool {
     value.to_bits() == STALE.to_bits()
 }
 
-/// What tells a series from all others, its name among them.
+/// The labels that identify a series, including its name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct LabelSet(Arc<[(Arc<str>, Arc<str>)]>);
 
 impl LabelSet {
-    /// Labels in any order. Of a name that comes twice the last value counts.
+    /// Takes labels in any order. If a name occurs twice, the last value wins.
     pub fn new(mut pairs: Vec<(Arc<str>, Arc<str>)>) -> LabelSet {
         pairs.reverse();
         pairs.sort_by(|one, other| one.0.cmp(&other.0));
@@ -69,28 +70,28 @@ impl fmt::Debug for LabelSet {
     }
 }
 
-/// What is asked of one label. A label that a series lacks is an empty text.
+/// A condition on one label. A missing label counts as an empty text.
 #[derive(Debug, Clone)]
 pub struct LabelMatcher {
     /// Which label.
     pub name: Box<str>,
     /// What its value has to be.
     pub test: LabelTest,
-    /// The opposite is asked for.
+    /// Inverts the test.
     pub is_negated: bool,
 }
 
 /// What a value has to be.
 #[derive(Debug, Clone)]
 pub enum LabelTest {
-    /// Just this text.
+    /// Exactly this text.
     Equal(Box<str>),
-    /// A text that an expression matches from its beginning to its end: whoever compiles it, anchors it.
+    /// A text that an expression matches in full. The code that compiles the expression anchors it.
     Pattern(Regex),
 }
 
 impl LabelMatcher {
-    /// Whether a value is as asked.
+    /// Whether a value satisfies the matcher.
     pub fn matches(&self, value: &str) -> bool {
         let fits = match &self.test {
             LabelTest::Equal(wanted) => **wanted == *value,
@@ -103,11 +104,11 @@ impl LabelMatcher {
 /// Which series, and which of their samples.
 #[derive(Debug, Clone, Default)]
 pub struct SeriesSelection {
-    /// All of them hold for a series that is found.
+    /// A series must satisfy all of them.
     pub matchers: Vec<LabelMatcher>,
     /// The first time of a sample, in milliseconds.
     pub first_ms: i64,
-    /// The last one: it belongs to what is asked for.
+    /// The last time, inclusive.
     pub last_ms: i64,
 }
 
@@ -116,7 +117,7 @@ pub struct SeriesSelection {
 pub struct FoundSeries {
     /// Its labels.
     pub labels: LabelSet,
-    /// Means something to the source alone.
+    /// Opaque except to the source.
     pub place: u64,
 }
 
@@ -125,7 +126,7 @@ pub struct FoundSeries {
 pub struct Samples {
     /// In milliseconds.
     pub times_ms: Vec<i64>,
-    /// As many.
+    /// One value for each entry of `times_ms`.
     pub values: Vec<f64>,
 }
 
@@ -136,7 +137,7 @@ impl Samples {
         self.values.push(value);
     }
 
-    /// Forgets all, and keeps the memory.
+    /// Removes all samples, and keeps the capacity.
     pub fn clear(&mut self) {
         self.times_ms.clear();
         self.values.clear();
@@ -146,31 +147,33 @@ impl Samples {
 /// Why series could not be read to their end.
 #[derive(Debug, thiserror::Error)]
 pub enum SeriesError {
-    /// The question took too long, held too much, or nobody waits for its answer: the text names the limit.
+    /// The query took too long, used too much memory, or was abandoned. The text names the limit.
     #[error("{0}")]
     Stopped(String),
-    /// Samples that are stored cannot be read.
+    /// Stored samples cannot be read.
     #[error("{0}")]
     Damaged(String),
 }
 
-/// Ends a question before its own end. Asked every few thousand samples, from every thread that works on the question.
+/// Can stop a query early. Called every few thousand samples, from every thread that works on the query.
 pub trait QuestionWatch: Sync {
-    /// So many samples were read or calculated since the last call. With 0 it looks at once: before work whose length nobody knows.
-    /// It may let other questions go first, so it is not asked with a lock that they or writers want.
+    /// Reports the samples that were read or calculated since the last call. With 0 it checks the limits at once, for
+    /// use before work of unknown length. It may yield to other queries, so do not call it with a lock that they or
+    /// writers need.
     fn worked(&self, samples: usize) -> Result<(), SeriesError>;
 
-    /// So many more bytes are held until the question is answered; a negative number gives some back.
+    /// Reports additional bytes that are held until the query ends; a negative number releases some.
     fn holds(&self, bytes: isize) -> Result<(), SeriesError>;
 }
 
-/// Whatever has series: a store, a test, another server. It does not change while a question is asked.
+/// A source of series: a store, a test, another server. It does not change during a query.
 pub trait SeriesSource: Sync {
     /// The series that match and may have samples in the range, each label set once, sorted by labels.
     fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError>;
 
-    /// Reads the samples of found series, hands them over in the order of `series`, and ends with the first error. Several threads may
-    /// read different series of one [`SeriesSource::find`] at once. `selection` may ask for less time than the one that found them.
+    /// Reads the samples of found series, passes them on in the order of `series`, and stops at the first error.
+    /// Several threads may read different series of one [`SeriesSource::find`] at once. `selection` may cover a shorter
+    /// range than the one that found them.
     fn read(
         &self,
         selection: &SeriesSelection,
@@ -180,14 +183,13 @@ pub trait SeriesSource: Sync {
     ) -> Result<(), SeriesError>;
 }
 
-/// A series in the hands of whoever writes it. Means something to the store alone.
+/// A writer's handle to a series. Opaque except to the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct SeriesNumber(pub u64);
 
 /// Takes the samples of one tenant.
 pub trait SeriesSink {
-    /// The series with these labels, which is made when there is none. `None` when there is no room for a new one, which the store
-    /// counts.
+    /// Finds or creates the series with these labels. `None` when a new one exceeds a limit, which the store counts.
     fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber>;
 
     /// Takes a sample, in any order. False when the number is not known any more: ask for it again.

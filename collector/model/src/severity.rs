@@ -1,4 +1,4 @@
-//! How bad it is: OTLP's severity number (1-24, 0 = not given) and the six levels people say.
+//! OTLP's severity number (1-24, 0 = not given) and the six common levels.
 
 use std::fmt;
 

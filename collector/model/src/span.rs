@@ -1,8 +1,8 @@
-//! What a span has beside what every record has.
+//! The fields that a span has in addition to those of every record.
 //!
-//! A span is a record: its time is its start, its body is its name, and its severity is that of an error when it failed.
-//! What else OTLP gives it stands in [`Span`]; the rest, which most spans lack, is kept as attributes behind those that were
-//! sent ([`AddedAttributes`]), where every search finds it.
+//! A span is a record: its time is its start, its body is its name, and its severity is that of an error when it
+//! failed. Its other common OTLP fields are in [`Span`]. The rest, which most spans lack, are kept as attributes after
+//! those that were sent ([`AddedAttributes`]), where every search finds them.
 
 use crate::amount::Amount;
 use crate::ids::SpanId;
@@ -14,7 +14,7 @@ pub struct Span {
     pub duration_nanos: i64,
     /// The span that it is part of.
     pub parent_span_id: Option<SpanId>,
-    /// Its part in a call.
+    /// Its role in a call.
     pub kind: SpanKind,
     /// How it ended.
     pub status: SpanStatus,
@@ -29,10 +29,10 @@ impl Span {
     }
 }
 
-/// The part that a span has in a call.
+/// The role of a span in a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum SpanKind {
-    /// Not said.
+    /// Not set.
     #[default]
     Unspecified,
     /// Work within a service.
@@ -43,12 +43,12 @@ pub enum SpanKind {
     Client,
     /// A message is sent.
     Producer,
-    /// A message is taken.
+    /// A message is received.
     Consumer,
 }
 
 impl SpanKind {
-    /// All of them, each at the place of its number in OTLP.
+    /// All of them, indexed by their number in OTLP.
     pub const ALL: [SpanKind; 6] = [
         SpanKind::Unspecified,
         SpanKind::Internal,
@@ -58,7 +58,7 @@ impl SpanKind {
         SpanKind::Consumer,
     ];
 
-    /// The kind with a number of OTLP; one that OTLP does not have is not said.
+    /// The kind with a number of OTLP; `Unspecified` for an unknown number.
     pub fn from_number(number: u32) -> SpanKind {
         usize::try_from(number).ok().and_then(|number| SpanKind::ALL.get(number)).copied().unwrap_or_default()
     }
@@ -68,7 +68,7 @@ impl SpanKind {
         self as u8
     }
 
-    /// As in answers and queries; empty when it was not said.
+    /// As in answers and queries; empty when it was not set.
     pub fn name(self) -> &'static str {
         match self {
             SpanKind::Unspecified => "",
@@ -80,12 +80,12 @@ impl SpanKind {
         }
     }
 
-    /// True for work that others have asked for.
+    /// True when the span handles a request or a message.
     pub fn is_request(self) -> bool {
         matches!(self, SpanKind::Server | SpanKind::Consumer)
     }
 
-    /// True for work that others are asked for.
+    /// True when the span sends a request or a message.
     pub fn is_call(self) -> bool {
         matches!(self, SpanKind::Client | SpanKind::Producer)
     }
@@ -94,20 +94,20 @@ impl SpanKind {
 /// How a span ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum SpanStatus {
-    /// Nobody said; most spans that went well.
+    /// Not set, as in most spans that succeeded.
     #[default]
     Unset,
-    /// Somebody said that it went well.
+    /// Explicitly marked as successful.
     Ok,
     /// It failed.
     Error,
 }
 
 impl SpanStatus {
-    /// All of them, each at the place of its number in OTLP.
+    /// All of them, indexed by their number in OTLP.
     pub const ALL: [SpanStatus; 3] = [SpanStatus::Unset, SpanStatus::Ok, SpanStatus::Error];
 
-    /// The status with a number of OTLP; one that OTLP does not have is not said.
+    /// The status with a number of OTLP; `Unset` for an unknown number.
     pub fn from_number(number: u32) -> SpanStatus {
         usize::try_from(number).ok().and_then(|number| SpanStatus::ALL.get(number)).copied().unwrap_or_default()
     }
@@ -117,7 +117,7 @@ impl SpanStatus {
         self as u8
     }
 
-    /// As in answers and queries; empty when it was not said.
+    /// As in answers and queries; empty when it was not set.
     pub fn name(self) -> &'static str {
         match self {
             SpanStatus::Unset => "",
@@ -127,7 +127,7 @@ impl SpanStatus {
     }
 }
 
-/// Fields of a span that are kept as attributes, in this order, behind the attributes that were sent.
+/// Fields of a span that are kept as attributes, in this order, after the attributes that were sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AddedAttribute {
     /// Why it failed, in words.
@@ -136,7 +136,7 @@ pub enum AddedAttribute {
     TraceState,
     /// What happened meanwhile: a list of maps with `time`, `name`, `attributes` and `dropped_attributes_count`.
     Events,
-    /// Other spans that it has to do with: a list of maps with `trace_id`, `span_id`, `trace_state`, `attributes`,
+    /// Related spans: a list of maps with `trace_id`, `span_id`, `trace_state`, `attributes`,
     /// `dropped_attributes_count` and `flags`.
     Links,
     /// How many events its sender left out.
@@ -178,13 +178,13 @@ impl AddedAttribute {
 pub struct AddedAttributes(pub u8);
 
 impl AddedAttributes {
-    /// The same with one more.
+    /// Returns the set with one more attribute.
     #[must_use]
     pub fn with(self, attribute: AddedAttribute) -> AddedAttributes {
         AddedAttributes(self.0 | attribute.bit())
     }
 
-    /// The same without the one that has this key.
+    /// Returns the set without the attribute that has this key.
     #[must_use]
     pub fn without(self, key: &str) -> AddedAttributes {
         let gone = AddedAttribute::ALL.into_iter().find(|attribute| attribute.key() == key);
@@ -196,7 +196,7 @@ impl AddedAttributes {
         self.iter().count()
     }
 
-    /// Those that are there, in their order.
+    /// The attributes in the set, in their order.
     pub fn iter(self) -> impl Iterator<Item = AddedAttribute> {
         AddedAttribute::ALL.into_iter().filter(move |attribute| self.0 & attribute.bit() != 0)
     }

@@ -1,6 +1,6 @@
 //! A column of texts: one buffer and where each text ends in it.
 
-/// Texts stored one behind the other. At most 4 GiB in all, which the request limits guarantee.
+/// Concatenated texts. At most 4 GiB in all, which the request limits guarantee.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TextColumn {
     text: String,
@@ -8,7 +8,7 @@ pub struct TextColumn {
 }
 
 impl TextColumn {
-    /// A column with room for `rows` texts of `bytes` in all.
+    /// A column with capacity for `rows` texts of `bytes` in all.
     pub fn with_capacity(rows: usize, bytes: usize) -> TextColumn {
         TextColumn { text: String::with_capacity(bytes), ends: Vec::with_capacity(rows) }
     }

@@ -7,12 +7,12 @@ use basics::Timestamp;
 pub struct TimeRange {
     /// The first moment inside.
     pub start: Timestamp,
-    /// The first moment behind.
+    /// The first moment after the range.
     pub end: Timestamp,
 }
 
 impl TimeRange {
-    /// All nameable time but its last nanosecond.
+    /// All representable time except its last nanosecond.
     pub const ALL: TimeRange = TimeRange { start: Timestamp::MIN, end: Timestamp::MAX };
 
     /// True when `time` is inside.

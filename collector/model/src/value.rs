@@ -1,9 +1,9 @@
 //! Values of attributes and bodies: OTLP's AnyValue, and its one text form.
 //!
-//! The text form is what is searched, shown and stored for values that are not scalars: the syntax of JSON,
-//! exact for every value. Where JSON has no word, an object with one key that starts with `$` stands in:
-//! `{"$bytes":"<base64>"}`, `{"$double":"NaN"}`; a map key that itself starts with `$` gets another `$`.
-//! A whole number with a fraction point or exponent is a double (`5.0`), one without is an integer (`5`).
+//! The text form is what is searched, shown and stored for values that are not scalars: the syntax of JSON, exact for
+//! every value. Where JSON has no notation, an object with one key that starts with `$` stands in:
+//! `{"$bytes":"<base64>"}`, `{"$double":"NaN"}`; a map key that itself starts with `$` gets another `$`. A whole number
+//! with a fraction point or exponent is a double (`5.0`), one without is an integer (`5`).
 
 mod parse;
 

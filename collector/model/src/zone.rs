@@ -9,26 +9,26 @@ use chrono::{DateTime, NaiveDateTime, Offset, TimeDelta, TimeZone, Utc};
 use std::fmt;
 use std::time::Duration;
 
-/// Where a day begins.
+/// A time zone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum Zone {
     /// Universal time.
     #[default]
     Utc,
-    /// So many seconds ahead of universal time.
+    /// This many seconds ahead of universal time.
     Fixed(i32),
     /// A zone of the IANA database, with its changes over the years.
     Named(chrono_tz::Tz),
 }
 
-/// What a question is read with: what relative and local times are counted from, and whose fields it names.
+/// The context for parsing a query: the base of relative and local times, and the signal whose fields it names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Present {
-    /// What time it is.
+    /// The current time.
     pub now: Timestamp,
     /// Where days begin, and what a time without a zone means.
     pub zone: Zone,
-    /// Which records are asked: a name means what they have.
+    /// The signal that is queried, which determines what field names mean.
     pub signal: Signal,
 }
 
@@ -68,8 +68,8 @@ impl Zone {
         i64::from(seconds) * NANOS_PER_SECOND
     }
 
-    /// The moment at which its clocks show what universal clocks show at `shown`. What they show twice is the first time;
-    /// what they skip is the end of the gap.
+    /// The moment at which its clocks show the wall time `shown`. A repeated time resolves to its first occurrence, a
+    /// skipped one to the end of the gap.
     pub fn moment_of(self, shown: Timestamp) -> Timestamp {
         match self {
             Zone::Utc => shown,
@@ -128,7 +128,7 @@ impl fmt::Display for Zone {
 pub struct TimeStep {
     /// How long a step is. Days are as long as their zone has them.
     pub width: Duration,
-    /// Whose days they are.
+    /// The zone in which days begin.
     pub zone: Zone,
 }
 
@@ -138,7 +138,7 @@ impl TimeStep {
         TimeStep { width, zone: Zone::Utc }
     }
 
-    /// The first moment of the step that a moment is in, or the first nameable one.
+    /// The first moment of the step that a moment is in, or the first representable one.
     pub fn start_of(self, time: Timestamp) -> Timestamp {
         if let Some(days) = self.days() {
             let first = if days % 7 == 0 { FIRST_MONDAY } else { 0 };
@@ -151,7 +151,7 @@ impl TimeStep {
         Timestamp(i64::try_from(start).unwrap_or(i64::MIN))
     }
 
-    /// The first moment of the step behind the one that begins at `start`.
+    /// The first moment of the step after the one that begins at `start`.
     pub fn next(self, start: Timestamp) -> Timestamp {
         if let Some(days) = self.days() {
             return self.zone.start_of_day(self.zone.day_of(start) + days);
@@ -176,7 +176,7 @@ fn universal(time: Timestamp) -> NaiveDateTime {
     DateTime::from_timestamp_nanos(time.0).naive_utc()
 }
 
-/// Seconds ahead of universal time. A `+` may have become a space on its way through an address.
+/// Seconds ahead of universal time. A `+` may have become a space in a URL.
 fn offset(text: &str) -> Option<i32> {
     let (sign, digits) = match text.split_at_checked(1)? {
         ("+" | " ", digits) => (1, digits),

@@ -1,10 +1,11 @@
-//! Attributes in columns: one nullable column for each frequent pair of key and type, one list column for the rest.
+//! Stores attributes in columns: one nullable column for each frequent pair of key and type, one list column for the
+//! rest.
 //!
 //! Always true:
-//! - nothing is lost or retyped, and the order sent comes back: the column `order` holds, for each record, one byte
-//!   for each of its attributes, which names the column of its value ([`IN_REST`] for the next one in the list);
-//! - of several attributes of a record with one key, only the first may stand in a column, the others stand in the
-//!   list. So the first in the list answers where no column of that key does;
+//! - nothing is lost or retyped, and the original order is preserved: the column `order` holds, for each record, one
+//!   byte for each of its attributes, which names the column of its value ([`IN_REST`] for the next one in the list);
+//! - if a record has several attributes with one key, only the first may be in a column; the others are in the list. So
+//!   a lookup uses the first in the list when no column of that key has a value;
 //! - an integer and a double of one key are two columns.
 //!
 //! Start at [`AttributeEntries`] for writing, at [`AttributeColumn`] for reading.
@@ -28,7 +29,7 @@ pub use entries::{AttributeEntries, AttributeEntry};
 pub(crate) use spellings::Spellings;
 pub use strings::Strings;
 
-/// In the column `order`: the value stands in the list.
+/// In the column `order`: the value is in the list.
 pub(crate) const IN_REST: u8 = u8::MAX;
 
 /// The values of one key and type; null where a record has none.
@@ -61,7 +62,7 @@ pub(crate) struct TypedKey {
     pub(crate) kind: ValueKind,
 }
 
-/// Columns behind a batch's own ones, in this order; the typed ones follow.
+/// The columns after a batch's own ones, in this order; the typed ones follow.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct AttributeLayout {
     pub(crate) order: usize,
@@ -118,13 +119,13 @@ impl Batch {
         let mut attributes = Attributes::with_capacity(order.len());
         for number in order {
             if *number == IN_REST {
-                // As many as the order names, but where a part is damaged.
+                // The list has as many entries as `order` names, unless the part is damaged.
                 let Some(entry) = in_rest.next() else { continue };
                 attributes.push((rest.key(entry).into(), rest.value(entry)));
             } else {
                 let number = usize::from(*number);
                 let column = self.typed_column(number);
-                // A value that is named and not there is damage as well.
+                // A value that `order` names but that is missing also means damage.
                 if column.is_present(row) {
                     attributes.push((self.typed_keys()[number].key.clone(), column.value(row)));
                 }
@@ -222,7 +223,7 @@ impl<'a> RestColumn<'a> {
         self.texts.value(entry)
     }
 
-    /// What [`RestColumn::text`] gives, of all entries.
+    /// [`RestColumn::text`] for all entries.
     pub fn texts(&self) -> &'a StringArray {
         self.texts
     }
@@ -245,8 +246,8 @@ impl<'a> RestColumn<'a> {
     }
 }
 
-/// A value from the text form that a decoder wrote. A text that is none, which only a file of another's making can hold, is
-/// kept as text rather than lost.
+/// Parses the text form that a decoder wrote. Only a file from another writer can hold a text that does not parse; it
+/// is returned as a string rather than lost.
 fn from_text_form(text: &str) -> Value {
     Value::parse_text_form(text).unwrap_or_else(|| Value::Str(text.into()))
 }
@@ -270,7 +271,7 @@ fn entry_index(offset: i32) -> usize {
     usize::try_from(offset).expect("offsets are not negative")
 }
 
-/// A column as the type that its field says.
+/// Casts a column to the type of its field.
 pub(crate) fn downcast<T: Array + 'static>(column: &dyn Array) -> &T {
     column.as_any().downcast_ref().expect("a column has the type of its field")
 }

@@ -1,11 +1,12 @@
 //! One immutable batch of records in Arrow columns.
 //!
 //! The columns, in order: `time`, `sequence`, `stream`, the caller's own ones ([`Layout`]), then the attributes
-//! (`order`, `rest`, and one for each frequent key and type; see the attributes' file).
+//! (`order`, `rest`, and one for each frequent key and type; see `attributes.rs`).
 //!
 //! A batch of the head has its columns in memory and its records in order. A batch that is a row group of a part reads
-//! each column when it is first asked for, and its records come in the part's order. A column that cannot be read looks
-//! as if all its values were empty, and [`Batch::damage`] says so from then on: whoever draws conclusions asks it first.
+//! each column on first use, and its records come in the part's order. A column that cannot be read looks as if all its
+//! values were empty, and [`Batch::damage`] reports the error from then on: callers must check it before they use a
+//! result.
 
 use crate::attributes::{AttributeEntries, AttributeLayout, Encoded, Strings, TypedKey, downcast, encode};
 use crate::layout::{COMMON_COLUMNS, Layout};
@@ -29,7 +30,7 @@ pub struct NewBatch<'a> {
     pub stream: Vec<u32>,
     /// The distinct streams.
     pub streams: Vec<Arc<Stream>>,
-    /// Bytes of those streams that no other batch answers for.
+    /// Bytes of those streams that are not charged to another batch.
     pub stream_bytes: u64,
     /// The columns of the layout.
     pub own: Vec<ArrayRef>,
@@ -58,23 +59,23 @@ enum Columns {
     Stored(Box<Stored>),
 }
 
-/// A row group's columns, as far as they have been asked for.
+/// The columns of a row group that were loaded so far.
 #[derive(Debug)]
 struct Stored {
     number: u64,
     group: StoredGroup,
     columns: Box<[OnceLock<ArrayRef>]>,
-    /// The messages, as far as they were asked for in pieces.
+    /// The pages of messages that were loaded singly.
     text_pages: Option<TextPages>,
     shapes: OnceLock<UInt32Array>,
-    /// The distinct strings of each typed column, as far as they were asked for alone.
+    /// The distinct strings of each typed column, if they were loaded without the column.
     distinct: Box<[OnceLock<Option<StringArray>>]>,
     damage: OnceLock<PartError>,
-    /// Where the keys are that were asked about first: the part's own list has a lock.
+    /// The locations of the first keys that were looked up. The part's own cache of them needs a lock.
     key_places: [OnceLock<(Box<str>, KeyPlace)>; KEY_PLACES],
 }
 
-/// Keys whose places a batch remembers itself.
+/// How many key locations a batch caches itself.
 const KEY_PLACES: usize = 8;
 
 impl Stored {
@@ -84,7 +85,7 @@ impl Stored {
         self.group.load(index, distinct)
     }
 
-    /// Remembers what could not be read. The first damage is the one that is told; another one adds nothing.
+    /// Records a read error. Only the first one is reported.
     fn note(&self, error: PartError) {
         let told = self.damage.set(error);
         debug_assert!(told.is_ok() || self.damage.get().is_some());
@@ -99,13 +100,13 @@ static OPENED: AtomicU64 = AtomicU64::new(0);
 pub struct Texts<'a> {
     /// The texts.
     pub texts: &'a StringArray,
-    /// The number in its batch of the record that the first one is of.
+    /// The row, in its batch, of the first text.
     pub first: usize,
 }
 
 /// What a batch costs besides its columns: a schema, the lists of columns, itself.
 const BATCH_OVERHEAD_BYTES: u64 = 512;
-/// What a column costs besides its values: a field, an array, its place in two lists.
+/// What a column costs besides its values: a field, an array, its entry in two lists.
 const COLUMN_OVERHEAD_BYTES: u64 = 320;
 
 /// The column of streams.
@@ -149,8 +150,8 @@ impl Batch {
         }
     }
 
-    /// A batch of rows that stand for many records: streams, some of the layout's own columns by their numbers, one typed
-    /// attribute. All else is empty.
+    /// A batch whose rows each stand for many records. It has streams, some of the layout's own columns by number, and
+    /// one typed attribute. All other columns are empty.
     pub(crate) fn of_rows(
         layout: &Layout,
         streams: Arc<[Arc<Stream>]>,
@@ -163,7 +164,7 @@ impl Batch {
             layout.batch_fields().map(|field| Arc::new(field.as_ref().clone().with_nullable(true))).collect();
         let mut columns: Vec<ArrayRef> = Vec::with_capacity(fields.len());
         for (number, field) in fields.iter().enumerate() {
-            // Columns of one type share what is not there.
+            // Empty columns of one type share one array.
             let alike = fields[..number].iter().position(|other| other.data_type() == field.data_type());
             columns.push(alike.map_or_else(|| new_null_array(field.data_type(), rows), |alike| columns[alike].clone()));
         }
@@ -193,7 +194,7 @@ impl Batch {
         }
     }
 
-    /// The batch that a row group of a part is.
+    /// Wraps a row group of a part as a batch.
     pub(crate) fn stored(layout: &Layout, group: StoredGroup) -> Batch {
         let typed_keys = group.typed_keys();
         let attribute_layout = layout.attribute_layout();
@@ -236,7 +237,7 @@ impl Batch {
         matches!(self.columns, Columns::InMemory(_))
     }
 
-    /// The row group that this batch is, and what is known of it without reading records; `None` for a batch of the head.
+    /// The underlying row group, with its metadata; `None` for a batch of the head.
     pub fn group(&self) -> Option<&StoredGroup> {
         match &self.columns {
             Columns::InMemory(_) => None,
@@ -244,7 +245,7 @@ impl Batch {
         }
     }
 
-    /// Where the values of an attribute's key are, for a batch that is a row group; `None` for one of the head.
+    /// Where the row group stores the values of an attribute key; `None` for a batch of the head.
     pub fn key_place(&self, key: &str) -> Option<KeyPlace> {
         let Columns::Stored(stored) = &self.columns else { return None };
         for known in &stored.key_places {
@@ -256,7 +257,7 @@ impl Batch {
         Some(stored.group.key_place(key))
     }
 
-    /// A number that no other batch that is a row group has, nor had; `None` for a batch of the head.
+    /// A number that is unique among all row groups ever opened; `None` for a batch of the head.
     pub fn opened_number(&self) -> Option<u64> {
         match &self.columns {
             Columns::InMemory(_) => None,
@@ -278,7 +279,7 @@ impl Batch {
         }
     }
 
-    /// Why columns of this batch could not be read. Whatever was concluded from the batch is void then.
+    /// Why columns of this batch could not be read. Any result computed from the batch is then invalid.
     pub fn damage(&self) -> Option<&PartError> {
         match &self.columns {
             Columns::InMemory(_) => None,
@@ -316,7 +317,7 @@ impl Batch {
         self.column(COMMON_COLUMNS + index)
     }
 
-    /// The messages of some neighbouring records, which are few. Of a row group only what holds them is unpacked.
+    /// The messages of a few neighbouring records. In a row group, only the pages that hold them are unpacked.
     ///
     /// Panics when the layout has no messages.
     pub fn messages(&self, message: usize, rows: Range<usize>) -> Texts<'_> {
@@ -334,16 +335,16 @@ impl Batch {
         Texts { texts: downcast(self.column(index)), first: 0 }
     }
 
-    /// The messages of some neighbouring records for who reads few of them; `None` where [`Batch::messages`] has to be
-    /// asked, which always has them.
+    /// Like [`Batch::messages`], for callers that read only a few of the rows. On `None` the caller falls back to
+    /// [`Batch::messages`], which always has them.
     pub fn passed_messages(&self, message: usize, rows: Range<usize>) -> Option<PassedPage> {
         let Columns::Stored(stored) = &self.columns else { return None };
         let is_read = stored.columns[COMMON_COLUMNS + message].get().is_some();
-        // An error is told by whoever reads them after all.
+        // The fallback read reports the error.
         stored.text_pages.as_ref().filter(|_| !is_read)?.passed_page(&rows).ok().flatten()
     }
 
-    /// True when messages, or some of them, are in memory: those of a part are read when they are asked for.
+    /// True when some or all messages are in memory. Those of a part are loaded on first use.
     pub fn has_read_messages(&self, message: usize) -> bool {
         match &self.columns {
             Columns::InMemory(_) => true,
@@ -355,7 +356,7 @@ impl Batch {
         }
     }
 
-    /// The place of a record in the order of answers.
+    /// The position of a record in the order of answers.
     pub fn position(&self, row: usize) -> RecordPosition {
         self.positions()(row)
     }
@@ -371,12 +372,12 @@ impl Batch {
         self.times
     }
 
-    /// The lowest sequence, and the first one behind the highest.
+    /// The lowest sequence, and one past the highest.
     pub fn sequence_range(&self) -> Range<u64> {
         self.sequences.clone()
     }
 
-    /// Bytes of memory held, with those of the streams this batch answers for.
+    /// Bytes of memory held, including the streams that are charged to this batch.
     pub fn memory_bytes(&self) -> u64 {
         let (columns, count) = match &self.columns {
             Columns::InMemory(records) => (records.get_array_memory_size(), records.num_columns()),
@@ -417,8 +418,8 @@ impl Batch {
         }
     }
 
-    /// The distinct strings of a typed column, read without what each record has of them. `None` where each record has its
-    /// own, or nobody knows.
+    /// The distinct strings of a typed column, without reading which record has which. `None` when the column has no
+    /// dictionary, or that is unknown.
     pub(crate) fn distinct_strings(&self, number: usize) -> Option<&StringArray> {
         let Columns::Stored(stored) = &self.columns else { return None };
         let index = self.attribute_layout.first_typed + number;
@@ -431,7 +432,7 @@ impl Batch {
         }
     }
 
-    /// A column to be shared.
+    /// A shared reference to a column.
     pub(crate) fn column_ref(&self, index: usize) -> ArrayRef {
         match &self.columns {
             Columns::InMemory(records) => records.column(index).clone(),
@@ -457,7 +458,7 @@ fn sequence_range(sequences: &[u64]) -> Range<u64> {
     first..last.saturating_add(1)
 }
 
-/// Of sorted times.
+/// The range of sorted times.
 fn time_range(times: &[i64]) -> TimeRange {
     let (first, last) = (times.first(), times.last());
     let (first, last) = first.zip(last).expect("a batch has a record");

@@ -1,5 +1,5 @@
-//! What fuzzers of stored parts need: files of any bytes whose checksums fit, so that what lies behind the checksums is
-//! reached, and what a manifest would say of them.
+//! Support for fuzzers of stored parts: files of arbitrary bytes with valid checksums, so that the code behind the
+//! checksums is reached, and their manifest entries.
 
 use crate::manifest::{Edit, Manifest, PartEntry, PartFile, PartId};
 use crate::part::{FileFacts, INDEX_FILE, RECORDS_FILE, mend_chunk_checksums, mend_index_checksums};
@@ -8,21 +8,26 @@ use basics::{Disk, OpenMode, TenantId, Timestamp};
 use std::io::{self, IoSlice};
 use std::path::Path;
 
-/// The files of a part as a fuzzer made them up.
+/// The files of a part that a fuzzer generated.
 #[derive(Debug, Clone, Copy)]
-pub struct MadeUp<'a> {
+pub struct FuzzedFiles<'a> {
     /// `records.parquet`.
     pub records: &'a [u8],
     /// `index`.
     pub index: &'a [u8],
 }
 
-/// Writes a store of one part into an empty directory: whatever the files hold, the manifest says that they are what was
-/// written. Checksums within both files are made to fit.
+/// Writes a store of one part into an empty directory. The manifest accepts the files whatever they hold, and the
+/// checksums in both files are made valid.
 ///
 /// # Errors
-/// When the disk refuses.
-pub fn lay_out(disk: &std::sync::Arc<dyn Disk>, dir: &Path, tenant: TenantId, files: MadeUp<'_>) -> io::Result<()> {
+/// When the disk fails.
+pub fn lay_out(
+    disk: &std::sync::Arc<dyn Disk>,
+    dir: &Path,
+    tenant: TenantId,
+    files: FuzzedFiles<'_>,
+) -> io::Result<()> {
     const DAY: i32 = 20_780;
     let id = PartId(1);
     let (mut records, mut index) = (files.records.to_vec(), files.index.to_vec());
@@ -58,7 +63,7 @@ pub fn lay_out(disk: &std::sync::Arc<dyn Disk>, dir: &Path, tenant: TenantId, fi
     manifest.commit(&[Edit::AddPart(entry)]).map_err(io::Error::other)
 }
 
-/// What the manifest would say of a records file: its tail is as long as its end says.
+/// The manifest's facts about a records file. The length of the tail is taken from the end of the file.
 fn records_facts(records: &[u8]) -> FileFacts {
     let end = records.len().checked_sub(8).and_then(|at| records.get(at..)?.first_chunk::<4>());
     let footer = end.map_or(0, |length| u32::from_le_bytes(*length) as usize).saturating_add(8);
@@ -66,7 +71,7 @@ fn records_facts(records: &[u8]) -> FileFacts {
     FileFacts { bytes: records.len() as u64, tail_crc32c: crc32c::crc32c(tail) }
 }
 
-/// The directory of an index and what is behind it.
+/// The directory of an index and the bytes after it.
 fn index_tail(index: &[u8]) -> &[u8] {
     let count = index.len().checked_sub(16).and_then(|at| index.get(at..)?.first_chunk::<4>());
     let tail = count.map_or(0, |count| u32::from_le_bytes(*count) as usize).saturating_mul(28).saturating_add(16);

@@ -34,12 +34,12 @@ pub struct HeadStats {
     pub batches: u64,
     /// Bytes of memory held.
     pub memory_bytes: u64,
-    /// Bytes of these that the budget had no room for. What was acknowledged is kept all the same.
+    /// The part of these bytes that did not fit into the budget. Acknowledged records are kept anyway.
     pub uncharged_bytes: u64,
 }
 
 impl HeadStats {
-    /// Of two heads together.
+    /// The sum of two heads.
     pub fn and(self, other: HeadStats) -> HeadStats {
         HeadStats {
             records: self.records + other.records,
@@ -54,8 +54,8 @@ impl HeadStats {
 struct TenantHead {
     /// What readers see.
     published: Mutex<Arc<Vec<Arc<Batch>>>>,
-    /// The charge of each batch. Apart from the batches, because a merge moves charges while readers may still hold
-    /// the merged batches; those are small and go with the reader.
+    /// The charge of each batch. Kept separately, because a merge moves charges while readers may still hold the merged
+    /// batches; those are small and are freed with the reader.
     charges: Mutex<Vec<Charge>>,
 }
 
@@ -86,8 +86,8 @@ impl Head {
 
     /// Adds a batch; it is in every snapshot taken after the return.
     ///
-    /// The reservation is brought to what the batch really holds: it shrinks, or grows as far as the budget has room.
-    /// All reservations of a tenant come from one budget.
+    /// The reservation is adjusted to the batch's real size: it shrinks, or grows as far as the budget allows. All
+    /// reservations of a tenant come from one budget.
     pub fn append(&self, tenant: TenantId, batch: Batch, reservation: Option<Reservation>) {
         let tenant = self.tenant(tenant);
         let mut charges = lock(&tenant.charges);
@@ -117,7 +117,7 @@ impl Head {
         tenants.get(&tenant).map(|tenant| HeadSnapshot { batches: tenant.snapshot() }).unwrap_or_default()
     }
 
-    /// What each tenant has at this moment, by rising tenant.
+    /// What each tenant has at this moment, sorted by tenant.
     pub fn snapshots(&self) -> Vec<(TenantId, HeadSnapshot)> {
         let tenants = self.tenants.read().unwrap_or_else(PoisonError::into_inner);
         let mut snapshots: Vec<(TenantId, HeadSnapshot)> =
@@ -150,7 +150,7 @@ impl TenantHead {
         lock(&self.published).clone()
     }
 
-    /// Replaces all batches behind the first `kept_count` by `batch`. The list is copied only when a reader holds it.
+    /// Replaces all batches after the first `kept_count` with `batch`. The list is copied only when a reader holds it.
     fn publish(&self, kept_count: usize, batch: Arc<Batch>) {
         let mut published = lock(&self.published);
         let batches = Arc::make_mut(&mut published);
@@ -167,7 +167,7 @@ impl HeadSnapshot {
 }
 
 impl Charge {
-    /// Charges `memory_bytes` to what came with the new batch and what the merged ones held.
+    /// Charges `memory_bytes` to the reservations of the new batch and of the merged ones.
     fn settle(reservation: Option<Reservation>, freed: Vec<Charge>, memory_bytes: u64) -> Charge {
         let mut held = reservation;
         for other in freed.into_iter().filter_map(|charge| charge.reservation) {

@@ -9,22 +9,22 @@ use std::ops::Range;
 /// The deleted records of one tenant. Never changes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct HiddenSequences {
-    /// Rising.
+    /// Ascending.
     sequences: Box<[u64]>,
-    /// The newest tombstone of which they are.
+    /// The newest tombstone that they come from.
     newest: u64,
 }
 
 impl HiddenSequences {
     /// The sequences of several tombstones, in any order.
     pub(crate) fn new(mut sequences: Vec<u64>, newest: TombstoneId) -> HiddenSequences {
-        // They come as a few rising runs, which this sort makes use of.
+        // They come as a few ascending runs, which this sort exploits.
         sequences.sort();
         sequences.dedup();
         HiddenSequences { sequences: sequences.into(), newest: newest.0 }
     }
 
-    /// These and the sequences of another tombstone.
+    /// The union of these sequences and those of another tombstone.
     pub(crate) fn and(&self, others: &[u64], tombstone: TombstoneId) -> HiddenSequences {
         let sequences = self.sequences.iter().chain(others).copied().collect();
         HiddenSequences::new(sequences, TombstoneId(self.newest.max(tombstone.0)))
@@ -45,7 +45,7 @@ impl HiddenSequences {
         !self.within(range).is_empty()
     }
 
-    /// The hidden sequences of a range, rising.
+    /// The hidden sequences of a range, ascending.
     pub fn within(&self, range: Range<u64>) -> &[u64] {
         let start = self.sequences.partition_point(|sequence| *sequence < range.start);
         let end = self.sequences.partition_point(|sequence| *sequence < range.end);
@@ -62,8 +62,8 @@ impl HiddenSequences {
         sequences.iter().filter(|sequence| self.hides(**sequence)).count() as u64
     }
 
-    /// The number of the newest tombstone of which they are; a part without any of them is free of that one and of all
-    /// before it.
+    /// The number of the newest tombstone that they come from. A part that holds none of them is free of that tombstone
+    /// and all earlier ones.
     pub(crate) fn newest(&self) -> u64 {
         self.newest
     }

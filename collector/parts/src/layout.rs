@@ -17,23 +17,23 @@ pub struct Layout {
     collector: CollectorId,
 }
 
-/// A column of a signal's own. Never null.
+/// A column that is specific to a signal. Never null.
 #[derive(Debug)]
 pub struct OwnColumn {
     /// Name and type.
     pub field: Field,
-    /// How a part keeps it.
+    /// How a part stores it.
     pub storage: Storage,
 }
 
-/// How a part keeps a column.
+/// How a part stores a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Storage {
     /// Numbers that differ little from one record to the next.
     Near,
     /// Few distinct values.
     Few,
-    /// The same, of a column that records are counted by in advance. `UInt8` or `Utf8`.
+    /// Few distinct values, by which rollups count records. `UInt8` or `Utf8`.
     Counted,
     /// Texts that are long or seldom the same.
     Text,
@@ -46,7 +46,8 @@ pub enum Storage {
 pub struct Message {
     /// Which of the own columns holds it, of type `Utf8`.
     pub text: usize,
-    /// Which one holds what it was, as the byte of a [`model::ValueKind`]; `None` where all are strings. Only strings have shapes.
+    /// Which one holds its original type, as the byte of a [`model::ValueKind`]; `None` when all are strings. Only
+    /// strings have shapes.
     pub kind: Option<usize>,
 }
 
@@ -101,7 +102,7 @@ impl Layout {
         self.own.iter().zip(self.storage.iter().copied())
     }
 
-    /// The columns that records are counted by in advance, by their numbers among the own ones.
+    /// The columns by which rollups count records, as indexes among the own columns.
     pub(crate) fn counted(&self) -> impl Iterator<Item = usize> {
         self.storage.iter().enumerate().filter(|(_, storage)| **storage == Storage::Counted).map(|(number, _)| number)
     }

@@ -2,8 +2,8 @@
 
 use basics::MIB;
 
-/// Most records of one batch. What is asked of a batch is decided in slices of it, so a batch may be this large
-/// without making a query slow to stop; beyond it, merging costs more than it saves.
+/// Most records of one batch. Queries evaluate a batch in slices, so it may be this large without making them slow to
+/// stop; beyond it, merging costs more than it saves.
 pub const BATCH_RECORDS_MAX: usize = 4_096;
 /// A batch of this many records is left as it is: merging saves space and time only where batches are small.
 pub const BATCH_RECORDS_FULL: usize = 1_000;
@@ -17,12 +17,12 @@ pub const ATTRIBUTE_COLUMNS_MAX: usize = 128;
 pub const RECORDS_PER_VALUE_MAX: usize = 8;
 /// Most records of a row group in a part.
 pub const GROUP_RECORDS: usize = 16_384;
-/// Most records of a row group that is read, whoever wrote it: what a footer says is believed that far, since a few bytes
-/// may stand for so many values.
+/// Most records of a row group that is read, from any writer. A footer is trusted only this far, since a few bytes can
+/// encode that many values.
 pub(crate) const GROUP_RECORDS_MAX: u32 = 1 << 20;
 /// A row group is ended at this many bytes of text.
 pub const GROUP_TEXT_BYTES: u64 = 32 * MIB;
-/// Of footers and indexes of parts, this much is kept in memory.
+/// The size of the cache for footers and indexes of parts.
 pub const KEPT_BYTES: u64 = 128 * MIB;
 /// The cache of footers and indexes takes at most this fraction of the memory budget.
 pub(crate) const KEPT_SHARE_OF_BUDGET: u64 = 16;
@@ -35,19 +35,20 @@ pub(crate) const WORK_SHARE_OF_BUDGET: u64 = 3;
 /// In a part, a key gets a column when at least one in this many records has it. An empty value costs next to nothing on
 /// disk; what a column costs is its entry in the footer, once for each row group.
 pub const PART_RECORDS_PER_VALUE_MAX: usize = 64;
-/// Most records of one delete, 8 MiB in memory. One that matches more is refused: it is made in steps of shorter times.
+/// Most records of one delete, 8 MiB in memory. A delete that matches more is refused, and must be split into shorter
+/// time ranges.
 pub const HIDDEN_PER_DELETE_MAX: usize = 1 << 20;
-/// Most deleted records that are not removed from their parts yet, over all tenants: 32 MiB in memory for as long. At the
-/// ceiling deletes are refused until removals have caught up.
+/// Most deleted records that are not removed from their parts yet, over all tenants: 32 MiB in memory until then. At
+/// the ceiling deletes are refused until removals have caught up.
 pub const HIDDEN_RECORDS_MAX: usize = 4 << 20;
-/// Longest page of a part, unpacked, that is read by hand; a longer one is left to the Parquet library. A row group has at
-/// most about 32 MiB of text and one record more, which a request cannot make longer than that again.
+/// Longest unpacked page that our own decoder reads; a longer one is left to the Parquet library. A row group has at
+/// most about 32 MiB of text plus one record, and request limits keep a record below that size too.
 pub const PAGE_BYTES_MAX: usize = 128 << 20;
-/// Most attributes without a column that a row group's records have on average when they are read by hand. Senders may attach
-/// some thousand to a record, of which the frequent ones have columns.
+/// Most attributes without a column, on average per record, in a row group that our own decoder reads. Senders may
+/// attach a few thousand to a record, and the frequent ones have columns.
 pub const ENTRIES_PER_RECORD_MAX: usize = 256;
-/// The shapes of a part are kept unpacked up to so many bytes of text. Larger ones have an index of their words, or are
-/// unpacked by each search.
+/// The shapes of a part are cached unpacked up to this many bytes of text. Larger ones have an index of their words, or
+/// are unpacked by each search.
 pub(crate) const SHAPE_LIST_BYTES_MAX: usize = 1 << 20;
 
 const _: () = assert!(HIDDEN_PER_DELETE_MAX * 2 <= HIDDEN_RECORDS_MAX);

@@ -1,17 +1,18 @@
-//! Says which parts exist: one file, `manifest`, in a store's directory.
+//! Records which parts exist: one file, `manifest`, in a store's directory.
 //!
-//! A commit is a list of edits that become true together. It makes a new [`ManifestState`] with the next number, and writes
-//! that state whole to a mirrored [`StateFile`]. A state never changes, so readers keep it as long as they like.
+//! A commit is a list of edits that take effect together. It makes a new [`ManifestState`] with the next number, and
+//! writes that state whole to a mirrored [`StateFile`]. A state never changes, so readers keep it as long as they like.
 //!
 //! Always true:
-//! - an acknowledged commit survives any crash; a refused one does not, unless it was refused as [`ManifestError::InDoubt`];
+//! - an acknowledged commit survives any crash; a refused one does not, unless it was refused as
+//!   [`ManifestError::InDoubt`];
 //! - damage is an error that names the file, never an older state.
 //!
-//! A failed write may have reached the disk anyway, so the previous state is written again before the failure is reported. If
-//! that fails too, the commit is in doubt until [`Manifest::settle`] or a later commit succeeds. Meanwhile the caller keeps
-//! what either outcome needs: the parts that it wanted to add, and those that it wanted to remove.
+//! A failed write may have reached the disk anyway, so the previous state is written again before the failure is
+//! reported. If that fails too, the commit is in doubt until [`Manifest::settle`] or a later commit succeeds. Meanwhile
+//! the caller keeps what either outcome needs: the parts that it wanted to add, and those that it wanted to remove.
 //!
-//! Not done here: files of parts, deciding what expires or is merged, giving out ids. The format is drawn in
+//! Not done here: files of parts, deciding what expires or is merged, allocating ids. The format is drawn in
 //! docs/formats/manifest.md.
 //!
 //! Start at [`Manifest::open`] and [`Manifest::commit`].
@@ -25,7 +26,7 @@ mod state;
 
 pub use edit::{Edit, PartEntry, PartFile, PartId, Tombstone, TombstoneId};
 pub use error::ManifestError;
-pub use state::{Broken, ManifestState};
+pub use state::{BrokenRule, ManifestState};
 
 use basics::{Disk, OpenMode, StateError, StateFile, StateFormat, StateLayout, error_chain, sync_ancestors};
 use limits::{SPARE_BYTES, STATE_BYTES_MAX};
@@ -71,7 +72,7 @@ impl Manifest {
         found.map(|bytes| decode(&bytes, dir)).transpose()
     }
 
-    /// Writes a manifest that says `state` into a directory that has none, and makes it durable.
+    /// Writes `state` as the manifest of a directory that has none, and makes it durable.
     pub fn write_copy(disk: &dyn Disk, dir: &Path, state: &ManifestState) -> Result<(), ManifestError> {
         Ok(FORMAT.write(disk, &dir.join(NAME), &[&layout::encode(state)])?)
     }
@@ -86,15 +87,15 @@ impl Manifest {
         self.repair.as_deref()
     }
 
-    /// Tells whether a commit that failed may be true after a restart.
+    /// True when a failed commit may be in effect after a restart.
     pub fn is_in_doubt(&self) -> bool {
         self.file.is_in_doubt()
     }
 
-    /// Makes all of `edits` true and durable, or none.
+    /// Applies all of `edits` durably, or none.
     ///
-    /// Blocks for two syncs, and takes time in proportion to the number of parts. After an error the edits are not true. After
-    /// [`ManifestError::InDoubt`] a restart may find them, until [`Manifest::settle`] succeeds.
+    /// Blocks for two syncs, and takes time in proportion to the number of parts. After an error the edits are not in
+    /// effect. After [`ManifestError::InDoubt`] a restart may find them, until [`Manifest::settle`] succeeds.
     pub fn commit(&mut self, edits: &[Edit]) -> Result<(), ManifestError> {
         if edits.is_empty() {
             return Ok(());
@@ -113,7 +114,7 @@ impl Manifest {
 
     /// Undoes a commit that is in doubt, by writing the current state again.
     ///
-    /// Each commit begins with this. Worth a call of its own, now and then, while [`Manifest::is_in_doubt`].
+    /// Each commit begins with this. Call it from time to time as well, while [`Manifest::is_in_doubt`].
     pub fn settle(&mut self) -> Result<(), ManifestError> {
         if self.is_in_doubt() {
             self.file.write(&layout::encode(&self.state))?;
@@ -154,9 +155,9 @@ fn prepare_dir(disk: &dyn Disk, dir: &Path) -> Result<(), ManifestError> {
     Ok(sync_ancestors(disk, dir)?)
 }
 
-fn refusal((edit, broken): (usize, Broken)) -> ManifestError {
+fn refusal((edit, broken): (usize, BrokenRule)) -> ManifestError {
     match broken {
-        Broken::TooMany { what, limit } => ManifestError::Full { what, limit },
+        BrokenRule::TooMany { what, limit } => ManifestError::Full { what, limit },
         broken => ManifestError::Contradiction { edit, broken },
     }
 }

@@ -1,4 +1,4 @@
-//! Small batches into one: which, and how.
+//! Chooses small batches of the head and merges them into one.
 
 use crate::attributes::{AttributeEntries, push_record};
 use crate::batch::{Batch, NewBatch};
@@ -11,10 +11,10 @@ use model::Stream;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// How many of the last batches are merged with `newest`, which comes behind them. Decides only.
+/// How many of the last batches to merge with `newest`, which follows them. Changes nothing.
 ///
-/// A batch joins while it is at most twice as large as all behind it together, so a record is copied each time into
-/// a batch at least half as large again: `log(records)` copies in all, and the batches that stay small at the end are
+/// A batch is included while it is at most twice as large as all later ones together. So each copy moves a record into
+/// a batch at least 1.5 times as large, `log(records)` copies in all, and the small batches that remain at the end are
 /// each more than twice as large as the next.
 pub(crate) fn merge_count(batches: &[Arc<Batch>], newest: &Batch) -> usize {
     let mut records = newest.len();
@@ -34,16 +34,16 @@ pub(crate) fn merge_count(batches: &[Arc<Batch>], newest: &Batch) -> usize {
 
 /// One record of the batches to merge.
 #[derive(Clone, Copy)]
-struct Source {
+struct SourceRow {
     batch: usize,
     row: usize,
 }
 
 /// Merges batches of one layout.
 pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
-    let mut sources: Vec<Source> = Vec::with_capacity(batches.iter().map(|batch| batch.len()).sum());
+    let mut sources: Vec<SourceRow> = Vec::with_capacity(batches.iter().map(|batch| batch.len()).sum());
     for (batch, records) in batches.iter().enumerate() {
-        sources.extend((0..records.len()).map(|row| Source { batch, row }));
+        sources.extend((0..records.len()).map(|row| SourceRow { batch, row }));
     }
     let is_in_order = sources.is_sorted_by_key(|source| batches[source.batch].position(source.row));
     if !is_in_order {
@@ -69,7 +69,7 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
     Batch::build(layout, new)
 }
 
-fn gather(columns: &[&dyn Array], sources: &[Source], is_in_order: bool) -> ArrayRef {
+fn gather(columns: &[&dyn Array], sources: &[SourceRow], is_in_order: bool) -> ArrayRef {
     let gathered = if is_in_order {
         concat(columns)
     } else {
@@ -79,7 +79,7 @@ fn gather(columns: &[&dyn Array], sources: &[Source], is_in_order: bool) -> Arra
     gathered.expect("columns of one layout have one type, and a batch's text stays far below what offsets can count")
 }
 
-/// The distinct streams of all batches, and for each batch where its streams went.
+/// The distinct streams of all batches, and for each batch the new indexes of its streams.
 fn join_streams(batches: &[&Batch]) -> (Vec<Arc<Stream>>, Vec<Vec<u32>>) {
     let mut streams: Vec<Arc<Stream>> = Vec::new();
     let mut indexes: HashMap<*const Stream, u32> = HashMap::new();
@@ -98,7 +98,7 @@ fn join_streams(batches: &[&Batch]) -> (Vec<Arc<Stream>>, Vec<Vec<u32>>) {
     (streams, maps)
 }
 
-fn join_attributes<'a>(batches: &[&'a Batch], sources: &[Source]) -> AttributeEntries<'a> {
+fn join_attributes<'a>(batches: &[&'a Batch], sources: &[SourceRow]) -> AttributeEntries<'a> {
     let mut joined = AttributeEntries::with_capacity(sources.len(), sources.len() * 4);
     let keys: Vec<Vec<u32>> =
         batches.iter().map(|batch| batch.typed_keys().iter().map(|typed| joined.key(&typed.key)).collect()).collect();

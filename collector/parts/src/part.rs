@@ -1,19 +1,19 @@
 //! A part: an immutable set of records on disk, with an index that is derived from them.
 //!
-//! A part is a directory with two files, drawn in docs/formats/part.md: `records.parquet`, which is the truth and which
-//! any program that reads Parquet can read, and `index`, which can be built from it again.
+//! A part is a directory with two files, drawn in docs/formats/part.md: `records.parquet`, the source of truth, which
+//! any Parquet reader can read, and `index`, which can be rebuilt from it.
 //!
 //! Always true:
-//! - a byte that comes from the disk is compared with its checksum before anything is concluded from it: each column
-//!   chunk and each section of the index has its own, the tail of each file has one in the manifest;
-//! - records are in time order from row group to row group; within a row group those whose messages hold ids stand behind
-//!   the others, and each of the two in the order of streams, which packs better;
-//! - a row group is read column by column, and only the columns that somebody asks for;
-//! - what is read by hand (`flat_column`, `list_column`) is what the Parquet library would have read. Whatever they do
-//!   not know, damage included, is the library's;
-//! - what is packed by hand (`pack`) are the forms that both of them read.
+//! - bytes from the disk are verified before they are used: each column chunk and each section of the index has its own
+//!   checksum, and the tail of each file has one in the manifest;
+//! - row groups are in time order. Within a row group, records whose messages hold ids come after the others, and each
+//!   of the two sets is ordered by stream, which compresses better;
+//! - a row group is read column by column, and only the columns that are asked for;
+//! - our own decoders (`flat_column`, `list_column`) return what the Parquet library would. Anything they do not
+//!   recognise, including damage, is left to the library;
+//! - our own encoder (`pack`) writes forms that both can read.
 //!
-//! Start at [`write_part`] for writing, at [`merge_parts()`] for making one of several, at [`Part::open`] for reading.
+//! Start at [`write_part`] for writing, at [`merge_parts()`] for merging, at [`Part::open`] for reading.
 
 mod bytes_read;
 mod checksums;
@@ -25,8 +25,8 @@ mod flat_column;
 mod gather;
 mod group;
 mod group_facts;
+pub(crate) mod index_cache;
 pub(crate) mod index_file;
-pub(crate) mod keeper;
 mod left_out;
 mod list_column;
 pub(crate) mod memory;
@@ -52,12 +52,12 @@ pub(crate) use checksums::mend_chunk_checksums;
 pub use column_characters::StringColumn;
 pub use error::PartError;
 pub use group::StoredGroup;
+pub(crate) use index_cache::IndexCache;
 pub(crate) use index_file::mend_index_checksums;
-pub(crate) use keeper::Keeper;
 pub use merge_parts::MergeFailure;
 pub(crate) use merge_parts::merge_parts;
 pub use open::Part;
-pub(crate) use rebuild::{RebuildFailure, RebuildPlaces, rebuild};
+pub(crate) use rebuild::{RebuildDirs, RebuildFailure, rebuild};
 pub use records_file::FileFacts;
 pub use rollup::{KeyPlace, Rollup, RollupPiece, RollupSlot};
 pub use text_pages::PassedPage;

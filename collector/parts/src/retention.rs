@@ -1,11 +1,11 @@
-//! Decides which parts go, and tells how long the room lasts. Decides only; the caller commits and removes.
+//! Decides which parts expire, and estimates how long the free space lasts. The caller commits and deletes.
 //!
-//! - By age whole parts go, once their newest record is too old. A part is of one day, so nothing is kept more than a day
-//!   longer than was asked for.
-//! - By bytes the parts go whose newest record is oldest, even those of today, until the rest fits.
+//! - By age: a whole part expires once its newest record is too old. A part covers one day, so nothing is kept more
+//!   than a day longer than configured.
+//! - By size: the parts whose newest record is oldest expire, even today's, until the rest fits.
 //!
-//! Pure: parts, settings and the time come in. Readers that still hold a part are the caller's business, and so is
-//! leaving out what is being merged: then the merge would bring back what went.
+//! Pure functions of the parts, the settings and the time. The caller deals with readers that still hold a part, and
+//! skips parts that are being merged, because the merge would bring their records back.
 //!
 //! Start at [`leaving`] and [`days_left`].
 
@@ -15,7 +15,7 @@ use std::time::Duration;
 
 /// One day.
 const DAY: Duration = Duration::from_secs(86_400);
-/// The longer time over which growth is looked at: it holds a weekend and the days around it.
+/// The longer window for measuring growth: it includes a weekend and the days around it.
 const WEEK: Duration = Duration::from_secs(7 * 86_400);
 /// Growth is measured over this time at least. A store that began a minute ago says little about a day.
 const MEASURED_MIN: Duration = Duration::from_secs(3_600);
@@ -25,9 +25,9 @@ const MEASURED_MIN: Duration = Duration::from_secs(3_600);
 pub struct RetainedPart {
     /// Its id.
     pub id: PartId,
-    /// Whose records.
+    /// The tenant of its records.
     pub tenant: TenantId,
-    /// Of which UTC day, counted from 1970-01-01.
+    /// Its UTC day, counted from 1970-01-01.
     pub day: i32,
     /// Time of the oldest record.
     pub time_min: Timestamp,
@@ -53,31 +53,31 @@ impl From<&PartEntry> for RetainedPart {
 /// How much is kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RetentionSettings {
-    /// How long.
+    /// How long records are kept.
     pub keep: Duration,
-    /// How many bytes of files, over all tenants; `None` for as many as the disk has.
+    /// Most bytes of files, over all tenants; `None` to use the whole disk.
     pub bytes_max: Option<u64>,
 }
 
-/// Why a part goes.
+/// Why a part expires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum RetentionReason {
     /// Its newest record is too old.
     Age,
-    /// There are too many bytes, and it is the oldest.
+    /// The size limit is exceeded, and it is the oldest part.
     Bytes,
 }
 
-/// A part that goes.
+/// A part that expires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LeavingPart {
     /// Its id.
     pub id: PartId,
-    /// Why.
+    /// Why it expires.
     pub reason: RetentionReason,
 }
 
-/// Names the parts that go, oldest first.
+/// Lists the parts that expire, oldest first.
 pub fn leaving(parts: &[RetainedPart], settings: RetentionSettings, now: Timestamp) -> Vec<LeavingPart> {
     let oldest_kept = now.saturating_sub(settings.keep);
     let mut oldest_first: Vec<&RetainedPart> = parts.iter().collect();
@@ -97,24 +97,24 @@ pub fn leaving(parts: &[RetainedPart], settings: RetentionSettings, now: Timesta
     leaving
 }
 
-/// How long the room lasts.
+/// How long the free space lasts.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct DaysLeft {
-    /// Days until there is no room; `None` when, at this rate, parts go by age before that.
+    /// Days until the space is used up; `None` when, at this rate, parts expire by age before that.
     pub days: Option<f64>,
-    /// The rate.
+    /// The rate of growth.
     pub bytes_per_day: f64,
-    /// Over which time before now the rate was measured.
+    /// The window, ending now, over which the rate was measured.
     pub measured_over: Duration,
 }
 
-/// Tells how long the room lasts at the present rate, while parts go by age as they come to it.
+/// Estimates how long the free space lasts at the present rate, allowing for parts that expire by age meanwhile.
 ///
-/// The room is what `bytes_max` leaves, and no more than this store's share of `free_bytes`: others write `others_per_day` bytes
-/// a day to the same disk. When it ends, `bytes_max` drops the oldest parts,
-/// or the disk is full. The rate is bytes of files by the times of their records, of the last 24 hours or of the last
-/// 7 days, whichever was more: so a quiet Sunday does not promise too much, nor a week before a busy day. A store that
-/// began later is measured from its beginning, but over an hour at least.
+/// The free space is what `bytes_max` leaves, and at most this store's share of `free_bytes`: other stores write
+/// `others_per_day` bytes a day to the same disk. When it is used up, `bytes_max` drops the oldest parts, or the disk
+/// is full. The rate is bytes of files by the times of their records, over the last 24 hours or the last 7 days,
+/// whichever is higher. So neither a quiet Sunday nor a quiet week before a busy day promises too much. A younger store
+/// is measured from its start, but over at least an hour.
 pub fn days_left(
     parts: &[RetainedPart],
     settings: RetentionSettings,
@@ -126,15 +126,15 @@ pub fn days_left(
     let used = sum_of(parts.iter().map(|part| part.bytes));
     let unused = u128::from(settings.bytes_max.unwrap_or(u64::MAX)).saturating_sub(used);
     let share = if others_per_day > 0.0 { bytes_per_day / (bytes_per_day + others_per_day) } else { 1.0 };
-    let room = as_f64(unused).min(as_f64(u128::from(free_bytes)) * share);
-    let days = days_until_full(parts, settings.keep, room, bytes_per_day, now);
+    let space = as_f64(unused).min(as_f64(u128::from(free_bytes)) * share);
+    let days = days_until_full(parts, settings.keep, space, bytes_per_day, now);
     DaysLeft { days, bytes_per_day, measured_over }
 }
 
 fn days_until_full(
     parts: &[RetainedPart],
     keep: Duration,
-    mut room: f64,
+    mut space: f64,
     bytes_per_day: f64,
     now: Timestamp,
 ) -> Option<f64> {
@@ -145,13 +145,13 @@ fn days_until_full(
         parts.iter().map(|part| (days(part.time_max.saturating_add(keep).since(now)), part.bytes)).collect();
     ends.sort_unstable_by(|left, right| left.0.total_cmp(&right.0));
     for (end, bytes) in ends {
-        if room < end * bytes_per_day {
+        if space < end * bytes_per_day {
             break;
         }
-        room += as_f64(u128::from(bytes));
+        space += as_f64(u128::from(bytes));
     }
-    let full = room / bytes_per_day;
-    // What comes from here on goes by age too, at the rate it comes.
+    let full = space / bytes_per_day;
+    // From then on, new data expires as fast as it arrives.
     (full < days(keep)).then_some(full)
 }
 
@@ -162,7 +162,7 @@ fn rate(parts: &[RetainedPart], now: Timestamp) -> (f64, Duration) {
         let window = window.min(age.max(MEASURED_MIN));
         let start = now.saturating_sub(window);
         let bytes = parts.iter().map(|part| as_f64(u128::from(part.bytes)) * share_since(part, start, now));
-        // A sum of nothing is minus zero.
+        // An empty `sum` of floats is minus zero.
         let bytes = bytes.fold(0.0, |all, bytes| all + bytes);
         (bytes / days(window), window)
     };
@@ -170,8 +170,7 @@ fn rate(parts: &[RetainedPart], now: Timestamp) -> (f64, Duration) {
     if of_week.0 > of_day.0 { of_week } else { of_day }
 }
 
-/// Which share of a part's records is of `start` or later, if they are spread evenly. Records of the future count as of
-/// now.
+/// The share of a part's records at `start` or later, assuming that they are spread evenly. Future times count as now.
 fn share_since(part: &RetainedPart, start: Timestamp, now: Timestamp) -> f64 {
     let (first, last) = (part.time_min.min(now), part.time_max.min(now));
     if first >= start {
@@ -191,7 +190,7 @@ fn sum_of(bytes: impl Iterator<Item = u64>) -> u128 {
     bytes.map(u128::from).sum()
 }
 
-/// Nearly the same number; far more bytes than there are stay far more.
+/// An approximate conversion; impossibly large sizes stay impossibly large.
 fn as_f64(bytes: u128) -> f64 {
     let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
     let (high, low) = (u32::try_from(bytes >> 32).unwrap_or(u32::MAX), u32::try_from(bytes & 0xffff_ffff).unwrap_or(0));

@@ -1,14 +1,14 @@
-//! Parts whose rows are stretches of series: labels, then lists of times and values.
+//! Parts whose rows are runs of samples of a series: labels, then lists of times and values.
 //!
-//! A part is a directory with two files, drawn in docs/formats/series-part.md: `series.parquet`, which is the truth and which any
-//! program that reads Parquet can read, and `index`, by which questions find rows and pages without it.
+//! A part is a directory with two files, drawn in docs/formats/series-part.md: `series.parquet`, the source of truth,
+//! which any Parquet reader can read, and `index`, which lets queries find rows and pages without reading it.
 //!
 //! Always true:
-//! - rows stand by (name of the metric, labels, first time); those of one series do not overlap in time;
-//! - a value comes back with the bits it came with;
-//! - a byte that comes from the disk is compared with its checksum before anything is concluded from it.
+//! - rows are sorted by (name of the metric, labels, first time); those of one series do not overlap in time;
+//! - a value is returned bit for bit;
+//! - bytes from the disk are verified against their checksum before they are used.
 //!
-//! Start at [`SeriesWriter`] for writing, at [`SeriesPart`] for reading, at [`merge_series`] for making one part of several.
+//! Start at [`SeriesWriter`] for writing, at [`SeriesPart`] for reading, at [`merge_series`] for merging.
 
 mod decimal;
 mod hash;
@@ -25,7 +25,7 @@ pub use decimal::{EXPONENT_MAX, scaled, unscaled};
 pub use hash::LabelHash;
 pub use labels::{LabelTexts, compare_labels};
 pub use merge::{MergedSeries, merge_series};
-pub use part::{FoundRow, GroupFinder, SeriesPart, SeriesShelf};
+pub use part::{FoundRow, GroupFinder, SeriesContext, SeriesPart};
 pub use reader::RowReader;
 pub use write::{SeriesSettings, SeriesWriter, WrittenSeries};
 

@@ -3,7 +3,7 @@
 use crate::{HistogramRequest, PipelineRequest, QueryError, QueryGuard, SearchRequest, histogram, pipeline, search};
 use basics::{Clock, Disk, MemoryBudget, TenantId, Timestamp};
 use model::{DecodedRecords, Filter, Record, RecordPosition, Severity, SpanId, Stream, TimeRange, TraceId, Value};
-use parts::fuzz::{MadeUp, lay_out};
+use parts::fuzz::{FuzzedFiles, lay_out};
 use signals::{NewRecords, PartSettings, RecordStore, Snapshot};
 use std::path::Path;
 use std::sync::Arc;
@@ -50,7 +50,7 @@ pub fn part(disk: Arc<dyn Disk>, input: &[u8]) {
     let length = usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX);
     let (index, records) = rest.split_at(length.min(rest.len()));
     let dir = Path::new("store");
-    lay_out(&disk, dir, TENANT, MadeUp { records, index }).expect("a disk without faults takes files");
+    lay_out(&disk, dir, TENANT, FuzzedFiles { records, index }).expect("a disk without faults takes files");
     let store = RecordStore::open(model::Signal::Logs, disk, dir).expect("the manifest is sound");
     for question in QUESTIONS {
         ask(&store.snapshot(TENANT), question);

@@ -46,7 +46,7 @@ pub(crate) fn assemble(
         return Vec::new();
     }
     let (streams, new_stream_bytes) = intern_streams(table, std::mem::take(&mut batch.streams));
-    let mut whole = Whole {
+    let mut whole = WholeRequest {
         signal,
         time: times(&batch, received),
         sequence: sequences(position, batch.len(), ordinals.as_deref()),
@@ -134,7 +134,7 @@ fn severity_of_status(status: u8) -> u8 {
 }
 
 /// A request's records with all that is derived from them.
-pub(crate) struct Whole {
+pub(crate) struct WholeRequest {
     signal: Signal,
     time: Vec<i64>,
     sequence: Vec<u64>,
@@ -153,7 +153,7 @@ pub(crate) enum Rows<'a> {
     Picked(&'a [usize]),
 }
 
-impl Whole {
+impl WholeRequest {
     fn is_one_batch(&self) -> bool {
         self.batch.len() <= BATCH_RECORDS_MAX
             && self.text_bytes() <= BATCH_TEXT_BYTES_MAX
@@ -179,7 +179,7 @@ impl Whole {
 
     fn into_batch(mut self, layout: &Layout, stream_bytes: u64) -> Batch {
         let own = self.own_columns(Rows::All);
-        let Whole { time, sequence, streams, batch, .. } = self;
+        let WholeRequest { time, sequence, streams, batch, .. } = self;
         let mut numbers = KeyNumbers::new(batch.attributes.keys.len());
         let entries = attribute_entries(&batch.attributes, &mut numbers, 0..batch.attributes.ends.len());
         let new = NewBatch { time, sequence, stream: batch.stream, streams, stream_bytes, own, attributes: entries };

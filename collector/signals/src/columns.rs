@@ -17,7 +17,7 @@ pub(crate) const TRACE_ID_BYTES: i32 = 16;
 pub(crate) const SPAN_ID_BYTES: i32 = 8;
 
 /// The indexes, among a layout's own columns, of those that both signals have.
-pub(crate) struct Places {
+pub(crate) struct ColumnIndexes {
     pub(crate) severity: usize,
     /// The body of a log record, the name of a span.
     pub(crate) body: usize,
@@ -67,7 +67,7 @@ impl<'a> RecordColumns<'a> {
         self.signal
     }
 
-    fn places(&self) -> &'static Places {
+    fn places(&self) -> &'static ColumnIndexes {
         match self.signal {
             Signal::Logs => &logs::PLACES,
             Signal::Spans => &spans::PLACES,
@@ -82,8 +82,8 @@ impl<'a> RecordColumns<'a> {
         }
     }
 
-    /// Severity numbers, 0 to 24; where none was sent, the one that the severity text names. Of spans that failed, that of an
-    /// error.
+    /// Severity numbers, 0 to 24; where none was sent, the one that the severity text names. Failed spans have that of
+    /// an error.
     pub fn severity(&self) -> &'a [u8] {
         own::<UInt8Array>(self.batch, self.places().severity).values()
     }
@@ -118,13 +118,13 @@ impl<'a> RecordColumns<'a> {
         self.batch.has_read_messages(self.places().body)
     }
 
-    /// What a body was.
+    /// The original type of a body.
     pub fn body_kind(&self, row: usize) -> ValueKind {
         let kinds = self.body_kinds();
         kinds.map_or(ValueKind::Str, |kinds| ValueKind::from_byte(kinds[row]).expect("only known kinds are written"))
     }
 
-    /// What the bodies were, as bytes of [`ValueKind`]; `None` when all are strings.
+    /// The original types of the bodies, as bytes of [`ValueKind`]; `None` when all are strings.
     pub fn body_kinds(&self) -> Option<&'a [u8]> {
         (self.signal == Signal::Logs).then(|| &**own::<UInt8Array>(self.batch, logs::BODY_KIND).values())
     }

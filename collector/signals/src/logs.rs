@@ -1,12 +1,12 @@
 //! Log records: their columns, and how they are filled from decoded records.
 
-use crate::assemble::{Rows, Whole};
-use crate::columns::{Places, SPAN_ID_BYTES, TRACE_ID_BYTES, column};
+use crate::assemble::{Rows, WholeRequest};
+use crate::columns::{ColumnIndexes, SPAN_ID_BYTES, TRACE_ID_BYTES, column};
 use arrow_array::ArrayRef;
 use arrow_schema::DataType;
 use parts::{Layout, Message, Storage};
 
-/// Where each column stands among the layout's own.
+/// The index of each column among the layout's own.
 pub(crate) const OBSERVED: usize = 0;
 const SEVERITY: usize = 1;
 pub(crate) const SEVERITY_TEXT: usize = 2;
@@ -20,7 +20,7 @@ const DROPPED_ATTRIBUTES: usize = 9;
 /// How many there are.
 pub(crate) const COLUMNS: usize = 10;
 
-pub(crate) const PLACES: Places = Places {
+pub(crate) const PLACES: ColumnIndexes = ColumnIndexes {
     severity: SEVERITY,
     body: BODY,
     trace_id: TRACE_ID,
@@ -49,7 +49,7 @@ pub(crate) fn layout() -> Layout {
 }
 
 /// These rows of decoded records, in the order of the layout.
-pub(crate) fn own_columns(whole: &mut Whole, rows: Rows<'_>) -> Vec<ArrayRef> {
+pub(crate) fn own_columns(whole: &mut WholeRequest, rows: Rows<'_>) -> Vec<ArrayRef> {
     let batch = &mut whole.batch;
     vec![
         rows.numbers(&mut whole.observed),

@@ -1,7 +1,7 @@
 //! Up to 64 bytes of text, eight at a time: which of them are letters and digits of ASCII, one bit for each.
 //!
-//! Going byte by byte costs a wrong guess of the processor at both ends of each word, which is most of the time that
-//! reading the words of a text takes.
+//! Going byte by byte costs a branch misprediction at both ends of each word, which is most of the time that reading
+//! the words of a text takes.
 
 use crate::splitter::PLACEHOLDER_BYTE;
 use std::ops::Range;
@@ -46,7 +46,7 @@ impl AsciiBlock {
         self.is_plain &= lane.is_plain;
     }
 
-    /// Where three letters follow each other: a bit at the first of them.
+    /// A bit at the first letter of every three consecutive letters.
     #[inline]
     pub(crate) fn three_letters(&self) -> u64 {
         let letters = self.words & !self.digits;
@@ -54,7 +54,7 @@ impl AsciiBlock {
     }
 }
 
-/// Bytes that are looked at together.
+/// Bytes that are processed together in one `u64`.
 const LANE_BYTES: usize = 8;
 const ONES: u64 = 0x0101_0101_0101_0101;
 const HIGHS: u64 = 0x80 * ONES;
@@ -76,7 +76,7 @@ impl Lane {
         let (ascii, is_ascii) = (bytes & !HIGHS, !bytes & HIGHS);
         let digits = within(ascii, b'0', b'9') & is_ascii;
         let letters = within(ascii | (0x20 * ONES), b'a', b'z') & is_ascii;
-        // A capital has not the bit that makes a letter a small one, which is two below the highest.
+        // A capital lacks the lower-case bit, which is two below the highest.
         let capitals = letters & !(bytes << 2);
         let no_placeholder = from(ascii ^ (u64::from(PLACEHOLDER_BYTE) * ONES), 1);
         Lane {
@@ -94,7 +94,7 @@ fn from(lane: u64, least: u8) -> u64 {
     lane.wrapping_add(u64::from(0x80 - least) * ONES) & HIGHS
 }
 
-/// The same of those that are not above `most`.
+/// The high bit of each byte from `least` to `most`.
 #[inline]
 fn within(lane: u64, least: u8, most: u8) -> u64 {
     from(lane, least) & !from(lane, most + 1)
@@ -106,7 +106,7 @@ fn bits(highs: u64) -> u8 {
     ((highs >> 7).wrapping_mul(0x0102_0408_1020_4080) >> 56).to_le_bytes()[0]
 }
 
-/// The last bytes of a block, which are fewer than a lane's, and zeros behind them.
+/// The last bytes of a block, which are fewer than a lane's, padded with zeros.
 #[inline]
 fn last_lane(block: &[u8], count: usize) -> u64 {
     if let Some(lane) = block.last_chunk::<LANE_BYTES>() {
@@ -119,7 +119,7 @@ fn last_lane(block: &[u8], count: usize) -> u64 {
     block.iter().rev().fold(0, |lane, byte| lane << 8 | u64::from(*byte))
 }
 
-/// The bits that are set in a row from the lowest one on; `None` without any.
+/// The lowest run of set bits; `None` without any.
 #[inline]
 pub(crate) fn first_run(bits: u64) -> Option<Range<usize>> {
     if bits == 0 {

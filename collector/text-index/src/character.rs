@@ -1,22 +1,22 @@
-//! What a character is to a word, and how it behaves under normalisation.
+//! The role of a character in words, and how it behaves under normalisation.
 
 use unicode_general_category::{GeneralCategory, get_general_category};
 use unicode_normalization::char::canonical_combining_class;
 use unicode_normalization::{IsNormalized, is_nfc_quick};
 use unicode_script::{Script, UnicodeScript};
 
-/// What a character is to a word.
+/// The role of a character in words.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CharacterKind {
     /// A letter, mark or number that forms runs.
     Run,
     /// A letter, mark or number of Han, Kana or Hangul: a word by itself.
     Single,
-    /// All else: stands between words.
+    /// Anything else: it separates words.
     Separator,
 }
 
-/// Tells what a character is to a word.
+/// Classifies a character.
 ///
 /// A character that several scripts share (`ー`) counts as Kana when only Han, Kana and Hangul share it.
 pub fn character_kind(character: char) -> CharacterKind {
@@ -63,8 +63,9 @@ pub(crate) fn is_settled(character: char) -> bool {
     canonical_combining_class(character) == 0 && is_nfc_quick(std::iter::once(character)) == IsNormalized::Yes
 }
 
-/// True for characters of the blocks that most logs are written in, all of them settled before and after folding.
-/// A text of these alone needs no composition. Blocks with exceptions are left out, which costs time and no answer.
+/// True for characters of the blocks that most logs are written in, all of them settled before and after folding. A
+/// text of these alone needs no composition. Blocks with exceptions are left out, which costs time but changes no
+/// result.
 pub(crate) fn is_calm(character: char) -> bool {
     matches!(
         character,

@@ -13,10 +13,11 @@ pub fn compose(text: &str) -> Cow<'_, str> {
     Cow::Owned(text.nfc().collect())
 }
 
-/// The part of a composed term that stands, folded, in the folded form of every text that holds the term as it is written.
+/// The part of a composed term whose folded form occurs in the folded form of every text that holds the term as it is
+/// written.
 ///
-/// A mark may join a letter that was folded where it joins none before: `J̌` is two characters and `ǰ` is one. So the last
-/// letter is left out when a mark behind the term may join it then, and marks at the beginning are.
+/// A mark may join a folded letter although it did not join the original: `J̌` is two characters and `ǰ` is one. So the
+/// last letter is left out when a mark after the term might join it, and so are marks at the beginning.
 pub fn part_kept_by_folding(composed: &str) -> &str {
     let start = composed.find(is_settled).unwrap_or(composed.len());
     let kept = &composed[start..];
@@ -27,7 +28,7 @@ pub fn part_kept_by_folding(composed: &str) -> &str {
     }
 }
 
-/// Of letters beyond ASCII all that change are taken for such ones: few terms end with one.
+/// Assumes this of every non-ASCII letter that folding changes: few terms end with one.
 fn may_join_when_folded(letter: char) -> bool {
     matches!(letter, 'H' | 'J' | 'T' | 'W' | 'Y') || !letter.is_ascii() && fold_character(letter) != letter
 }

@@ -1,8 +1,8 @@
-//! What can be wrong with stored bytes.
+//! Errors in stored bytes.
 
 use basics::ErrorClass;
 
-/// Stored bytes that cannot be used. All of this crate's stored forms are derived: what is damaged is built anew.
+/// Stored bytes that cannot be used. All of this crate's stored forms are derived: a damaged one is rebuilt.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StoredError {
     /// The bytes are not those that were written.
@@ -25,8 +25,8 @@ pub enum StoredError {
         /// Where it begins.
         offset: usize,
     },
-    /// A later program wrote the bytes.
-    #[error("{what} is of version {found}, and {known} is the last that is known here")]
+    /// A newer version of the program wrote the bytes.
+    #[error("{what} has version {found}; this program reads versions up to {known}")]
     Version {
         /// Which stored form.
         what: &'static str,
@@ -63,7 +63,7 @@ pub(crate) fn number_at(what: &'static str, bytes: &[u8], offset: usize) -> Resu
     number.map(|number| u32::from_le_bytes(*number)).ok_or(StoredError::Damaged { what, offset })
 }
 
-/// The same as a length.
+/// Like `number_at`, as a length.
 pub(crate) fn length_at(what: &'static str, bytes: &[u8], offset: usize) -> Result<usize, StoredError> {
     let number = number_at(what, bytes, offset)?;
     usize::try_from(number).map_err(|_| StoredError::Damaged { what, offset })

@@ -18,7 +18,7 @@ pub fn fold(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Appends the folded form of a text that is composed by itself: what stands in `out` before is not looked at.
+/// Appends the folded form of a text, composed on its own: the existing contents of `out` are ignored.
 pub(crate) fn fold_into(text: &str, out: &mut String) {
     if text.chars().all(is_calm) {
         out.extend(text.chars().map(fold_character));
@@ -62,7 +62,7 @@ pub(crate) fn collapse_white_space(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// True when it is plain to see that all white space of a text is single spaces, as in most.
+/// A quick check that all white space of a text is single spaces, as in most texts.
 fn has_single_spaces(text: &str) -> bool {
     let is_other = |byte: u8| matches!(byte, b'\t'..=b'\r') || !byte.is_ascii();
     !text.bytes().any(is_other) && memmem::find(text.as_bytes(), b"  ").is_none()

@@ -2,7 +2,7 @@
 
 use crate::{LetterTrigrams, Needle, ShapeForms, ShapeIndex, ShapeMatcher, ShapeText, Splitter, WordSet};
 
-/// Reads any bytes as stored shapes, once as they are and once with checksums that fit, so that what lies behind the
+/// Reads any bytes as stored shapes, once as they are and once with valid checksums, so that the code behind the
 /// checksums is reached.
 pub fn shape_index(data: &[u8]) {
     read_shapes(data.to_vec());

@@ -1,8 +1,8 @@
-//! Which three letters in a row some texts of a row group hold: its variables, or the strings among its attributes.
+//! The letter trigrams in some texts of a row group: its variables, or the strings among its attributes.
 //!
-//! A needle of letters with an open end (`*time*`) may lie within a variable (`x1time7`), and no bloom of whole words
-//! can tell. These bits can: variables are numbers and ids mostly, attributes are names of few words, and they hold few
-//! trigrams of another word all at once.
+//! A needle of letters with an open end (`*time*`) may occur within a variable (`x1time7`), and a set of whole words
+//! cannot rule that out. These bits can: variables are mostly numbers and ids, and attributes are names of few words,
+//! so they seldom hold all trigrams of another word.
 
 use crate::ascii_block::{AsciiBlock, BLOCK_BYTES, bits_from, first_run};
 use crate::error::{StoredError, number_at};
@@ -37,7 +37,7 @@ impl LetterTrigrams {
         LetterTrigrams { bits: Box::new([0; BITMAP_BYTES]) }
     }
 
-    /// Takes the trigrams of a text in.
+    /// Adds the trigrams of a text.
     pub fn insert(&mut self, text: &str) {
         let mut take = |trigram: u16| {
             let (byte, bit) = (usize::from(trigram / 8), trigram % 8);
@@ -50,7 +50,7 @@ impl LetterTrigrams {
         }
     }
 
-    /// False when one of the trigrams is in no text that was taken in.
+    /// False when one of the trigrams is in no text that was added.
     pub fn may_hold_all(&self, trigrams: &[u16]) -> bool {
         trigrams
             .iter()
@@ -83,7 +83,7 @@ impl LetterTrigrams {
     }
 }
 
-/// The trigrams that every text holds in which the needle occurs, sorted, each once.
+/// The trigrams of every text in which the needle occurs, sorted and distinct.
 pub fn required_trigrams(needle: Needle<'_>) -> Vec<u16> {
     trigrams_of(&fold(needle.text))
 }
@@ -97,7 +97,7 @@ pub(crate) fn trigrams_of(folded: &str) -> Vec<u16> {
     trigrams
 }
 
-/// The same of a short text of ASCII. Most variables have no three letters in a row, and that is seen at once.
+/// The trigrams of a short ASCII text. Most variables have no three letters in a row, which is quick to check.
 fn for_each_trigram_of_block(text: &[u8], each: &mut dyn FnMut(u16)) {
     let block = AsciiBlock::of(text);
     let mut places = block.three_letters();

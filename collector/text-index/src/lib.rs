@@ -1,25 +1,25 @@
-//! Words and shapes: how a text is compared, where its words begin and end, whether a term occurs in it, and what can be
-//! known about that without the text.
+//! Words and shapes: how a text is compared, where its words begin and end, whether a term occurs in it, and what can
+//! be known about that without the text.
 //!
 //! Always true:
 //! - a text is compared in one form only, [`fold`]'s: canonical composition (NFC), then simple case folding, then
-//!   composition again, because folding may part what belongs together (`J̌` and `ǰ` are one);
+//!   composition again, because folding may separate what belongs together (`J̌` and `ǰ` are one);
 //! - a *word character* is a letter, mark or number outside Han, Kana and Hangul; a word is a longest run of these, or
 //!   one character of Han, Kana or Hangul; all else separates words (`_` and `-` too);
-//! - a term is looked for in each *reading* of a text, as it stands and with its escapes resolved ([`any_reading`]): what a
-//!   person has seen is found, whether it went through JSON or has colours;
-//! - a character never changes its kind by composition or folding, which the fast path relies on and a test over all
-//!   of Unicode proves;
-//! - what an index here says without the text is never wrong: it may only leave more to look at. [`Matcher`] on the text
-//!   has the last word, and property tests hold everything else against it.
+//! - a term is looked for in each *reading* of a text, as written and with its escapes resolved ([`any_reading`]): what
+//!   a person has seen is found, whether it went through JSON or has colours;
+//! - a character never changes its kind by composition or folding, which the fast path relies on and a test over all of
+//!   Unicode proves;
+//! - an index never rules out a match: it may only leave extra candidates. [`Matcher`] on the text decides, and
+//!   property tests check everything else against it.
 //!
 //! A text is split into its *shape* and its *variables* ([`Splitter`]). Shapes are few and are indexed as texts
 //! ([`ShapeTable`], [`ShapeIndex`]); variables are many and leave only their words in a set per row group
-//! ([`WordSet`]), their letters in a small bitmap ([`LetterTrigrams`]), and for each shape of a part what its variables have
-//! in common ([`ShapeForms`]). [`ShapeMatcher`] is the rule that brings all of it together.
+//! ([`WordSet`]), their letters in a small bitmap ([`LetterTrigrams`]), and for each shape of a part what its variables
+//! have in common ([`ShapeForms`]). [`ShapeMatcher`] is the rule that brings all of it together.
 //!
-//! [`NameIndex`] stands apart: it finds the names of services, metrics and the like in spite of typing errors, and has
-//! its own rules for words.
+//! [`NameIndex`] is independent: it finds the names of services, metrics and the like in spite of typing errors, and
+//! has its own rules for words.
 //!
 //! No record, field or query syntax is known here, and any text and any needle are valid. Stored forms are read from
 //! bytes that the caller holds, and are laid out in docs/formats/shape-index.md.

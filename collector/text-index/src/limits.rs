@@ -4,23 +4,24 @@
 /// byte of the needle; a longer needle takes the path that folds the text first and stays linear.
 pub(crate) const IN_PLACE_NEEDLE_BYTES_MAX: usize = 64;
 
-/// How many occurrences with a word running on beyond them are passed over one by one. Each new start may cost the
-/// length of the needle; from then on the rest of the text is searched by a slower method that stays linear whatever
-/// the text repeats.
+/// How many occurrences that are not at word boundaries are skipped one by one. Each new start may cost the length of
+/// the needle; from then on the rest of the text is searched by a slower method that stays linear whatever the text
+/// repeats.
 pub(crate) const RESTARTS_MAX: usize = 32;
 
 /// Largest set of words of a row group. One that would need more has none, and counts as holding every word.
 pub const WORD_SET_BYTES_MAX: usize = 1 << 20;
-/// Of so many absent words, one is let through by the words of a row group's messages.
+/// The word set of a row group's messages has one false positive in this many absent words.
 pub const MESSAGE_WORD_ODDS: u16 = 80;
-/// The same of words of attributes, ids among them. An id is looked for in all row groups of a day, and each that it is not in
-/// costs a column of ids.
+/// The same rate for the words of attributes, including ids. An id is looked for in all row groups of a day, and each
+/// false positive costs reading a column of ids.
 pub const VALUE_WORD_ODDS: u16 = 400;
 
-/// Longest shape, in bytes of UTF-8. A longer one is not taken, and its record is stored without a shape.
+/// Longest shape, in bytes of UTF-8. A longer one is refused, and its record is stored without a shape.
 pub const SHAPE_BYTES_MAX: usize = 1024;
 
-/// How much a table of shapes takes. What comes after is stored without a shape, with all its words in the blooms.
+/// The capacity of a table of shapes. Further messages are stored without a shape, with all their words in the word
+/// sets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ShapeLimits {
     /// Most shapes.
@@ -35,16 +36,16 @@ pub const SEALED_SHAPES: ShapeLimits = ShapeLimits { count_max: 131_072, text_by
 pub const MERGED_SHAPES: ShapeLimits = ShapeLimits { count_max: 262_144, text_bytes_max: 64 << 20 };
 const _: () = assert!(SEALED_SHAPES.count_max <= MERGED_SHAPES.count_max);
 const _: () = assert!(SEALED_SHAPES.text_bytes_max <= MERGED_SHAPES.text_bytes_max);
-// Places in a table's text and in a stored index are 32-bit numbers.
+// Offsets in a table's text and in a stored index are 32-bit numbers.
 const _: () = assert!(MERGED_SHAPES.text_bytes_max < u32::MAX as usize / 2);
 
-/// Most forms of variables of a part: 8 MiB in memory. Of shapes that come later nothing is known but their texts.
+/// Most forms of variables of a part: 8 MiB in memory. Later shapes have only their texts.
 pub(crate) const FORMS_MAX: usize = 262_144;
 /// A shape with more variables has no forms: it is the text of a table, or of a list.
 pub(crate) const FORMS_PER_SHAPE_MAX: usize = 64;
 
-/// How many slots of a shape table are looked at for one text. Texts can be made whose hashes lie side by side; past
-/// this, the text is not taken, like one too many.
+/// How many slots of a shape table are probed for one text. An attacker can craft texts whose hashes cluster; past this
+/// limit the text is refused, as if the table were full.
 pub(crate) const TABLE_PROBES_MAX: usize = 64;
 
 /// Shapes in one compressed block of a stored index.
@@ -54,7 +55,7 @@ pub(crate) const SHAPES_PER_BLOCK: usize = 256;
 /// costs no more than reading the small columns of the part.
 pub(crate) const WORD_INDEX_SHAPES_MIN: usize = 32_768;
 /// With more distinct words than this there is no index of words: it would cost seconds and hundreds of megabytes for
-/// texts that nobody repeats. The texts are scanned then.
+/// texts that are never repeated. The texts are scanned then.
 pub(crate) const WORD_INDEX_WORDS_MAX: usize = 65_536;
 /// Largest index of words, unpacked, that is read.
 pub(crate) const WORD_INDEX_BYTES_MAX: usize = 64 << 20;

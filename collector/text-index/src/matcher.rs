@@ -1,12 +1,12 @@
 //! Whether a term occurs in a text.
 //!
-//! A term matches where its folded characters appear and no run of word characters that begins or ends the term goes
-//! on beyond it. White space in a term matches any run of white space. All readings of a text count
+//! A term matches where its folded characters appear and no run of word characters that begins or ends the term
+//! continues beyond it. White space in a term matches any run of white space. All readings of a text count
 //! ([`crate::any_reading`]).
 //!
-//! Two roads lead to one answer. A short ASCII needle is compared in place, and only characters beside it that could
-//! change under normalisation make that undecided ([`in_place`]). Everything else is decided on the folded text.
-//! Both are linear in the text: in place by the needle's bounded length, folded by [`overlapping`].
+//! There are two paths, with the same result. A short ASCII needle is compared in place, and only characters beside it
+//! that could change under normalisation make that undecided ([`in_place`]). Everything else is decided on the folded
+//! text. Both are linear in the text: in place by the needle's bounded length, folded by [`overlapping`].
 
 mod in_place;
 mod overlapping;
@@ -24,9 +24,9 @@ use overlapping::Overlapping;
 pub struct Needle<'a> {
     /// The characters as written.
     pub text: &'a str,
-    /// A run of word characters may go on before the needle.
+    /// A run of word characters may continue before the needle.
     pub is_open_start: bool,
-    /// A run of word characters may go on behind the needle.
+    /// A run of word characters may continue after the needle.
     pub is_open_end: bool,
 }
 
@@ -36,7 +36,7 @@ impl Needle<'_> {
     }
 }
 
-/// A needle made ready to be looked for in many texts.
+/// A needle that is prepared for searching many texts.
 #[derive(Debug, Clone)]
 pub struct Matcher {
     /// Folded, each run of white space as one space.
@@ -48,7 +48,7 @@ pub struct Matcher {
     in_place: Option<InPlace>,
 }
 
-/// At which sides of an occurrence no word character may stand.
+/// The sides of an occurrence that must not touch a word character.
 #[derive(Debug, Clone, Copy)]
 struct Borders {
     at_start: bool,
@@ -56,7 +56,7 @@ struct Borders {
 }
 
 impl Matcher {
-    /// Readies a needle. An empty one occurs in every text.
+    /// Prepares a needle. An empty one occurs in every text.
     pub fn new(needle: Needle<'_>) -> Matcher {
         let text = collapse_white_space(&fold(needle.text)).into_owned();
         let is_run = |character: Option<char>| character.is_some_and(is_word_character);
@@ -79,7 +79,7 @@ impl Matcher {
         any_reading(text, |reading| self.is_match_as_written(reading))
     }
 
-    /// True when the needle occurs in the text as it stands.
+    /// True when the needle occurs in the text as written.
     pub(crate) fn is_match_as_written(&self, text: &str) -> bool {
         match &self.in_place {
             Some(in_place) => match in_place.search(text) {
@@ -117,7 +117,7 @@ impl Matcher {
         self.overlapping.any(self.needle.as_bytes(), &bytes[from..], |start| self.has_borders(folded, from + start))
     }
 
-    /// True when the words at the ends of the occurrence at `start` end there, as far as they must.
+    /// True when the occurrence at `start` has word boundaries on the sides that need them.
     fn has_borders(&self, folded: &str, start: usize) -> bool {
         let (before, behind) = (&folded[..start], &folded[start + self.needle.len()..]);
         let goes_on_before = self.borders.at_start && before.chars().next_back().is_some_and(is_word_character);

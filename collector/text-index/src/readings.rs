@@ -1,17 +1,17 @@
-//! What a text says to a person: as it stands, and with its escapes resolved. This is the one place that knows escapes.
+//! The readings of a text: as written, and with its escapes resolved. This is the one place that knows escapes.
 //!
 //! A line that a terminal shows in red holds colour codes, and a text that went through JSON or logfmt holds `\n`, `\"` and
 //! `\u0026`. The people who search have seen neither. But `C:\new\table` is written alike and means what it says, and nothing
 //! in a text tells which it is. So a text has several *readings*, and a term occurs in it when it occurs in one of them:
-//! - the text as it stands;
+//! - the text as written;
 //! - the text with each escape as the character that it stands for, and without colour codes;
-//! - the same done to that reading again, since JSON may lie within JSON, up to [`READINGS_MAX`] in all.
+//! - the same done to that reading again, since JSON may be nested in JSON, up to [`READINGS_MAX`] in all.
 //!
-//! Where a colour code parts two word characters it leaves a space: it is a border of words, and else nothing.
-//! What a combining mark follows is neither code nor escape: the mark belongs to its last character, and may be one with it.
+//! Where a colour code separates two word characters it leaves a space, as a word boundary; otherwise nothing.
+//! A sequence before a combining mark is neither code nor escape: the mark may compose with its last character.
 //!
-//! Always true, and the index relies on it: a reading has no run of ASCII letters and digits that does not stand in the text
-//! as it is. So an escape that stands for one of these is left alone, and nothing joins two of them. Nor does an escape
+//! Always true, and the index relies on it: a reading has no run of ASCII letters and digits that does not occur in the text
+//! as written. So an escape that stands for one of these is left alone, and nothing joins two of them. Nor does an escape
 //! stand for `-` or `_`.
 //!
 //! Start at [`any_reading`].
@@ -27,7 +27,7 @@ use unicode_normalization::char::canonical_combining_class;
 pub(crate) enum Readings {
     /// All of them.
     All,
-    /// The text as it stands.
+    /// The text as written.
     First,
 }
 
@@ -35,16 +35,16 @@ pub(crate) enum Readings {
 const READINGS_MAX: usize = 4;
 
 const ESCAPE: u8 = 0x1b;
-/// The combining class that U+0345 has for itself.
+/// The combining class that only U+0345 has.
 const IOTA_BELOW: u8 = 240;
 
-/// True when one of the text's readings passes the test, the text as it stands first.
+/// True when one of the text's readings passes the test. The text as written is tried first.
 #[inline]
 pub fn any_reading(text: &str, mut test: impl FnMut(&str) -> bool) -> bool {
     test(text) || has_escapes(text.as_bytes()) && any_other(text, &mut test)
 }
 
-/// Hands out the readings of a text behind the first one, which is the text as it stands.
+/// Calls `each` with the readings of a text other than the text as written.
 #[inline]
 pub(crate) fn for_each_other_reading(text: &str, each: &mut dyn FnMut(&str)) {
     if has_escapes(text.as_bytes()) {
@@ -55,7 +55,7 @@ pub(crate) fn for_each_other_reading(text: &str, each: &mut dyn FnMut(&str)) {
     }
 }
 
-/// False when these texts, one behind the other, have no reading but the first. Most have none.
+/// False when these concatenated texts have no reading but the first, as most do.
 #[inline]
 pub fn has_escapes(texts: &[u8]) -> bool {
     memchr2(b'\\', ESCAPE, texts).is_some()
@@ -83,7 +83,7 @@ fn next_reading(text: &str) -> Option<String> {
     }
 }
 
-/// The text with each escape as what it stands for; `None` when it has none.
+/// The text with its escapes resolved; `None` when it has none.
 fn resolved(text: &str) -> Option<String> {
     let mut out = String::new();
     let (mut copied, mut from) = (0, 0);
@@ -106,7 +106,7 @@ fn resolved(text: &str) -> Option<String> {
     Some(out)
 }
 
-/// What stands behind a backslash, and in how many bytes.
+/// The character that the text after a backslash stands for, and the length of the escape in bytes.
 fn escape(behind: &str) -> Option<(char, usize)> {
     let one = |character| Some((character, 1));
     match behind.as_bytes().first()? {
@@ -119,7 +119,7 @@ fn escape(behind: &str) -> Option<(char, usize)> {
         b'u' => by_number(behind).filter(|(character, _)| may_be_written_so(*character)),
         b'x' => {
             let number = hexadecimal(behind.get(1..3)?)?;
-            // From 128 on it is a byte of a character, or one of Latin-1, and nobody knows which.
+            // From 128 on it could be a byte of UTF-8 or a character of Latin-1, which is ambiguous.
             let character = char::from_u32(number).filter(char::is_ascii)?;
             may_be_written_so(character).then_some((character, 3))
         }
@@ -151,7 +151,7 @@ fn hexadecimal(digits: &str) -> Option<u32> {
     are_digits.then(|| u32::from_str_radix(digits, 16).ok())?
 }
 
-/// False for what nobody escapes, and would make ASCII letters and digits that do not stand in the text.
+/// False for characters that writers never escape and that would add ASCII letters or digits to the text.
 fn may_be_written_so(character: char) -> bool {
     !character.is_ascii_alphanumeric()
         && !matches!(character, '-' | '_' | PLACEHOLDER)
@@ -159,7 +159,7 @@ fn may_be_written_so(character: char) -> bool {
         && !matches!(character, '\u{17f}' | '\u{212a}')
 }
 
-/// The text without colour codes and what else tells a terminal how to show it; `None` when it has none.
+/// The text without colour codes and other terminal sequences; `None` when it has none.
 fn without_codes(text: &str) -> Option<String> {
     let mut out = String::new();
     let (mut copied, mut from) = (0, 0);
@@ -181,7 +181,7 @@ fn without_codes(text: &str) -> Option<String> {
     Some(out)
 }
 
-/// Length of the code behind an escape character: `[31m`, or `(B`, which ends what `tput` began.
+/// Length of the code after an escape character: `[31m`, or `(B`, which ends what `tput` began.
 fn code_bytes(behind: &[u8]) -> Option<usize> {
     match behind {
         [b'[', rest @ ..] => {
@@ -199,10 +199,10 @@ fn begins_with_mark(text: &str) -> bool {
     classes.take_while(|class| *class != 0).any(|class| class != IOTA_BELOW)
 }
 
-/// Appends a piece, with a space before it where a code parted two word characters.
+/// Appends a piece, with a space before it where a code separated two word characters.
 fn push_apart(out: &mut String, piece: &str, is_behind_code: bool) {
     let is_word = |character: Option<char>| character.is_some_and(|it| character_kind(it) == CharacterKind::Run);
-    // Marks behind one letter may stand in any order, so the letter decides.
+    // The marks after a letter may come in any order, so the letter decides.
     let is_letter = |character: &char| matches!(canonical_combining_class(*character), 0 | IOTA_BELOW);
     if is_behind_code && is_word(out.chars().rev().find(is_letter)) && is_word(piece.chars().next()) {
         out.push(' ');

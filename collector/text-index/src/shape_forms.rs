@@ -1,8 +1,8 @@
 //! The forms of the variables of a part's shapes, by the shapes' numbers.
 //!
-//! Always true: where a shape's forms are known, each of its variables in each record that was taken in is covered by the
-//! form at its place. Of a shape with too many variables, and of those that come when there are too many forms, nothing is
-//! known; then its variables may be anything.
+//! Always true: where a shape's forms are known, each of its variables in each record that was added is covered by the
+//! form at its position. The forms are unknown for a shape with too many variables, and for shapes that arrive after
+//! the limit of forms is reached; their variables may be anything.
 
 use crate::error::{StoredError, length_at, number_at};
 use crate::limits::{FORMS_MAX, FORMS_PER_SHAPE_MAX, MERGED_SHAPES};
@@ -27,7 +27,7 @@ pub struct ShapeForms {
 }
 
 impl ShapeForms {
-    /// Takes the variables of a text in. All texts of a shape have as many.
+    /// Adds the variables of a text. All texts of a shape have the same number of them.
     pub fn widen<'a>(&mut self, shape: u32, variables: impl ExactSizeIterator<Item = &'a str>) {
         match self.range(shape) {
             Some(range) => {
@@ -39,7 +39,7 @@ impl ShapeForms {
         }
     }
 
-    /// Takes the forms of a shape of another part in; `None` where they are not known.
+    /// Adds the forms that a shape has in another part; `None` when they are not known.
     pub fn join(&mut self, shape: u32, forms: Option<&[VariableForm]>) {
         match (self.range(shape), forms) {
             (Some(range), Some(forms)) if range.len() == forms.len() => {
@@ -57,7 +57,7 @@ impl ShapeForms {
         self.range(shape).map(|range| &self.forms[range])
     }
 
-    /// The same forms by other numbers: each shape's new one stands at its old one.
+    /// Renumbers the shapes: `new_numbers` is indexed by the old number.
     pub fn renumbered(&self, new_numbers: &[u32]) -> ShapeForms {
         let mut places = vec![NOTHING_YET; self.places.len().max(new_numbers.len())];
         for (place, number) in self.places.iter().zip(new_numbers) {
@@ -66,7 +66,7 @@ impl ShapeForms {
         ShapeForms { places, forms: self.forms.clone() }
     }
 
-    /// The first number behind all shapes of which something is known.
+    /// One past the highest shape number with an entry.
     pub fn count(&self) -> u32 {
         u32::try_from(self.places.len()).expect("shapes have numbers of 32 bits")
     }
@@ -100,7 +100,7 @@ impl ShapeForms {
         out
     }
 
-    /// Reads the stored form, which must be the whole of `bytes` and be of as many shapes as there are.
+    /// Reads the stored form, which must be the whole of `bytes` and describe exactly `shapes` shapes.
     pub fn read(bytes: &[u8], shapes: u32) -> Result<ShapeForms, StoredError> {
         for (offset, known) in [(0, VERSION), (4, SPLITTER_VERSION)] {
             let found = number_at(WHAT, bytes, offset)?;
@@ -131,7 +131,7 @@ impl ShapeForms {
         }
     }
 
-    /// Forgets the forms of a shape that are not one for each of its placeholders.
+    /// Discards the forms of a shape unless there is one for each of its placeholders.
     pub fn keep_fitting(&mut self, shape: u32, text: &str) {
         let placeholders = memchr_iter(PLACEHOLDER_BYTE, text.as_bytes()).count();
         if self.range(shape).is_some_and(|range| range.len() != placeholders) {
@@ -175,7 +175,7 @@ impl ShapeForms {
     }
 }
 
-/// Makes the checksum of any bytes fit, for fuzzing.
+/// Makes the checksum of arbitrary bytes valid, for fuzzing.
 pub(crate) fn mend_checksum(bytes: &mut [u8]) {
     if let Some((head, packed)) = bytes.split_at_checked(HEADER_BYTES) {
         let sum = crc32c::crc32c_append(crc32c::crc32c(&head[..16]), packed);

@@ -1,8 +1,8 @@
 //! The stored shapes of a part: their texts in order, and for many of them an index of their words.
 //!
-//! A shape's number is its place in the order of the texts (by byte). The texts lie in compressed blocks of 256; each
-//! block and the index of words has a checksum that is compared whenever it is read, so damage is found by whoever
-//! would be misled by it. Laid out in docs/formats/shape-index.md.
+//! A shape's number is its position in the order of the texts (by byte). The texts are stored in compressed blocks of
+//! 256; each block and the index of words has a checksum that is verified whenever it is read, so damage is found
+//! before it can mislead a search. Laid out in docs/formats/shape-index.md.
 //!
 //! Start at [`ShapeIndex::encode`], then [`ShapeIndex::open`].
 
@@ -15,18 +15,18 @@ use crate::shape_forms::ShapeForms;
 use crate::shape_matcher::{NeedleSet, ShapeMatcher, ShapeVerdict};
 use crate::shape_text::ShapeText;
 use crate::word_index::WordIndex;
-use layout::{Layout, Place};
+use layout::{Layout, PackedRange};
 pub use list::ShapeList;
 use std::sync::OnceLock;
 
 const WHAT: &str = "block of shapes";
 
-/// Makes the checksums of any bytes fit, for fuzzing.
+/// Makes the checksums of arbitrary bytes valid, for fuzzing.
 pub(crate) fn mend_checksums(bytes: &mut [u8]) {
     layout::mend_checksums(bytes);
 }
 
-/// The stored form, opened. Blocks are unpacked when asked for and not kept; who asks often keeps a [`ShapeList`].
+/// The stored form, opened. Blocks are unpacked on demand and not cached; a frequent caller keeps a [`ShapeList`].
 #[derive(Debug)]
 pub struct ShapeIndex {
     bytes: Vec<u8>,
@@ -34,12 +34,12 @@ pub struct ShapeIndex {
     words: OnceLock<WordIndex>,
 }
 
-/// Numbers of shapes, ascending, by what they tell about a search. All others' texts do not match.
+/// The numbers of shapes, ascending, by their verdict for a search. The texts of all other shapes do not match.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ShapeAnswer {
     /// Each of their texts matches.
     pub always: Vec<u32>,
-    /// Their texts match or not, those that do with help of variables for these needles.
+    /// Their texts may match, and only with the help of variables for these needles.
     pub depends: Vec<(u32, NeedleSet)>,
 }
 
@@ -96,7 +96,7 @@ impl ShapeIndex {
         Ok(found)
     }
 
-    /// Hands out all shapes in the order of their numbers.
+    /// Calls `each` with all shapes in the order of their numbers.
     pub fn for_each(&self, each: &mut dyn FnMut(u32, &str)) -> Result<(), StoredError> {
         let mut first = 0;
         for block in &self.layout.blocks {
@@ -109,9 +109,9 @@ impl ShapeIndex {
         Ok(())
     }
 
-    /// Unpacks all texts, for whoever asks more than once.
+    /// Unpacks all texts, for callers that search more than once.
     pub fn unpack(&self) -> Result<ShapeList, StoredError> {
-        let mut list = ShapeList::with_room(self.text_bytes());
+        let mut list = ShapeList::with_capacity(self.text_bytes());
         self.for_each(&mut |_, text| list.push(text))?;
         Ok(list)
     }
@@ -135,7 +135,7 @@ impl ShapeIndex {
         Ok(answer)
     }
 
-    /// The only shapes that are worth a look, as far as the index of words can tell.
+    /// The shapes that the index of words cannot rule out.
     fn candidates(&self, matcher: &ShapeMatcher) -> Result<Option<Vec<u32>>, StoredError> {
         let wanted = matcher.words();
         let Some(place) = self.layout.words.as_ref().filter(|_| !wanted.is_empty()) else { return Ok(None) };
@@ -153,7 +153,7 @@ impl ShapeIndex {
         }
     }
 
-    /// Hands out the shapes of some numbers, which are ascending and below the count.
+    /// Calls `each` with the shapes of these numbers, which are ascending and below the count.
     fn for_some(&self, numbers: &[u32], each: &mut dyn FnMut(u32, &str)) -> Result<(), StoredError> {
         let index_of = |number: &u32| usize::try_from(*number).unwrap_or(usize::MAX);
         for wanted in numbers.chunk_by(|a, b| index_of(a) / SHAPES_PER_BLOCK == index_of(b) / SHAPES_PER_BLOCK) {
@@ -172,7 +172,7 @@ impl ShapeIndex {
         Ok(())
     }
 
-    fn unpack_block(&self, place: &Place) -> Result<ShapeList, StoredError> {
+    fn unpack_block(&self, place: &PackedRange) -> Result<ShapeList, StoredError> {
         let damaged = StoredError::Damaged { what: WHAT, offset: place.offset };
         let packed = place.checked(WHAT, &self.bytes)?;
         let plain = zstd::bulk::decompress(packed, place.plain_bytes).map_err(|_| damaged.clone())?;

@@ -1,20 +1,20 @@
 //! What a shape alone tells about a search: that every text of the shape matches, none, or that the text decides.
 //!
-//! What is searched for holds one needle or several ([`ShapeMatcher::of_all`]). Beside the shape's text, what its variables
-//! have in common is asked ([`crate::VariableForm`]), where that is known.
+//! A search has one needle or several ([`ShapeMatcher::of_all`]). Besides the shape's text, the forms of its variables
+//! are used ([`crate::VariableForm`]), where they are known.
 //!
-//! All readings of a text count ([`crate::any_reading`]), or the first alone ([`ShapeMatcher::of_all`]). The escapes of a text
-//! stand in its shape, a backslash or what introduces a colour code at the least, since a variable holds neither. So a shape
-//! without them is judged as it stands; of one with them less is known, and that is decided in [`needle`].
+//! All readings of a text count ([`crate::any_reading`]), or the first alone ([`ShapeMatcher::of_all`]). The shape of a
+//! text with escapes holds at least their backslash or the start of a colour code, since a variable holds neither. So a
+//! shape without them is judged as written; less is known about one with them, which is handled in [`needle`].
 //!
 //! Always true, for every text and its shape:
 //! - [`ShapeVerdict::Always`]: the text matches;
 //! - [`ShapeVerdict::Never`]: it does not;
 //! - [`ShapeVerdict::Depends`]: when it matches, then for each of the needles that it names the keys of
-//!   [`ShapeNeedle::variable_keys`] are among those of the text's variables ([`crate::for_each_key_in_variables`]), and the
-//!   letters of [`ShapeNeedle::variable_trigrams`] too.
+//!   [`ShapeNeedle::variable_keys`] are among those of the text's variables ([`crate::for_each_key_in_variables`]), and
+//!   the letters of [`ShapeNeedle::variable_trigrams`] too.
 //!
-//! Start at [`ShapeMatcher::verdict`]; why it holds is told in [`needle`].
+//! Start at [`ShapeMatcher::verdict`]; [`needle`] explains why it is correct.
 
 mod needle;
 
@@ -28,15 +28,15 @@ use needle::Occurs;
 use std::fmt;
 use std::sync::Arc;
 
-/// What a shape tells.
+/// What a shape tells about a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ShapeVerdict {
     /// Every text of the shape matches.
     Always,
     /// No text of the shape matches.
     Never,
-    /// A text of the shape matches only when it holds these needles with help of its variables. Where there are none of
-    /// them, it may match or not, whatever its variables.
+    /// A text of the shape matches only when it holds these needles with the help of its variables. If the set is
+    /// empty, it may match or not, whatever its variables are.
     Depends(NeedleSet),
 }
 
@@ -47,7 +47,7 @@ pub type NeedleSet = u8;
 pub const NEEDLES_MAX: usize = 6;
 const _: () = assert!(NEEDLES_MAX <= NeedleSet::BITS as usize);
 
-/// Needles made ready to be looked for in many shapes.
+/// Needles that are prepared for searching many shapes.
 #[derive(Debug, Clone)]
 pub struct ShapeMatcher {
     needles: Vec<ShapeNeedle>,
@@ -55,7 +55,7 @@ pub struct ShapeMatcher {
     readings: Readings,
 }
 
-/// When a text matches that holds all needles.
+/// Whether a text that holds all needles matches.
 #[derive(Clone)]
 enum Decides {
     /// Always.
@@ -65,21 +65,21 @@ enum Decides {
 }
 
 impl ShapeMatcher {
-    /// Of texts that match exactly where the needle occurs in one of their readings.
+    /// For a search that matches exactly the texts with the needle in one of their readings.
     pub fn new(needle: Needle<'_>) -> ShapeMatcher {
         let readings = Readings::All;
         ShapeMatcher { needles: vec![ShapeNeedle::new(needle, readings)], decides: Decides::Needles, readings }
     }
 
-    /// Of texts that match only where all of the needles occur in one of their readings. The first [`NEEDLES_MAX`] are looked
-    /// for.
+    /// For a search that can match only texts with all of the needles in one of their readings. The first
+    /// [`NEEDLES_MAX`] are looked for.
     pub fn of_parts(needles: &[Needle<'_>]) -> ShapeMatcher {
         ShapeMatcher::with_judge(needles, Readings::All, |_| None)
     }
 
-    /// Of texts that match only where all of the needles occur in them as they stand, of which the first [`NEEDLES_MAX`] are
-    /// looked for. Of a shape that leaves that open, `judge` tells whether all of its texts match, or none; `None` where it
-    /// cannot tell.
+    /// For a search that can match only texts that hold all of the needles as written. The first [`NEEDLES_MAX`] are
+    /// looked for. For a shape that they do not rule out, `judge` says whether all of its texts match or none, or
+    /// `None` when it cannot tell.
     pub fn of_all(
         needles: &[Needle<'_>],
         judge: impl Fn(ShapeText<'_>) -> Option<bool> + Send + Sync + 'static,
@@ -96,7 +96,7 @@ impl ShapeMatcher {
         ShapeMatcher { needles, decides: Decides::Judge(Arc::new(judge)), readings }
     }
 
-    /// True when a text matches whose escapes must be resolved first.
+    /// True when the readings with resolved escapes count too.
     pub fn looks_behind_escapes(&self) -> bool {
         self.readings == Readings::All
     }
@@ -115,7 +115,7 @@ impl ShapeMatcher {
         match &self.decides {
             Decides::Needles if depends == 0 && !is_open => ShapeVerdict::Always,
             Decides::Needles => ShapeVerdict::Depends(depends),
-            // Where the variables must help and nothing is known of them, they decide.
+            // If the needles depend on variables whose forms are unknown, the variables decide.
             Decides::Judge(_) if depends != 0 && shape.forms().is_none() => ShapeVerdict::Depends(depends),
             Decides::Judge(judge) => match judge(shape) {
                 Some(true) => ShapeVerdict::Always,
@@ -125,7 +125,7 @@ impl ShapeMatcher {
         }
     }
 
-    /// Judges the texts of a shape whose text nobody needs to look at ([`ShapeMatcher::is_only_in_variables`]).
+    /// Judges the texts of a shape by its forms alone ([`ShapeMatcher::is_only_in_variables`]).
     pub(crate) fn verdict_of_variables(&self, forms: Option<&[VariableForm]>) -> ShapeVerdict {
         let may_hold = |needle: &ShapeNeedle| forms.is_none_or(|forms| needle.may_lie_in_one_of(forms));
         match self.needles.iter().all(may_hold) {
@@ -145,8 +145,8 @@ impl ShapeMatcher {
         !self.needles.is_empty() && self.needles.iter().all(ShapeNeedle::is_only_in_variables)
     }
 
-    /// Folded words that each shape holds whose verdict is not [`ShapeVerdict::Never`], but for those with escapes where all
-    /// readings count.
+    /// Folded words that every shape holds unless its verdict is [`ShapeVerdict::Never`]. Shapes with escapes are
+    /// exempt when all readings count.
     pub(crate) fn words(&self) -> Vec<String> {
         let mut words: Vec<String> = self.needles.iter().flat_map(ShapeNeedle::words).cloned().collect();
         words.sort_unstable();

@@ -1,7 +1,7 @@
 //! Numbers shapes while a part is written.
 //!
-//! Always true: a number stands for one text, compared in full; a text that is not taken once may be not taken again,
-//! or taken after all, and no answer depends on it.
+//! Always true: a number stands for one text, compared in full; a text that was refused may be refused again or
+//! accepted later, and no answer depends on it.
 
 use crate::limits::{SHAPE_BYTES_MAX, ShapeLimits, TABLE_PROBES_MAX};
 use crate::shape_forms::ShapeForms;
@@ -9,16 +9,16 @@ use crate::splitter::Split;
 use crate::variable_form::VariableForm;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The distinct shapes of a part so far, numbered as they came.
+/// The distinct shapes of a part so far, numbered in order of appearance.
 #[derive(Debug)]
 pub struct ShapeTable {
     limits: ShapeLimits,
-    /// All texts, one behind the other.
+    /// All texts, concatenated.
     texts: String,
     /// Where each text ends, by number.
     ends: Vec<usize>,
     hashes: Vec<u64>,
-    /// Numbers plus one at the places their hashes lead to; a power of two, never more than half full.
+    /// A hash table of numbers plus one. Its size is a power of two, and it is never more than half full.
     slots: Vec<u32>,
     /// What the variables of each shape have in common.
     forms: ShapeForms,
@@ -50,16 +50,16 @@ impl ShapeTable {
         }
     }
 
-    /// The number of a shape, a new one when it was not seen. `None` when it is new and the table takes no more, or it
-    /// is too long.
+    /// The number of a shape, a new one when it was not seen. `None` when it is new and the table is full, or it is too
+    /// long.
     pub fn number(&mut self, shape: &str) -> Option<u32> {
         if shape.len() > SHAPE_BYTES_MAX {
             return None;
         }
         let hash = xxh3_64(shape.as_bytes());
         let slot = match self.find(shape, hash)? {
-            Place::Known(number) => return Some(number),
-            Place::Free(slot) => slot,
+            Probe::Known(number) => return Some(number),
+            Probe::Free(slot) => slot,
         };
         let number = u32::try_from(self.ends.len()).ok().filter(|number| *number < self.limits.count_max)?;
         if self.texts.len() + shape.len() > self.limits.text_bytes_max {
@@ -75,14 +75,14 @@ impl ShapeTable {
         Some(number)
     }
 
-    /// The number of a text's shape, as [`ShapeTable::number`] has it; when it has one, its variables are taken in.
+    /// Like [`ShapeTable::number`] for a text's shape; if it gets a number, its variables are added to the forms.
     pub fn take(&mut self, split: Split<'_>) -> Option<u32> {
         let number = self.number(split.shape)?;
         self.forms.widen(number, split.variables());
         Some(number)
     }
 
-    /// Takes in what the variables of a shape have in common in another part; `None` where that is not known.
+    /// Adds the forms that a shape has in another part; `None` when they are not known.
     pub fn join_forms(&mut self, number: u32, forms: Option<&[VariableForm]>) {
         self.forms.join(number, forms);
     }
@@ -114,7 +114,7 @@ impl ShapeTable {
             + self.forms.memory_bytes()
     }
 
-    /// Brings the shapes into the order of their texts, in which they are stored.
+    /// Sorts the shapes by their texts, as they are stored.
     pub fn sorted(&self) -> SortedShapes<'_> {
         let mut shapes: Vec<(&str, usize)> = Vec::with_capacity(self.ends.len());
         let mut start = 0;
@@ -131,12 +131,12 @@ impl ShapeTable {
         SortedShapes { texts: shapes.into_iter().map(|(text, _)| text).collect(), final_number, forms }
     }
 
-    fn find(&self, shape: &str, hash: u64) -> Option<Place> {
+    fn find(&self, shape: &str, hash: u64) -> Option<Probe> {
         let mut slot = self.first_slot(hash);
         for _ in 0..TABLE_PROBES_MAX {
-            let Some(number) = self.slots[slot].checked_sub(1) else { return Some(Place::Free(slot)) };
+            let Some(number) = self.slots[slot].checked_sub(1) else { return Some(Probe::Free(slot)) };
             if self.hash_of(number) == hash && self.text(number) == Some(shape) {
-                return Some(Place::Known(number));
+                return Some(Probe::Known(number));
             }
             slot = (slot + 1) & (self.slots.len() - 1);
         }
@@ -154,8 +154,8 @@ impl ShapeTable {
         usize::try_from(u32::from_le_bytes([a, b, c, d])).unwrap_or(0) & mask
     }
 
-    /// Doubles the slots. No shape ends up further behind its place than before, so each is found within the same
-    /// probes: what shared a stretch of slots is divided between two, and put in in the same order.
+    /// Doubles the slots. No shape ends up further from its home slot than before, so each is found within the same
+    /// number of probes: each run of slots is divided between two, and reinserted in the same order.
     fn grow(&mut self) {
         self.slots = vec![0; self.slots.len() * 2];
         for number in 0..self.ends.len() {
@@ -168,7 +168,7 @@ impl ShapeTable {
     }
 }
 
-enum Place {
+enum Probe {
     Known(u32),
     Free(usize),
 }

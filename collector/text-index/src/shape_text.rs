@@ -13,14 +13,14 @@ pub struct ShapeText<'a> {
 /// A piece of a shape.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ShapePiece<'a> {
-    /// What stands in all of its texts, byte by byte.
+    /// Text that is the same in all of its messages, byte for byte.
     Fixed(&'a str),
     /// A variable.
     Variable(&'a VariableForm),
 }
 
 impl<'a> ShapeText<'a> {
-    /// The forms are one for each placeholder ([`crate::ShapeForms::keep_fitting`]).
+    /// There is one form for each placeholder ([`crate::ShapeForms::keep_fitting`]).
     pub fn new(text: &'a str, forms: Option<&'a [VariableForm]>) -> ShapeText<'a> {
         ShapeText { text, forms }
     }

@@ -1,13 +1,12 @@
 //! Splits a message into its shape and its variables.
 //!
 //! A *variable* is a word with an ASCII digit, or a UUID as one; all else is the *shape's* text, in which each variable
-//! leaves [`PLACEHOLDER`]. Which words are variables is a matter of taste, with a version; what matters is what always
-//! holds, because searches reason with it:
+//! leaves [`PLACEHOLDER`]. Which words are variables is a versioned heuristic; searches rely only on these invariants:
 //! - the folded text is the folded shape with the folded variables put in: a variable is only cut out where nothing
 //!   composes or changes places across the cut, and a text that would need another cut has no shape;
 //! - a variable is a longest run of word characters, or a UUID with no word character beside it, or the placeholder
 //!   itself where a text holds one. So a text with the placeholder in it is not mistaken for another: the placeholder
-//!   says "something unknown" there too, and the text itself must be asked;
+//!   says "something unknown" there too, and the text itself must be checked;
 //! - a shape holds no ASCII digit.
 //!
 //! A shape never leaves the text's words out: each is a word of the shape or of a variable.
@@ -22,15 +21,15 @@ use std::ops::Range;
 use unicode_normalization::char::canonical_combining_class;
 use word_masks::WordMasks;
 
-/// What the rules here, of words and of folding are called on disk. It changes when any text is split differently.
+/// The stored version of the rules for splitting, words and folding. It changes when any text is split differently.
 pub const SPLITTER_VERSION: u32 = 1;
 
-/// Stands in a shape where a variable was: U+001A, which Unicode names SUBSTITUTE. One byte, ASCII, neither white space
-/// nor a word character, and next to never in a log. People are shown `<_>`.
+/// Replaces a variable in a shape: U+001A, which Unicode names SUBSTITUTE. One byte, ASCII, neither white space nor a
+/// word character, and almost never in a log. People are shown `<_>`.
 pub const PLACEHOLDER: char = '\u{1a}';
 pub(crate) const PLACEHOLDER_BYTE: u8 = 0x1a;
 
-/// Splits texts, one after the other, in memory that it keeps.
+/// Splits one text after another, and reuses its buffers.
 #[derive(Debug, Default)]
 pub struct Splitter {
     shape: String,
@@ -38,7 +37,7 @@ pub struct Splitter {
     masks: WordMasks,
 }
 
-/// A text and its two sides.
+/// A text with its shape and its variables.
 #[derive(Debug, Clone, Copy)]
 pub struct Split<'a> {
     text: &'a str,
@@ -91,7 +90,7 @@ impl Splitter {
                     at += 1;
                     continue;
                 }
-                Class::Placeholder => Found { end: at + 1, is_variable: true },
+                Class::Placeholder => FoundWord { end: at + 1, is_variable: true },
                 Class::Letter | Class::Digit => run_or_uuid(text, at),
                 Class::Beyond => match beyond(text, at) {
                     (CharacterKind::Run, _) => run_or_uuid(text, at),
@@ -115,7 +114,7 @@ impl Splitter {
         Some(Split { text, variables: &self.variables, shape: &self.shape })
     }
 
-    /// Splits a text of ASCII without the placeholder, whose words the masks know.
+    /// Splits a text of ASCII without the placeholder, using the masks of its words.
     fn split_plain(&mut self, text: &str) {
         let (mut at, mut copied) = (0, 0);
         while let Some(start) = self.masks.next_word(at) {
@@ -136,7 +135,7 @@ impl Splitter {
         self.shape.push_str(&text[copied..]);
     }
 
-    /// The same of a text without UUIDs: its words without digits need not be looked at.
+    /// Like `split_plain`, for a text without UUIDs: its words without digits can be skipped.
     fn split_at_digits(&mut self, text: &str) {
         let mut copied = 0;
         while let Some(digit) = self.masks.next_digit(copied) {
@@ -147,7 +146,7 @@ impl Splitter {
         self.shape.push_str(&text[copied..]);
     }
 
-    /// Takes a variable out of a text, all of which before `copied` is in the shape.
+    /// Cuts a variable out of a text. The text before `copied` is already in the shape.
     #[inline]
     fn take(&mut self, text: &str, copied: usize, variable: Range<usize>) {
         self.shape.push_str(&text[copied..variable.start]);
@@ -157,17 +156,17 @@ impl Splitter {
 }
 
 /// A word, or a UUID, that begins where a word may begin.
-struct Found {
+struct FoundWord {
     end: usize,
     is_variable: bool,
 }
 
-fn run_or_uuid(text: &str, start: usize) -> Found {
+fn run_or_uuid(text: &str, start: usize) -> FoundWord {
     if is_uuid_at(text, start) {
-        return Found { end: start + UUID_BYTES, is_variable: true };
+        return FoundWord { end: start + UUID_BYTES, is_variable: true };
     }
     let bytes = text.as_bytes();
-    let mut found = Found { end: start, is_variable: false };
+    let mut found = FoundWord { end: start, is_variable: false };
     while let Some(byte) = bytes.get(found.end) {
         match CLASSES[usize::from(*byte)] {
             Class::Letter => found.end += 1,
@@ -227,7 +226,7 @@ pub(crate) const UUID_BYTES: usize = 36;
 /// Where the five groups of a UUID end.
 pub(crate) const UUID_GROUP_ENDS: [usize; 5] = [8, 13, 18, 23, UUID_BYTES];
 
-/// True when `piece` could stand in a UUID from its byte `offset` on.
+/// True when `piece` could be part of a UUID from its byte `offset` on.
 pub(crate) fn is_of_uuid(piece: &[u8], offset: usize) -> bool {
     offset + piece.len() <= UUID_BYTES
         && piece.iter().zip(offset..).all(|(byte, at)| match UUID_GROUP_ENDS.contains(&at) {

@@ -1,13 +1,13 @@
-//! What all values of one variable of a shape have in common: how they begin and end, and which characters stand
+//! What all values of one variable of a shape have in common: how they begin and end, and which characters occur
 //! between.
 //!
-//! `27121ms`, `426ms` and `9ms` begin with nothing, end in `ms`, and hold digits between. With that a search knows of many
-//! shapes, without any text, that a needle cannot lie in their variables, or that an expression matches whatever they are.
+//! `27121ms`, `426ms` and `9ms` begin with nothing, end in `ms`, and hold digits between. For many shapes this proves,
+//! without any text, that a needle cannot occur in their variables, or that an expression matches whatever they are.
 //!
 //! Always true: a form covers each value that it was made of, joined or widened with; it may cover others.
 
-/// A set of characters of ASCII: digits, letters whatever their case, the marks that variables hold; all others are one,
-/// as are all beyond ASCII.
+/// A set of characters. Each digit, each ASCII letter regardless of case, and each punctuation mark that variables hold
+/// has its own bit; all other ASCII characters share one bit, and so do all beyond ASCII.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct CharacterSet(u64);
 
@@ -44,7 +44,7 @@ const BITS: [u64; 256] = {
 };
 
 impl CharacterSet {
-    /// Those of some bytes of UTF-8.
+    /// The characters of some bytes of UTF-8.
     pub fn of(bytes: &[u8]) -> CharacterSet {
         CharacterSet(bytes.iter().fold(0, |set, byte| set | BITS[usize::from(*byte)]))
     }
@@ -59,7 +59,7 @@ impl CharacterSet {
         self.0
     }
 
-    /// The set that was stored; `None` when there are bits that stand for nothing.
+    /// The set that was stored; `None` when there are undefined bits.
     pub fn from_bits(bits: u64) -> Option<CharacterSet> {
         (bits & !ALL == 0).then_some(CharacterSet(bits))
     }
@@ -84,22 +84,22 @@ impl CharacterSet {
         other.0 & !self.0 == 0
     }
 
-    /// True when a text of these characters may be folded to one that holds those of `folded`. What is beyond ASCII may
-    /// become anything; and where there is a backslash, it may stand there as an escape.
+    /// True when a text of these characters may be folded to one that holds those of `folded`. A character beyond ASCII
+    /// may become anything, and with a backslash it may be written as an escape.
     pub fn may_fold_to(self, folded: CharacterSet) -> bool {
         let escaped = if self.0 & OTHER != 0 { BEYOND_ASCII } else { 0 };
         self.0 & BEYOND_ASCII != 0 || folded.0 & !(self.0 | escaped) == 0
     }
 
-    /// True when a character of the set is, or begins or goes on with, the byte.
+    /// True when the byte may be part of a character of the set.
     pub fn has_byte(self, byte: u8) -> bool {
         BITS[usize::from(byte)] & !self.0 == 0
     }
 }
 
-/// Longest beginning, and longest end, that is known byte by byte.
+/// The longest known prefix, and the longest known suffix.
 pub(crate) const KNOWN_BYTES_MAX: usize = 8;
-/// More bytes than this between them count as so many.
+/// A longer minimum between them is capped at this.
 const SHORTEST_MAX: usize = u8::MAX as usize;
 
 /// The form of all values of a variable: `head`, then at least `shortest` bytes of characters of `between`, then `tail`.
@@ -110,12 +110,12 @@ pub struct VariableForm {
     shortest: u8,
     head_bytes: u8,
     tail_bytes: u8,
-    /// The head, and from the middle on the tail.
+    /// The head in the first half, the tail in the second.
     known: [u8; 2 * KNOWN_BYTES_MAX],
 }
 
 impl VariableForm {
-    /// The form of every text, the empty one among them.
+    /// The form that covers every text, including the empty one.
     pub const ANY: VariableForm = VariableForm {
         between: CharacterSet::all(),
         shortest: 0,
@@ -152,7 +152,7 @@ impl VariableForm {
         &self.known[..usize::from(self.head_bytes)]
     }
 
-    /// How all values end, behind their beginning.
+    /// How all values end. It does not overlap the head.
     pub fn tail(&self) -> &[u8] {
         &self.known[KNOWN_BYTES_MAX..][..usize::from(self.tail_bytes)]
     }
@@ -172,7 +172,7 @@ impl VariableForm {
         self.between.or(CharacterSet::of(self.head())).or(CharacterSet::of(self.tail()))
     }
 
-    /// Takes a value in.
+    /// Widens the form to cover a value.
     pub fn widen(&mut self, value: &str) {
         if !self.covers(value.as_bytes()) {
             *self = self.joined(&VariableForm::of(value));
@@ -199,21 +199,21 @@ impl VariableForm {
         VariableForm::new(&left.bytes()[..head], between, left_bytes.min(right_bytes), &end[end.len() - tail..])
     }
 
-    /// How all values begin, as far as it is known: of one value, all of it.
-    fn beginning(&self) -> Known {
+    /// The known prefix of all values; for a single value, all of it.
+    fn beginning(&self) -> KnownBytes {
         let tail = if self.between.is_empty() { self.tail() } else { &[] };
-        Known::of(self.head(), tail)
+        KnownBytes::of(self.head(), tail)
     }
 
-    /// The same of how they end, behind their first bytes.
-    fn end_behind(&self, head: usize) -> Known {
+    /// The known suffix of all values, without their first `head` bytes.
+    fn end_behind(&self, head: usize) -> KnownBytes {
         match self.between.is_empty() {
-            true => Known::of(&self.beginning().bytes()[head..], &[]),
-            false => Known::of(self.tail(), &[]),
+            true => KnownBytes::of(&self.beginning().bytes()[head..], &[]),
+            false => KnownBytes::of(self.tail(), &[]),
         }
     }
 
-    /// What stands between the first `head` and the last `tail` bytes, and how many bytes that are at least.
+    /// The characters between the first `head` and the last `tail` bytes, and their minimum length in bytes.
     fn between_known(&self, head: usize, tail: usize) -> (CharacterSet, usize) {
         let begin = self.beginning();
         let begin = if self.between.is_empty() { &[] } else { &begin.bytes()[head..] };
@@ -225,18 +225,18 @@ impl VariableForm {
 }
 
 /// Bytes that are known, on the stack.
-struct Known {
+struct KnownBytes {
     bytes: [u8; 2 * KNOWN_BYTES_MAX],
     length: usize,
 }
 
-impl Known {
-    /// Two pieces, one behind the other.
-    fn of(first: &[u8], second: &[u8]) -> Known {
+impl KnownBytes {
+    /// Concatenates two pieces.
+    fn of(first: &[u8], second: &[u8]) -> KnownBytes {
         let (mut bytes, length) = ([0; 2 * KNOWN_BYTES_MAX], first.len() + second.len());
         bytes[..first.len()].copy_from_slice(first);
         bytes[first.len()..length].copy_from_slice(second);
-        Known { bytes, length }
+        KnownBytes { bytes, length }
     }
 
     fn bytes(&self) -> &[u8] {

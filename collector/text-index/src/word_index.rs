@@ -1,12 +1,12 @@
 //! An index from words to shapes: one tantivy segment, built in memory and stored as one piece of bytes.
 //!
-//! A text with escapes has one word more, [`ESCAPED`], which no other has: whoever looks behind escapes takes all of these
-//! texts, since what they say is not told by their words as they stand.
+//! A text with escapes gets an extra word, [`ESCAPED`], which no other text has. A search that resolves escapes takes
+//! all of these texts, since their words as written do not show what they say.
 //!
-//! Words only: no positions, norms, stored or fast fields. A phrase is checked on the shapes' texts, so more would be
-//! bytes for nothing. No `IndexWriter`: it would bring threads, locks and commits; one segment is written at once.
+//! Words only: no positions, norms, stored or fast fields. A phrase is checked on the shapes' texts, so more would
+//! waste space. No `IndexWriter`: it would bring threads, locks and commits; one segment is written at once.
 //!
-//! Whoever opens an index has compared its checksum before: tantivy does not check its files when it opens them.
+//! The caller verifies the checksum before it opens an index: tantivy does not check its files when it opens them.
 
 use crate::error::StoredError;
 use crate::fold::fold;
@@ -27,7 +27,7 @@ const WHAT: &str = "index of words";
 const FIELD: &str = "words";
 const TOKENIZER: &str = "words";
 const META_FILE: &str = "meta.json";
-/// Stands for no word: a word has no backslash.
+/// Cannot collide with a word: a word has no backslash.
 const ESCAPED: &str = "\\";
 /// What tantivy may use while it builds. It takes 15 MB for its table alone.
 const BUILD_MEMORY_BYTES: usize = 64 << 20;
@@ -51,7 +51,7 @@ impl std::fmt::Debug for WordIndex {
 }
 
 impl WordIndex {
-    /// Indexes the words of texts; a text's number is its place. `None` when there are too many distinct words: the
+    /// Indexes the words of texts; a text's number is its index. `None` when there are too many distinct words: the
     /// texts are scanned then.
     pub(crate) fn encode(texts: &[&str], zstd_level: i32) -> Option<PackedWords> {
         if !has_few_words(texts) {
@@ -113,7 +113,7 @@ impl WordIndex {
     }
 }
 
-/// A panic in what reads the bytes is taken for damage: the index can be built anew, the process goes on.
+/// Treats a panic in the reader as damage: the index can be rebuilt, and the process continues.
 fn guarded<T>(read: impl FnOnce() -> tantivy::Result<T>) -> Result<T, StoredError> {
     match contain_panic(read) {
         Some(Ok(value)) => Ok(value),
@@ -210,7 +210,7 @@ fn take_piece<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(piece)
 }
 
-/// Hands tantivy the words as they are defined here.
+/// Gives tantivy the words as they are defined here.
 #[derive(Clone)]
 struct IndexedWords;
 

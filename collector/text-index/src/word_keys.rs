@@ -17,14 +17,14 @@ use std::ops::Range;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Calls `each` with the key of every indexed word of a text in all of its readings, as often as it occurs. Texts that
-/// compare as equal have equal keys, escapes aside.
+/// compare as equal have equal keys, apart from escapes.
 pub fn for_each_word_key(text: &str, each: &mut dyn FnMut(u64)) {
     for_each_word_key_as_written(text, each);
     for_each_other_reading(text, &mut |reading| for_each_word_key_as_written(reading, each));
 }
 
-/// The same of those words that stand in variables of the text, or in those of another reading of it: `5abc` in `\n5abc`,
-/// whose variable as it stands is `n5abc`.
+/// Like [`for_each_word_key`], for the words in variables of any reading of the text: `5abc` in `\n5abc`,
+/// whose variable as written is `n5abc`.
 pub fn for_each_key_in_variables(split: Split<'_>, each: &mut dyn FnMut(u64)) {
     split.variables().for_each(|variable| for_each_word_key_as_written(variable, each));
     for_each_other_reading(split.text(), &mut |reading| {
@@ -38,7 +38,7 @@ pub fn for_each_key_in_variables(split: Split<'_>, each: &mut dyn FnMut(u64)) {
     });
 }
 
-/// The same as [`for_each_word_key`] of the text as it stands alone.
+/// Like [`for_each_word_key`], only for the text as written.
 pub fn for_each_word_key_as_written(text: &str, each: &mut dyn FnMut(u64)) {
     if text.is_ascii() {
         for_each_ascii_key(text.as_bytes(), each);
@@ -48,8 +48,8 @@ pub fn for_each_word_key_as_written(text: &str, each: &mut dyn FnMut(u64)) {
     for_each_indexed_word(&folded, &mut |word| each(key_of(&folded[word.range])));
 }
 
-/// The keys that every text holds in which the needle occurs, sorted, each once. Empty when nothing can be said: a word
-/// at an open end may go on in the text, as may a row of Han, Kana or Hangul at any end.
+/// The keys of every text in which the needle occurs, sorted and distinct. Empty when none is certain: a word at an
+/// open end may continue in the text, as may a run of Han, Kana or Hangul at any end.
 pub fn required_word_keys(needle: Needle<'_>) -> Vec<u64> {
     let folded = fold(needle.text);
     let mut keys = Vec::new();
@@ -59,7 +59,7 @@ pub fn required_word_keys(needle: Needle<'_>) -> Vec<u64> {
     keys
 }
 
-/// The key of a word of small ASCII letters and digits.
+/// The key of a word of lower-case ASCII letters and digits.
 pub fn key_of_plain_word(word: &[u8]) -> u64 {
     debug_assert!(word.iter().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9')), "such a word is folded as it is");
     xxh3_64(word)
@@ -70,14 +70,14 @@ pub(crate) fn key_of(word: &str) -> u64 {
     xxh3_64(word.as_bytes())
 }
 
-/// At which ends the words of a needle may go on.
+/// At which ends the words of a needle may continue.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct OpenEnds {
     pub(crate) at_start: bool,
     pub(crate) at_end: bool,
 }
 
-/// Where the words are, in a folded needle, that are whole in every text in which it occurs.
+/// Calls `each` with the words of a folded needle that are whole in every text in which it occurs.
 pub(crate) fn for_each_required_word(needle: &str, open: OpenEnds, each: &mut dyn FnMut(Range<usize>)) {
     for_each_indexed_word(needle, &mut |word| {
         let (is_first, is_last) = (word.range.start == 0, word.range.end == needle.len());
@@ -149,7 +149,7 @@ fn for_each_ascii_key(text: &[u8], each: &mut dyn FnMut(u64)) {
             if word.end == BLOCK_BYTES && !behind.is_empty() {
                 taken = match word.start {
                     0 => long_word(rest, each),
-                    // It may go on: it is read once more, from its beginning.
+                    // The word may continue, so it is read again from its beginning.
                     start => start,
                 };
                 break;
@@ -164,9 +164,9 @@ fn for_each_ascii_key(text: &[u8], each: &mut dyn FnMut(u64)) {
     }
 }
 
-/// A word of ASCII that is not longer than a block, in small letters.
-fn folded<'a>(word: &[u8], room: &'a mut [u8; BLOCK_BYTES]) -> &'a [u8] {
-    let folded = &mut room[..word.len()];
+/// A word of ASCII that is not longer than a block, in lower case.
+fn folded<'a>(word: &[u8], buffer: &'a mut [u8; BLOCK_BYTES]) -> &'a [u8] {
+    let folded = &mut buffer[..word.len()];
     folded.copy_from_slice(word);
     folded.make_ascii_lowercase();
     folded

@@ -1,15 +1,15 @@
-//! Which words a row group may hold: sorted word keys, cut short and stored by their differences.
+//! Which words a row group may hold: sorted word keys, truncated and stored by their differences.
 //!
-//! Keys are scaled down, in their order, to as many values as there are keys times `odds`: a key that was never put in meets
-//! one of them in one of `odds` cases. The differences are Golomb-Rice codes, which take log2(`odds`) + 1.5 bits a key; a bloom
-//! of blocks takes 10 bits for one in 80 and 14 for one in 400. Whoever has the keys sorted, which is how each is known
-//! once, packs them in one pass. To find a value, the codes of its range are read, of some [`RANGE_KEYS`] keys.
-//! Laid out in docs/formats/shape-index.md.
+//! Keys are scaled down, in their order, to as many values as there are keys times `odds`: an absent key collides with
+//! one of them in one of `odds` cases. The differences are Golomb-Rice codes, which take log2(`odds`) + 1.5 bits a key;
+//! a blocked Bloom filter takes 10 bits for one in 80 and 14 for one in 400. The keys are sorted anyway to remove
+//! duplicates, and are then packed in one pass. To find a value, the codes of its range are read, about [`RANGE_KEYS`]
+//! keys. Laid out in docs/formats/shape-index.md.
 //!
-//! Tried and left out: a binary fuse filter is as small, but takes several random places in memory for each key to build, and
-//! may fail to.
+//! Tried and left out: a binary fuse filter is as small, but building it takes several random memory accesses for each
+//! key, and may fail.
 //!
-//! Always true: a key that was put in is found.
+//! Always true: a key that was added is found.
 
 use crate::error::{StoredError, length_at, number_at};
 
@@ -18,14 +18,15 @@ const MAGIC: &[u8; 8] = b"OTRWORDS";
 const VERSION: u32 = 1;
 const HEADER_BYTES: usize = 24;
 const START_BYTES: usize = 4;
-/// Behind the last code, so that eight bytes can be read from any.
+/// Padding after the last code, so that eight bytes can be read from any code.
 const END_BYTES: usize = 8;
-/// Keys of a range on average. A place in the codes takes 32 bits for each range, and half of a range is read to find a key.
+/// Keys of a range on average. An offset into the codes takes 32 bits for each range, and half of a range is read to
+/// find a key.
 const RANGE_KEYS: u64 = 128;
 /// Zeros of a code that are written at once.
 const ZEROS_MAX: u32 = 16;
 
-/// A set of word keys that may also hold what was never put in.
+/// A set of word keys that may have false positives.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WordSet {
     /// The stored form.
@@ -43,7 +44,7 @@ struct Scale {
 }
 
 impl Scale {
-    /// Below this number are all values.
+    /// All values are below this number.
     fn end(self) -> u64 {
         u64::from(self.keys) * u64::from(self.odds)
     }
@@ -67,8 +68,8 @@ impl Scale {
 }
 
 impl WordSet {
-    /// The stored form of a set of keys, which are sorted and differ. One of `odds` keys that are not among them is found
-    /// nevertheless. `None` when it would be larger than `bytes_max`.
+    /// The stored form of a set of keys, which are sorted and distinct. One in `odds` absent keys is a false positive.
+    /// `None` when it would be larger than `bytes_max`.
     pub fn pack(keys: &[u64], odds: u16, bytes_max: usize) -> Option<Vec<u8>> {
         let scale = Scale { keys: u32::try_from(keys.len()).ok()?, odds: u32::from(odds.max(1)) };
         let (low_bits, range_values) = (scale.low_bits(), scale.range_values());
@@ -133,7 +134,7 @@ impl WordSet {
         Ok(WordSet { bytes, scale, ranges })
     }
 
-    /// False when the key was certainly not put in.
+    /// False when the key is certainly absent.
     pub fn may_hold(&self, key: u64) -> bool {
         let value = self.scale.value(key);
         let range = value / self.scale.range_values();
@@ -143,7 +144,7 @@ impl WordSet {
             return false;
         }
         let codes_at = HEADER_BYTES + self.ranges * START_BYTES;
-        // Whatever the places say, nothing is read behind the last code.
+        // Whatever the offsets say, nothing is read past the last code.
         let all = (self.bytes.len() - END_BYTES - codes_at) * 8;
         let end = if range + 1 < self.ranges { self.start_of(range + 1).min(all) } else { all };
         let codes = &self.bytes[codes_at..];
@@ -152,13 +153,13 @@ impl WordSet {
         while at < end {
             let mut bits = bits_at(codes, at);
             let mut zeros = 0;
-            // Of eight bytes, 57 bits at least are behind any place.
+            // Eight bytes hold at least 57 bits from any bit offset on.
             while bits == 0 && at < end {
                 (at, zeros) = (at + 57, zeros + 57);
                 bits = bits_at(codes, at);
             }
             if bits == 0 {
-                // Less than a byte is left over behind the last code.
+                // Less than a byte is left over after the last code.
                 return false;
             }
             let own = bits.trailing_zeros();
@@ -173,7 +174,7 @@ impl WordSet {
         false
     }
 
-    /// False when one of the keys was certainly not put in.
+    /// False when one of the keys is certainly absent.
     pub fn may_hold_all(&self, keys: &[u64]) -> bool {
         keys.iter().all(|key| self.may_hold(*key))
     }
@@ -189,12 +190,12 @@ impl WordSet {
     }
 }
 
-/// That of all bytes but the checksum's own.
+/// The checksum of all bytes except its own.
 fn checksum(bytes: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&bytes[..12]), &bytes[16..])
 }
 
-/// Makes the checksum of any bytes fit, for fuzzing.
+/// Makes the checksum of arbitrary bytes valid, for fuzzing.
 pub(crate) fn mend_checksum(bytes: &mut [u8]) {
     if bytes.len() >= HEADER_BYTES {
         let sum = checksum(bytes);
@@ -202,7 +203,7 @@ pub(crate) fn mend_checksum(bytes: &mut [u8]) {
     }
 }
 
-/// At least 57 bits from a place on; zeros behind the end.
+/// At least 57 bits from a bit offset on; zeros past the end.
 fn bits_at(codes: &[u8], at: usize) -> u64 {
     let bytes = codes.get(at / 8..).and_then(|rest| rest.first_chunk::<8>());
     bytes.map_or(0, |bytes| u64::from_le_bytes(*bytes) >> (at % 8))
@@ -229,7 +230,7 @@ impl BitWriter {
         }
     }
 
-    /// Notes that the codes of a range begin; `None` when that is too far behind the first code.
+    /// Notes that the codes of a range begin; `None` when that is too far from the first code.
     fn begin_range(&mut self, range: usize, codes_at: usize) -> Option<()> {
         let start = u32::try_from((self.out.len() - codes_at) * 8 + self.count as usize).ok()?;
         let place = HEADER_BYTES + range * START_BYTES;

@@ -1,4 +1,4 @@
-//! Why bytes are not taken, in words for their sender.
+//! Why a request is refused, worded for its sender.
 
 use crate::protobuf::Malformed;
 use basics::ErrorClass;
@@ -7,32 +7,32 @@ use model::Telemetry;
 /// Why a whole request is refused. Single bad records are rejected in a survey instead.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
-    /// More bytes come out of the body than are allowed.
+    /// The decompressed body is larger than allowed.
     #[error("request is larger than {limit_bytes} bytes after decompression; send smaller batches")]
     BodyTooLarge {
-        /// The most bytes.
+        /// The limit in bytes.
         limit_bytes: u64,
     },
     /// More records than are allowed.
     #[error("request holds more than {limit} records; send smaller batches")]
     TooManyRecords {
-        /// The most records.
+        /// The limit.
         limit: u32,
     },
     /// More ResourceLogs and ScopeLogs than are allowed.
     #[error("request holds more than {limit} resources and scopes; send smaller batches")]
     TooManyEnvelopes {
-        /// The most of both together.
+        /// The limit for both together.
         limit: u32,
     },
     /// The records would take more memory than any request may.
     #[error(
-        "records of the request need an estimated {needed_bytes} bytes of memory of at most {limit_bytes}; send smaller batches"
+        "records of the request need an estimated {needed_bytes} bytes of memory, and the limit is {limit_bytes}; send smaller batches"
     )]
     TooMuchMemory {
         /// The estimate.
         needed_bytes: u64,
-        /// The most bytes.
+        /// The limit in bytes.
         limit_bytes: u64,
     },
     /// The body is not what its Content-Encoding or grpc-encoding says.
@@ -43,10 +43,10 @@ pub enum WireError {
         /// What is wrong.
         problem: &'static str,
     },
-    /// The body is no protobuf message of its type.
+    /// The body is not a protobuf message of its type.
     #[error("cannot read the request as protobuf: {0}")]
     Protobuf(#[from] Malformed),
-    /// The body holds records, and none of them is one of logs.
+    /// The body holds records, and none of them is a log record.
     #[error(
         "no record of the request can be read as a log record ({0}); traces go to /v1/traces and metrics to /v1/metrics, \
          or to the services of those names"
@@ -64,20 +64,20 @@ pub enum WireError {
          services of those names"
     )]
     NoMetrics(Malformed),
-    /// An attribute of a resource or scope, which no single record answers for, is nested too deeply.
+    /// An attribute of a resource or scope is nested too deeply, so no single record can be rejected for it.
     #[error("an attribute of a resource or scope is nested deeper than {limit} levels")]
     StreamTooDeep {
-        /// The most levels.
+        /// The limit in levels.
         limit: u32,
         /// What the request holds.
         signal: Telemetry,
     },
-    /// The body is no JSON, or not of the expected shape.
+    /// The body is not JSON, or not of the expected shape.
     #[error("cannot read the request as JSON: {problem} at byte {at}{}", field_suffix(.field))]
     Json {
-        /// Bytes before the place.
+        /// The byte offset of the error.
         at: usize,
-        /// The field in which the place is; empty outside of all.
+        /// The field that contains the error; empty outside any field.
         field: String,
         /// What is wrong.
         problem: &'static str,

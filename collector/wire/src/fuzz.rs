@@ -1,4 +1,4 @@
-//! What a fuzzer calls: any bytes in, a panic out when a promise of this crate is broken.
+//! Entry points for fuzzers: they take any bytes, and panic when an invariant of this crate is broken.
 
 use crate::WireError;
 use crate::inflate::{Coding, Inflater};
@@ -54,14 +54,14 @@ pub fn otlp_metrics_json(body: &[u8]) {
     otlp_json(Telemetry::Metrics, body);
 }
 
-/// What is surveyed is decoded, with the same count, and in the memory that was estimated.
+/// A request that passes the survey decodes, with the same count and within the estimated memory.
 fn otlp_protobuf(signal: Telemetry, body: &[u8]) {
     if let Ok(survey) = survey(body, &limits(signal), RECEIVED) {
         check_decodes(signal, body, &survey);
     }
 }
 
-/// What is transcoded is surveyed and decoded.
+/// A request that transcodes can be surveyed and decoded.
 fn otlp_json(signal: Telemetry, body: &[u8]) {
     let mut message = Vec::new();
     let Ok(notes) = json::to_protobuf(body, &limits(signal), &mut message) else { return };
@@ -120,7 +120,7 @@ fn items_of(value: &PointValue) -> usize {
     }
 }
 
-/// Never more comes out than allowed. The first byte chooses the coding.
+/// The output never exceeds the limit. The first byte chooses the coding.
 pub fn inflate(input: &[u8]) {
     let Some((first, body)) = input.split_first() else { return };
     let coding = if first & 1 == 0 { Coding::Gzip } else { Coding::Zstd };

@@ -1,11 +1,12 @@
 //! Decompression of request bodies, in steps and under a limit.
 //!
-//! A few kilobytes of gzip can hold gigabytes. So the limit is enforced on what comes out, while it comes out; what
-//! a body claims about its length is not believed. [`Inflater::step`] appends at most
-//! [`INFLATE_STEP_BYTES`], so that the caller can charge its budget before it asks for more.
+//! A few kilobytes of gzip can hold gigabytes. So the limit is enforced on the output as it is produced; the length
+//! that a body claims is not trusted. [`Inflater::step`] appends at most [`INFLATE_STEP_BYTES`], so that the caller can
+//! charge its budget before it asks for more.
 //!
-//! Gzip bodies may have several members and zstd bodies several frames; each must be whole. Snappy, as Prometheus sends it, is
-//! one block that says first how long it becomes: whoever has all of it asks [`snappy_bytes`], pays, and calls [`unsnap`].
+//! Gzip bodies may have several members and zstd bodies several frames; each must be whole. Snappy, as Prometheus sends
+//! it, is one block that begins with its decompressed length: once the caller has the whole block, it calls
+//! [`snappy_bytes`], charges its budget, and calls [`unsnap`].
 
 use crate::WireError;
 use crate::limits::{GZIP_MEMBERS_MAX, INFLATE_STEP_BYTES, ZSTD_WINDOW_LOG_MAX};
@@ -30,8 +31,8 @@ impl Coding {
     /// All codings of OTLP, as `Accept-Encoding` and `grpc-accept-encoding` name them.
     pub const ALL: [Coding; 3] = [Coding::Identity, Coding::Gzip, Coding::Zstd];
 
-    /// Reads the value of `Content-Encoding` or `grpc-encoding`, in any case; empty means none. `None` for codings that are not
-    /// spoken here, and for lists of several.
+    /// Reads the value of `Content-Encoding` or `grpc-encoding`, in any case; empty means none. `None` for codings that
+    /// are not supported, and for lists of several.
     pub fn parse(text: &str) -> Option<Coding> {
         let name = text.trim();
         if name.is_empty() {
@@ -56,10 +57,10 @@ impl Coding {
 
 /// What [`Inflater::step`] leaves to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Step {
-    /// There is more to come out: step again.
+pub enum InflateStep {
+    /// There is more output: step again.
     More,
-    /// All input is used up and all its output given out.
+    /// All input is consumed and all its output was returned.
     NeedsInput,
 }
 
@@ -69,7 +70,7 @@ pub struct Inflater {
     produced_bytes: u64,
     coding: Coding,
     engine: Engine,
-    /// Behind the end of a member or frame, where the body may end.
+    /// At the end of a member or frame, where the body may end.
     is_at_end: bool,
     /// Gzip members begun.
     members: u32,
@@ -81,7 +82,7 @@ enum Engine {
     Zstd(Box<Decoder<'static>>),
     /// The block, until all of it is there.
     Snappy(Vec<u8>),
-    /// The library could not be set up; said when the first bytes come.
+    /// The library could not be set up; reported when the first bytes arrive.
     Broken,
 }
 
@@ -96,7 +97,7 @@ struct Run {
 const GZIP_WINDOW_BITS: u8 = 15;
 
 impl Inflater {
-    /// Will let at most `limit_bytes` out.
+    /// Creates an inflater that outputs at most `limit_bytes`.
     pub fn new(coding: Coding, limit_bytes: u64) -> Inflater {
         let engine = match coding {
             Coding::Identity => Engine::Identity,
@@ -108,22 +109,22 @@ impl Inflater {
         Inflater { limit_bytes, produced_bytes: 0, coding, engine, is_at_end, members: 1 }
     }
 
-    /// Decompresses a piece of the body and appends what comes out, all of it, to `out`.
+    /// Decompresses a piece of the body and appends all of its output to `out`.
     pub fn push(&mut self, chunk: &[u8], out: &mut Vec<u8>) -> Result<(), WireError> {
         let mut input = chunk;
-        while self.step(&mut input, out)? == Step::More {}
+        while self.step(&mut input, out)? == InflateStep::More {}
         Ok(())
     }
 
     /// Decompresses the front of `input`, which is shortened by what was used, and appends at most
     /// [`INFLATE_STEP_BYTES`] to `out`.
-    pub fn step(&mut self, input: &mut &[u8], out: &mut Vec<u8>) -> Result<Step, WireError> {
+    pub fn step(&mut self, input: &mut &[u8], out: &mut Vec<u8>) -> Result<InflateStep, WireError> {
         let start = out.len();
         let left = self.limit_bytes.saturating_sub(self.produced_bytes);
-        // One byte more than allowed, to see whether the body goes on beyond the limit.
-        let room =
-            usize::try_from(left.saturating_add(1)).map_or(INFLATE_STEP_BYTES, |room| room.min(INFLATE_STEP_BYTES));
-        out.resize(start + room, 0);
+        // One byte more than allowed, to see whether the body exceeds the limit.
+        let capacity =
+            usize::try_from(left.saturating_add(1)).map_or(INFLATE_STEP_BYTES, |bytes| bytes.min(INFLATE_STEP_BYTES));
+        out.resize(start + capacity, 0);
         let space = out.get_mut(start..).unwrap_or_default();
         let run = self.run(input, space);
         let written = run.as_ref().map_or(0, |run| run.written);
@@ -138,14 +139,14 @@ impl Inflater {
         if run.consumed > 0 || run.written > 0 {
             self.is_at_end = run.is_at_end;
         }
-        let is_room_left = written < room;
-        if input.is_empty() && is_room_left {
-            return Ok(Step::NeedsInput);
+        let is_space_left = written < capacity;
+        if input.is_empty() && is_space_left {
+            return Ok(InflateStep::NeedsInput);
         }
         if run.consumed == 0 && written == 0 {
             return Err(self.broken("the data makes no progress"));
         }
-        Ok(Step::More)
+        Ok(InflateStep::More)
     }
 
     /// Checks that the body was whole. `out` is what the body was appended to.
@@ -171,10 +172,10 @@ impl Inflater {
                     decoder.reset(true);
                 }
                 run_gzip(decoder, input, space, self.is_at_end)
-                    .ok_or_else(|| self.broken("the data is damaged or no gzip"))
+                    .ok_or_else(|| self.broken("the data is damaged or not gzip"))
             }
             Engine::Zstd(decoder) => run_zstd(decoder, input, space, self.is_at_end)
-                .ok_or_else(|| self.broken("the data is damaged, no zstd, or needs a window over 8 MiB")),
+                .ok_or_else(|| self.broken("the data is damaged, not zstd, or needs a window over 8 MiB")),
             Engine::Snappy(block) => {
                 block.extend_from_slice(input);
                 Ok(Run { consumed: input.len(), written: 0, is_at_end: false })
@@ -188,13 +189,13 @@ impl Inflater {
     }
 }
 
-/// How long a block of snappy becomes, by its own word, which [`unsnap`] holds it to.
+/// The decompressed length that a block of snappy declares. [`unsnap`] enforces it.
 pub fn snappy_bytes(block: &[u8], limit_bytes: u64) -> Result<usize, WireError> {
     let bytes = snap::raw::decompress_len(block).map_err(|_| no_snappy())?;
     if bytes as u64 > limit_bytes {
         return Err(WireError::BodyTooLarge { limit_bytes });
     }
-    // Two bytes can stand for sixty-four, and no block does better: what claims more is a lie that would only cost memory.
+    // Two bytes can encode sixty-four, and no block does better: a higher claim is false and would only cost memory.
     if bytes / 32 > block.len() + 1 {
         return Err(no_snappy());
     }
@@ -210,7 +211,7 @@ pub fn unsnap(block: &[u8], limit_bytes: u64) -> Result<Vec<u8>, WireError> {
 }
 
 fn no_snappy() -> WireError {
-    WireError::Compression { coding: Coding::Snappy.name(), problem: "the data is damaged or no block of snappy" }
+    WireError::Compression { coding: Coding::Snappy.name(), problem: "the data is damaged or not a snappy block" }
 }
 
 impl fmt::Debug for Inflater {

@@ -2,13 +2,14 @@
 //!
 //! Always true:
 //! - pure: no socket, no clock, no thread; what depends on the time of day gets it as an argument;
-//! - bad input never panics, never recurses deeper than a stated limit and never allocates more than a stated
-//!   multiple of its own length; slices are never indexed here;
+//! - bad input never panics, never recurses deeper than a stated limit and never allocates more than a stated multiple
+//!   of its own length; slices are never indexed here;
 //! - what a survey accepts, the decoder of the same format decodes, with the same count of records.
 //!
 //! What is not here: reading bodies, charging the memory budget, choosing status codes, writing to any store.
 //!
-//! Start at [`otlp::records::survey`], or at [`remote_write::survey`] for what Prometheus sends; [`inflate::Inflater`] comes before it and [`otlp::response`] behind it.
+//! Start at [`otlp::records::survey`], or at [`remote_write::survey`] for what Prometheus sends; [`inflate::Inflater`]
+//! comes before it and [`otlp::response`] after it.
 #![deny(clippy::indexing_slicing)]
 
 pub mod limits;

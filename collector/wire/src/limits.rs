@@ -34,16 +34,17 @@ pub const ENVELOPES_MAX: u32 = 65_536;
 /// grow when decoded (one big resource under thousands of scopes, millions of empty attributes) come near.
 pub const HEAD_BYTES_MAX: u64 = 256 * MIB;
 
-/// Deepest nesting of objects and arrays in JSON; deeper text is refused before any of it is believed.
+/// Deepest nesting of objects and arrays in JSON; deeper text is refused before any of it is used.
 ///
-/// One level of a value takes three of JSON, and a record stands nine deep in its request.
+/// One level of a value takes three of JSON, and a record is nine levels deep in its request.
 pub const JSON_DEPTH_MAX: u32 = 256;
 const _: () = assert!(VALUE_DEPTH_MAX * 3 + 16 <= JSON_DEPTH_MAX);
 
-/// Deepest nesting of JSON that is passed over unread, where it costs a byte a level; deeper text is refused.
+/// Deepest nesting of JSON that is skipped unread, where it costs a byte a level; deeper text is refused.
 pub const JSON_SKIPPED_DEPTH_MAX: usize = 65_536;
 
-/// Longest number in JSON that is read; a longer one counts as unreadable. Exact arithmetic on more digits than any 64-bit value needs is work without an end.
+/// Longest number in JSON that is read; a longer one counts as unreadable. Exact arithmetic on more digits than any
+/// 64-bit value needs would be unbounded work.
 pub const JSON_NUMBER_BYTES_MAX: usize = 512;
 
 /// What one message of protobuf made from JSON can hold: lengths are written in four bytes of seven bits.

@@ -1,8 +1,8 @@
 //! OpenTelemetry's protocol, version 1.11: requests in protobuf, and the answers to them.
 //!
-//! Requests are walked twice. [`records::survey`] validates, counts and prices without allocating for a record; only
-//! when its estimate is paid for does [`records::decode`] build columns. The second walk costs less than keeping
-//! the first one's findings would.
+//! Requests are walked twice. [`records::survey`] validates, counts and estimates memory without allocating for a
+//! record; only when that memory is reserved does [`records::decode`] build columns. The second walk costs less than
+//! keeping the first one's findings would.
 
 pub mod records;
 pub mod response;

@@ -1,11 +1,11 @@
 //! OTLP in JSON, translated into the same request in protobuf; what the records mean is decided there, once.
 //!
-//! Names in lowerCamelCase, unknown ones passed over at any depth; `null` is the default; 64-bit integers as numbers or
-//! strings, never by way of a double unless they do not fit; ids in hexadecimal digits of either case; bytes in any
-//! base64. Of a scalar given twice the last one counts; lists given twice are joined. Broken text and anything behind
-//! the object refuse the request. A value that is not what its field asks for costs that value, and the sender is told.
+//! Names are in lowerCamelCase, and unknown ones are skipped at any depth; `null` is the default; 64-bit integers as
+//! numbers or strings, never by way of a double unless they do not fit; ids in hexadecimal digits of either case; bytes
+//! in any base64. Of a scalar given twice the last one counts; lists given twice are joined. Broken text and anything
+//! after the object refuse the request. A value of the wrong type is dropped, and the sender is told.
 //!
-//! Text that is not UTF-8 is handed on as it is, for the protobuf side to replace and count.
+//! Text that is not UTF-8 is passed on as it is, for the protobuf side to replace and count.
 //!
 //! Start at [`to_protobuf`].
 
@@ -19,7 +19,7 @@ pub use transcoder::{JsonNotes, to_protobuf};
 
 use model::Telemetry;
 
-/// The protobuf of a request is never longer than its JSON this many times.
+/// The protobuf of a request is at most this many times as long as its JSON.
 pub const fn growth_max(signal: Telemetry) -> usize {
     match signal {
         // The worst is a list of empty objects: three bytes for each become five.

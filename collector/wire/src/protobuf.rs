@@ -1,9 +1,9 @@
 //! The protobuf encoding, without any message type: walking fields, and writing them.
 //!
-//! Messages are read where they lie: a walk yields each field's number and its raw value, nested messages as slices.
-//! Nothing is allocated and nothing is believed: a length is checked against the bytes that are there.
+//! Messages are read in place: a walk yields each field's number and its raw value, nested messages as slices. Nothing
+//! is allocated and nothing is trusted: a length is checked against the bytes that are there.
 //!
-//! Start at [`Fields`]; [`MessageWriter`] is the way back.
+//! Start at [`Fields`]; [`MessageWriter`] is the writing side.
 
 pub(crate) mod text;
 mod varint;

@@ -1,12 +1,12 @@
 //! Remote write 1.0, by which Prometheus and its agents send series: labels as text, then samples.
 //!
 //! Always true:
-//! - a sample is what a record is elsewhere: it is counted, judged alone, and has an ordinal in the order of the request; within a
-//!   series its samples come first, then its native histograms;
+//! - a sample is treated like a record: it is counted, validated on its own, and has an ordinal in the order of the
+//!   request; within a series its samples come first, then its native histograms;
 //! - a series whose labels break a rule loses its own samples and no other's;
-//! - what [`survey`] accepts, [`read`] hands out.
+//! - [`read`] returns everything that [`survey`] accepts.
 //!
-//! Exemplars and what is said about metrics (help, type) are passed over.
+//! Exemplars and metadata (help, type) are skipped.
 //!
 //! Start at [`survey`].
 
@@ -39,10 +39,10 @@ const NAME_LABEL: &str = "__name__";
 const SAMPLE_CHARGE_BYTES: u64 = 24;
 const NANOS_PER_MILLI: i64 = 1_000_000;
 
-/// A series of a request, where it lies.
+/// A series, borrowed from its request.
 #[derive(Debug)]
 pub struct WrittenSeries<'a> {
-    /// All labels as they were sent: equal bytes are equal labels. `None` when something stands between them.
+    /// All labels as they were sent: equal bytes are equal labels. `None` when other fields come between them.
     pub key: Option<&'a [u8]>,
     message: &'a [u8],
 }
@@ -52,7 +52,7 @@ impl<'a> WrittenSeries<'a> {
     pub fn labels(&self) -> Vec<(&'a str, &'a str)> {
         let mut labels = Vec::new();
         let mut fields = Fields::new(self.message);
-        // A program with other rules may have accepted it; then its labels are read as far as they go.
+        // A program with other rules may have accepted it; then its labels are read as far as possible.
         while let Ok(Some(field)) = fields.next() {
             if field.number == time_series::LABELS {
                 let Ok((name, value)) = field.bytes().and_then(read_label) else { break };
@@ -70,11 +70,11 @@ impl<'a> WrittenSeries<'a> {
 pub struct WrittenSample {
     /// Milliseconds since 1970.
     pub time_ms: i64,
-    /// Bit for bit as sent: one of them says that the series ends.
+    /// Bit for bit as sent, since one NaN marks the end of a series.
     pub value: f64,
 }
 
-/// Validates, counts and prices a request.
+/// Validates a request, counts its samples and estimates their memory.
 pub fn survey(body: &[u8], limits: &RecordLimits) -> Result<Survey, WireError> {
     let mut survey = Survey::default();
     let (mut labels, mut samples) = (Vec::new(), Vec::new());
@@ -84,11 +84,11 @@ pub fn survey(body: &[u8], limits: &RecordLimits) -> Result<Survey, WireError> {
         samples.clear();
         let mut is_readable = true;
         let walked = walk(message, |part| match part {
-            Part::Label(field) => match field.bytes().and_then(read_label) {
+            SeriesField::Label(field) => match field.bytes().and_then(read_label) {
                 Ok(label) => labels.push(label),
                 Err(_) => is_readable = false,
             },
-            Part::Sample(field) => {
+            SeriesField::Sample(field) => {
                 let time = read_sample(field).map(|sample| fault_of_time(sample.time_ms, limits));
                 samples.push(time.unwrap_or(Some(RejectReason::Unreadable)));
             }
@@ -116,7 +116,8 @@ pub fn survey(body: &[u8], limits: &RecordLimits) -> Result<Survey, WireError> {
     Ok(survey)
 }
 
-/// Hands out each series that has accepted samples, with those: all but the ones whose ordinals stand, ascending, in `rejected`.
+/// Calls back with each series that has accepted samples, and those samples: all whose ordinals are not in the sorted
+/// list `rejected`.
 pub fn read(
     body: &[u8],
     rejected: &[u32],
@@ -128,7 +129,7 @@ pub fn read(
         samples.clear();
         let mut fault = None;
         let walked = walk(message, |part| {
-            if let Part::Sample(field) = part {
+            if let SeriesField::Sample(field) = part {
                 if rejected.next_if_eq(&ordinal).is_none() {
                     match read_sample(field) {
                         Ok(sample) => samples.push(sample),
@@ -153,19 +154,19 @@ pub fn read(
 }
 
 /// What a series is made of.
-enum Part<'a> {
+enum SeriesField<'a> {
     Label(Field<'a>),
     Sample(Field<'a>),
 }
 
 struct Walked<'a> {
-    /// The bytes of all labels, when they stand together at the beginning.
+    /// The bytes of all labels, when they are contiguous at the beginning.
     key: Option<&'a [u8]>,
     histograms: u32,
 }
 
-/// Passes once over a series.
-fn walk<'a>(message: &'a [u8], mut each: impl FnMut(Part<'a>)) -> Result<Walked<'a>, Malformed> {
+/// Walks a series once.
+fn walk<'a>(message: &'a [u8], mut each: impl FnMut(SeriesField<'a>)) -> Result<Walked<'a>, Malformed> {
     let mut fields = Fields::new(message);
     let (mut end, mut is_together, mut histograms) = (0, true, 0);
     while let Some(field) = fields.next()? {
@@ -174,9 +175,9 @@ fn walk<'a>(message: &'a [u8], mut each: impl FnMut(Part<'a>)) -> Result<Walked<
                 // Whatever else follows a label begins with another byte.
                 is_together &= message.get(end) == Some(&LABELS_KEY);
                 end = message.len() - fields.left();
-                each(Part::Label(field));
+                each(SeriesField::Label(field));
             }
-            time_series::SAMPLES => each(Part::Sample(field)),
+            time_series::SAMPLES => each(SeriesField::Sample(field)),
             time_series::HISTOGRAMS => histograms += 1,
             _ => {}
         }
@@ -194,8 +195,8 @@ fn each_series<'a>(body: &'a [u8], mut each: impl FnMut(&'a [u8]) -> Result<(), 
     Ok(())
 }
 
-/// Whether names and values are UTF-8. Where they are short, and nothing else stands among them, only ASCII parts them: then they are read
-/// as one text.
+/// Whether names and values are UTF-8. When they are short and contiguous, only ASCII bytes separate them, so they are
+/// checked as one text.
 fn is_text(key: Option<&[u8]>, labels: &[(&[u8], &[u8])]) -> bool {
     let is_text = |bytes: &[u8]| simdutf8::basic::from_utf8(bytes).is_ok();
     let plain_bytes: usize = labels.iter().map(|(name, value)| SHORT_LABEL_BYTES + name.len() + value.len()).sum();

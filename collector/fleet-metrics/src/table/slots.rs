@@ -1,4 +1,4 @@
-//! Things with numbers that stay theirs until they are removed.
+//! Items that keep their number until they are removed.
 
 /// A list whose gaps are filled again.
 #[derive(Debug)]
@@ -14,7 +14,7 @@ impl<T> Default for Slots<T> {
 }
 
 impl<T> Slots<T> {
-    /// Adds a thing and returns its number.
+    /// Adds an item and returns its number.
     pub(crate) fn insert(&mut self, item: T) -> u32 {
         if let Some(number) = self.free.pop() {
             self.items[number as usize] = Some(item);
@@ -52,7 +52,7 @@ impl<T> Slots<T> {
         (0..).zip(&mut self.items).filter_map(|(number, item)| Some((number, item.as_mut()?)))
     }
 
-    /// The numbers of those that `is_meant`.
+    /// The numbers of the items for which `is_meant` is true.
     pub(crate) fn numbers_of(&self, is_meant: impl Fn(&T) -> bool) -> Vec<u32> {
         self.iter().filter(|(_, item)| is_meant(item)).map(|(number, _)| number).collect()
     }

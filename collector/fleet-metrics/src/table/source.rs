@@ -1,4 +1,4 @@
-//! Who sends series: what Prometheus calls a target.
+//! A sender of series, which Prometheus calls a target.
 
 use crate::labels::{Labels, value_text};
 use crate::limits::{NAME_CHARGE_BYTES, RESOURCE_LABELS_MAX};
@@ -13,7 +13,7 @@ pub(crate) struct Source {
     pub(crate) labels: Box<str>,
     /// All other attributes of the resource.
     pub(crate) info: Box<str>,
-    /// When anything came from it last.
+    /// When it last sent anything.
     pub(crate) seen: Timestamp,
 }
 

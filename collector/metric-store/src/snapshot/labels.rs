@@ -20,7 +20,7 @@ impl SeriesSnapshot {
         self.each_group(selection, watch, &mut |finder, found| {
             finder.each_name(found, &mut |name| names.add(name));
         })?;
-        let mut seen = Seen::default();
+        let mut seen = SeenTexts::default();
         self.each_open(selection, watch, &mut |_, _, slot, _| {
             slot.labels.iter().filter(|(name, _)| seen.is_new(name)).for_each(|(name, _)| names.add(name));
             Ok(())
@@ -39,7 +39,7 @@ impl SeriesSnapshot {
         self.each_group(selection, watch, &mut |finder, found| {
             finder.each_value(found, label, &mut |value| values.add(value));
         })?;
-        let mut seen = Seen::default();
+        let mut seen = SeenTexts::default();
         self.each_open(selection, watch, &mut |_, _, slot, _| {
             if let Some(value) = slot.labels.value(label).filter(|value| seen.is_new(value)) {
                 values.add(value);
@@ -82,9 +82,9 @@ impl SeriesSnapshot {
 
 /// The interned texts that were seen, by address.
 #[derive(Default)]
-struct Seen(HashSet<usize, TextHash>);
+struct SeenTexts(HashSet<usize, TextHash>);
 
-impl Seen {
+impl SeenTexts {
     fn is_new(&mut self, text: &Arc<str>) -> bool {
         self.0.insert(text.as_ptr().addr())
     }

@@ -2,22 +2,22 @@
 //!
 //! Which bodies have fields:
 //! - a body that was sent as a map: its entries;
-//! - a string that, white space around it aside, is one JSON object (RFC 8259, the whole of it): its members. A number
+//! - a string that is exactly one JSON object (RFC 8259), apart from white space around it: its members. A number
 //!   without fraction and exponent that fits 64 bits is an integer; one with either is a double when that can have all of
 //!   its digits; any other is kept as text, as it is written. `null` is a value that was sent empty; half of a surrogate
 //!   pair stands for U+FFFD;
-//! - a string that is a logfmt line: its pairs. White space at its ends aside, it holds no line break, does not begin
+//! - a string that is a logfmt line: its pairs. Apart from outer white space, it holds no line break, does not begin
 //!   with `{`, and is pairs and bare keys with spaces or tabs between them, more pairs than bare keys. A key is characters
 //!   other than white space, control characters, `=` and `"`. A pair is a key, `=` and a value: in `"` (`\n`, `\r` and
-//!   `\t` stand for those, a backslash before any other character for that character; behind the closing quote white
-//!   space or the end stands), or up to the next space or tab. Every value is text, as it is written: `1.10` is a
+//!   `\t` stand for those, a backslash before any other character for that character; after the closing quote comes white
+//!   space or the end), or up to the next space or tab. Every value is text, as it is written: `1.10` is a
 //!   version as often as a number. A bare key is true.
 //!
 //! A body longer than [`STRUCTURED_BODY_BYTES_MAX`], or nested deeper than [`STRUCTURED_BODY_DEPTH_MAX`], has no fields;
 //! nor has any other.
 //!
-//! What a path names is said in [`path`](super::path): `{"a.b":1}` and `{"a":{"b":1}}` both have `a.b`, and where both are,
-//! the former answers. A logfmt line has no maps.
+//! [`path`](super::path) defines what a path names: `{"a.b":1}` and `{"a":{"b":1}}` both have `a.b`, and if a body has both,
+//! the former wins. A logfmt line has no maps.
 //!
 //! [`STRUCTURED_BODY_BYTES_MAX`]: crate::limits::STRUCTURED_BODY_BYTES_MAX
 //! [`STRUCTURED_BODY_DEPTH_MAX`]: crate::limits::STRUCTURED_BODY_DEPTH_MAX

@@ -1,13 +1,14 @@
 //! Ranges of IP addresses.
 //!
-//! Meaning: an address is a text that is one in full: `10.0.0.7` (four numbers without leading zeroes) or any form of
-//! RFC 4291 without a zone. An IPv4 address that is mapped into IPv6 (`::ffff:10.0.0.7`) is the IPv4 address. IPv4 and
-//! IPv6 addresses are never in each other's ranges.
+//! A text is an address when all of it is one: `10.0.0.7` (four numbers without leading zeroes) or any form of RFC 4291
+//! without a zone. An IPv4 address that is mapped into IPv6 (`::ffff:10.0.0.7`) is the IPv4 address. IPv4 and IPv6
+//! addresses are never in each other's ranges.
 //!
-//! In the text of a body, an address stands *by itself*: take each longest run of word characters, dots and colons, and
-//! take the dots off its ends. If that is an address, or is one without one colon at its end, it counts. Else each of its
-//! parts between colons counts that, without dots at its ends, is an IPv4 address. So `10.0.0.7:8080`, `peer:10.0.0.7`,
-//! `[2001:db8::1]:443` and `10.0.0.7.` hold an address; `1.10.0.0.7`, `v10.0.0.7` and `10.0.0.7ms` hold none.
+//! In the text of a body, *stand-alone* addresses are found like this: take each longest run of word characters, dots
+//! and colons, and take the dots off its ends. If that is an address, or is one without one colon at its end, it
+//! counts. Otherwise each part between its colons counts if, without dots at its ends, it is an IPv4 address. So
+//! `10.0.0.7:8080`, `peer:10.0.0.7`, `[2001:db8::1]:443` and `10.0.0.7.` hold an address; `1.10.0.0.7`, `v10.0.0.7` and
+//! `10.0.0.7ms` hold none.
 
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -19,14 +20,14 @@ pub struct IpRange {
 }
 
 impl IpRange {
-    /// The addresses from `first` to `last`, both among them. `None` when they are of two families or `last` comes
-    /// before `first`.
+    /// The addresses from `first` to `last`, both included. `None` when they are of two families or `last` comes before
+    /// `first`.
     pub fn new(first: IpAddr, last: IpAddr) -> Option<IpRange> {
         let (first, last) = (first.to_canonical(), last.to_canonical());
         (first.is_ipv4() == last.is_ipv4() && first <= last).then_some(IpRange { first, last })
     }
 
-    /// The addresses whose first `prefix` bits are those of `address`; the others of its bits do not count. `None` when an
+    /// The addresses whose first `prefix` bits are those of `address`; its other bits do not count. `None` when an
     /// address of that form has fewer bits.
     pub fn network(address: IpAddr, prefix: u32) -> Option<IpRange> {
         let (first, last) = match address {
@@ -80,7 +81,7 @@ impl IpRange {
     /// True when the address is in the range.
     pub fn contains(&self, address: IpAddr) -> bool {
         let address = address.to_canonical();
-        // Addresses of two families have an order too: the end of the same family decides.
+        // Addresses of different families are ordered too, so the family is checked first.
         address.is_ipv4() == self.first.is_ipv4() && self.first <= address && address <= self.last
     }
 }

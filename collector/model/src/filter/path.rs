@@ -1,20 +1,20 @@
 //! Paths into maps and lists: `context.user.id`, `items.0.sku`, `items.sku`.
 //!
-//! What a path names in a map: the first entry whose key is the whole path. Else the path is parted at its dots; of the ways
-//! to part it in two, that with the longest first half is tried first: the first entry whose key is that half, when it is a
-//! map or list in which the other half names something.
+//! What a path names in a map: the first entry whose key is the whole path. Otherwise the path is split in two at a
+//! dot, longest first half first. A split succeeds when the first entry whose key is that half is a map or list in
+//! which the other half names something.
 //!
-//! What it names in a list: where its first name is a whole number, the element of that place, counted from 0, and what the
-//! rest names in it. Else what the path names in each element that is a map or list; all of it answers.
+//! What it names in a list: if its first name is a whole number, the element at that index, counted from 0, and what
+//! the rest names in it. Otherwise everything that the path names in any element that is a map or list.
 //!
-//! An attribute is looked up by its whole key first, in the record, its scope and its resource. A path is tried in the same
-//! order when none of them has that key. It has at most [`BODY_PATH_NAMES_MAX`] names.
+//! An attribute is looked up by its whole key first, in the record, its scope and its resource. A path is tried in the
+//! same order when none of them has that key. It has at most [`BODY_PATH_NAMES_MAX`] names.
 
 use crate::limits::BODY_PATH_NAMES_MAX;
 use crate::stream::Attributes;
 use crate::value::Value;
 
-/// What a path names in a value; nothing in one that is no map or list.
+/// What a path names in a value; nothing unless it is a map or list.
 pub fn values_at<'v>(value: &'v Value, path: &str) -> Vec<&'v Value> {
     match value {
         Value::Map(entries) => match entries.iter().find(|(key, _)| **key == *path) {
@@ -42,14 +42,14 @@ pub fn in_entries<'v>(entries: &'v Attributes, path: &str) -> Vec<&'v Value> {
     named.into_iter().find(|values| !values.is_empty()).unwrap_or_default()
 }
 
-/// The ways to part a path in two, the longest first half first; none for a path of too many names.
+/// The ways to split a path in two, the longest first half first; none for a path of too many names.
 pub fn halves(path: &str) -> impl Iterator<Item = (&str, &str)> {
     let is_path = path.split('.').count() <= BODY_PATH_NAMES_MAX;
     let dots = path.rmatch_indices('.').filter(move |_| is_path);
     dots.filter_map(|(dot, _)| Some((path.get(..dot)?, path.get(dot + 1..)?)))
 }
 
-/// A whole number without zeroes before it.
+/// A whole number without leading zeros.
 fn place(name: &str) -> Option<usize> {
     let is_number = name.bytes().all(|byte| byte.is_ascii_digit()) && (name == "0" || !name.starts_with('0'));
     if is_number { name.parse().ok() } else { None }

@@ -1,7 +1,7 @@
 //! Reads a value back from its text form.
 //!
 //! Accepts what [`Value::write_text_form`] writes and nothing else: no white space, no other escapes. That keeps the
-//! two inverse to each other, which a property test holds.
+//! two inverse to each other, which a property test checks.
 
 use crate::limits::VALUE_DEPTH_MAX;
 use crate::value::{BASE64, Value};
@@ -9,17 +9,17 @@ use crate::value::{BASE64, Value};
 impl Value {
     /// Reads the text form; `None` for any other text and for nesting beyond [`VALUE_DEPTH_MAX`].
     pub fn parse_text_form(text: &str) -> Option<Value> {
-        let mut reader = Reader { rest: text };
+        let mut reader = TextFormReader { rest: text };
         let value = reader.value(0)?;
         reader.rest.is_empty().then_some(value)
     }
 }
 
-struct Reader<'a> {
+struct TextFormReader<'a> {
     rest: &'a str,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> TextFormReader<'a> {
     fn value(&mut self, depth: usize) -> Option<Value> {
         if depth > VALUE_DEPTH_MAX {
             return None;

@@ -1,4 +1,4 @@
-//! The attributes of a batch in the columns of a part, whatever columns the batch has itself.
+//! Converts the attributes of a batch to the columns of a part, whatever columns the batch has itself.
 
 use super::encode::encode_as;
 use super::{AttributeEntries, AttributeEntry, Encoded, IN_REST, TypedKey};
@@ -18,7 +18,7 @@ pub(crate) struct Conformed {
     pub(crate) typed: Vec<Option<ArrayRef>>,
 }
 
-/// Brings a batch's attributes into the columns of a part.
+/// Converts a batch's attributes to the columns of a part.
 ///
 /// Columns are shared, not copied, unless values must move between them and the list.
 pub(crate) fn conform(batch: &Batch, typed: &[TypedKey]) -> Conformed {
@@ -28,7 +28,7 @@ pub(crate) fn conform(batch: &Batch, typed: &[TypedKey]) -> Conformed {
     }
 }
 
-/// For each of the batch's columns the part's; `None` when some value would have to move.
+/// Maps each of the batch's columns to one of the part; `None` when some value would have to move.
 pub(crate) fn places_in(batch: &Batch, typed: &[TypedKey]) -> Option<Vec<u8>> {
     let numbers: HashMap<(&str, ValueKind), u8> =
         (0..).zip(typed).map(|(number, typed)| ((&*typed.key, typed.kind), number)).collect();
@@ -53,7 +53,7 @@ fn by_columns(batch: &Batch, places: &[u8], count: usize) -> Conformed {
     Conformed { order, rest: batch.column_ref(layout.rest), typed }
 }
 
-/// The column `order` with the part's numbers of columns; `None` when these are the batch's own.
+/// The column `order` with the part's column numbers; `None` when they equal the batch's.
 pub(crate) fn renumbered(batch: &Batch, places: &[u8]) -> Option<ArrayRef> {
     if places.iter().enumerate().all(|(number, place)| usize::from(*place) == number) {
         return None;
@@ -94,7 +94,7 @@ pub(crate) fn push_record<'a>(batch: &'a Batch, row: usize, keys: &[u32], entrie
         } else {
             let number = usize::from(*number);
             let column = batch.typed_column(number);
-            // A value that is named and not there is damage, as is an entry.
+            // A value or entry that `order` names but that is missing means damage.
             if !column.is_present(row) {
                 continue;
             }
@@ -127,7 +127,7 @@ pub(crate) fn frequent(batches: &[Arc<Batch>], records_per_value_max: usize) -> 
     most_frequent(pairs, records, records_per_value_max)
 }
 
-/// The same from counts.
+/// Like [`frequent`], from counts.
 fn most_frequent(
     counts: impl Iterator<Item = (TypedKey, usize)>,
     records: usize,
@@ -142,7 +142,7 @@ fn most_frequent(
     frequent.into_iter().map(|(typed, _)| typed).collect()
 }
 
-/// Counts pairs of key and type over batches that come one after the other and go.
+/// Counts pairs of key and type over a sequence of batches, without holding them.
 #[derive(Debug, Default)]
 pub(crate) struct KeyCounts {
     counts: HashMap<Box<str>, [usize; SCALARS.len()]>,
@@ -153,11 +153,11 @@ pub(crate) struct KeyCounts {
 const SCALARS: [ValueKind; 4] = [ValueKind::Str, ValueKind::Bool, ValueKind::Int, ValueKind::Double];
 /// From this many keys on, rare ones are forgotten.
 const KEYS_COUNTED: usize = 65_536;
-/// A key is rare when fewer than one in so many records had it so far: far fewer than would get a column.
+/// A key is rare when fewer than one in this many records had it so far: far fewer than a column needs.
 const RARE: usize = 512;
 
 impl KeyCounts {
-    /// Counts those of some records of a batch. Reads two of its columns.
+    /// Counts the keys of some records of a batch. Reads two of its columns.
     pub(crate) fn add_some(&mut self, batch: &Batch, is_counted: &dyn Fn(usize) -> bool) {
         let rest = batch.rest();
         for row in (0..batch.len()).filter(|row| is_counted(*row)) {
@@ -172,7 +172,7 @@ impl KeyCounts {
         self.forget_rare();
     }
 
-    /// Counts those of a batch. Reads two of its columns.
+    /// Counts the keys of a batch. Reads two of its columns.
     pub(crate) fn add(&mut self, batch: &Batch) {
         let mut by_column = [0_usize; 1 << u8::BITS];
         for row in 0..batch.len() {
@@ -208,7 +208,7 @@ impl KeyCounts {
         }
     }
 
-    /// What [`frequent`] says, over all that was counted.
+    /// Like [`frequent`], over all counted batches.
     pub(crate) fn frequent(self, records_per_value_max: usize) -> Vec<TypedKey> {
         let pairs = self.counts.into_iter().flat_map(|(key, counts)| {
             let of = move |(kind, count)| (TypedKey { key: key.clone(), kind }, count);

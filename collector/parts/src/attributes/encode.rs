@@ -1,4 +1,4 @@
-//! Attributes into columns, in two walks: one counts and chooses the columns, one fills them.
+//! Encodes attributes as columns in two passes: one counts keys and chooses the columns, the other fills them.
 
 use super::{AttributeEntries, AttributeEntry, IN_REST, TypedKey, rest_entry, rest_fields};
 use crate::limits::{ATTRIBUTE_COLUMNS_MAX, RECORDS_PER_VALUE_MAX};
@@ -11,7 +11,7 @@ use model::ValueKind;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-/// The columns that came out.
+/// The resulting columns.
 pub(crate) struct Encoded {
     pub(crate) order: ArrayRef,
     pub(crate) rest: ArrayRef,
@@ -52,7 +52,7 @@ fn fill(entries: &AttributeEntries<'_>, plan: &Plan) -> Encoded {
     let mut rest = RestBuilder::new(plan, entries.ends.len());
     let mut order = BinaryBuilder::with_capacity(entries.ends.len(), entries.entries.len());
     let mut numbers = Vec::new();
-    let mut firsts = Firsts::new(entries.keys.len());
+    let mut firsts = FirstOccurrences::new(entries.keys.len());
     for (row, record) in entries.records().enumerate() {
         numbers.clear();
         for entry in record {
@@ -120,7 +120,7 @@ fn plan(entries: &AttributeEntries<'_>) -> Plan {
         rest_text_bytes: 0,
         rest_key_bytes: 0,
     };
-    let mut firsts = Firsts::new(entries.keys.len());
+    let mut firsts = FirstOccurrences::new(entries.keys.len());
     for (row, record) in entries.records().enumerate() {
         for entry in record {
             let is_first = firsts.is_first(row, entry.key);
@@ -166,14 +166,14 @@ impl Plan {
 }
 
 /// Tells the first attribute of a record with some key from later ones.
-struct Firsts {
+struct FirstOccurrences {
     /// For each key the last record that had it, plus one.
     last: Vec<usize>,
 }
 
-impl Firsts {
-    fn new(keys: usize) -> Firsts {
-        Firsts { last: vec![0; keys] }
+impl FirstOccurrences {
+    fn new(keys: usize) -> FirstOccurrences {
+        FirstOccurrences { last: vec![0; keys] }
     }
 
     fn is_first(&mut self, row: usize, key: u32) -> bool {

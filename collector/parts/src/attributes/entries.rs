@@ -1,4 +1,4 @@
-//! Attributes of many records, on their way into columns.
+//! The attributes of many records, before they are encoded as columns.
 
 use model::ValueKind;
 use std::collections::HashMap;
@@ -6,7 +6,7 @@ use std::collections::HashMap;
 /// One attribute of one record.
 #[derive(Debug, Clone, Copy)]
 pub struct AttributeEntry<'a> {
-    /// What [`AttributeEntries::key`] gave for the key.
+    /// The number that [`AttributeEntries::key`] returned for the key.
     pub key: u32,
     /// The type of the value.
     pub kind: ValueKind,
@@ -26,7 +26,7 @@ pub struct AttributeEntries<'a> {
 }
 
 impl<'a> AttributeEntries<'a> {
-    /// Room for so many records and attributes.
+    /// Preallocates for this many records and attributes.
     pub fn with_capacity(records: usize, entries: usize) -> AttributeEntries<'a> {
         AttributeEntries {
             entries: Vec::with_capacity(entries),
@@ -45,13 +45,13 @@ impl<'a> AttributeEntries<'a> {
         number
     }
 
-    /// Adds an attribute to the record at hand.
+    /// Adds an attribute to the current record.
     pub fn push(&mut self, entry: AttributeEntry<'a>) {
         debug_assert!((entry.key as usize) < self.keys.len(), "a key's number comes from key()");
         self.entries.push(entry);
     }
 
-    /// Ends the record at hand; the next attribute belongs to the next record.
+    /// Ends the current record; the next attribute belongs to the next one.
     pub fn end_record(&mut self) {
         self.ends.push(self.entries.len());
     }

@@ -1,23 +1,23 @@
-//! Which spelling of a key gets a column, where several differ only in case.
+//! Decides which spelling of a key gets a column when several differ only in case.
 //!
-//! Many programs that read parts take `User` and `user` for one column: Spark refuses such a file, and DuckDB puts the values of
-//! one under the name of the other as soon as it reads two parts together. So in a whole store the first spelling that gets a
-//! column keeps it, and the others stand in the list.
+//! Many programs that read parts treat `User` and `user` as one column: Spark refuses such a file, and DuckDB puts the
+//! values of one under the name of the other as soon as it reads two parts together. So in a whole store the first
+//! spelling that gets a column keeps it, and the others are stored in the list.
 //!
-//! This is known in memory alone. It is read from the parts that there are, before the first one is written, and no answer
-//! depends on it: a part that could not be read then leads to two columns at worst, as in older stores.
+//! This state is only in memory. It is read from the existing parts before the first new one is written, and no answer
+//! depends on it: at worst an unreadable part leads to two columns, as in older stores.
 
 use super::TypedKey;
 use std::collections::HashMap;
 use std::sync::{Mutex, Once, PoisonError};
 
-/// So many keys are remembered. Of those that come later only ones without capitals get columns, which cannot be two of one.
+/// Most keys that are remembered. Later keys get columns only if they have no capitals, because those cannot collide.
 const KEYS_MAX: usize = 65_536;
 
 /// The spellings that have columns.
 #[derive(Debug)]
 pub(crate) struct Spellings {
-    /// By their small letters.
+    /// By their lower-case form.
     kept: Mutex<HashMap<Box<str>, Box<str>>>,
     learned: Once,
 }
@@ -29,14 +29,14 @@ impl Default for Spellings {
 }
 
 impl Spellings {
-    /// Takes in the columns that there are, older ones first, when nobody has done so.
+    /// Registers the existing columns, older ones first. Only the first call has an effect.
     pub(crate) fn learn(&self, columns: impl FnOnce() -> Vec<TypedKey>) {
         self.learned.call_once(|| {
             self.keep(columns(), usize::MAX);
         });
     }
 
-    /// The first `count_max` of these that may have columns, and have them from now on.
+    /// Returns the first `count_max` of these keys that may have columns, and registers their spelling.
     pub(crate) fn keep(&self, typed: Vec<TypedKey>, count_max: usize) -> Vec<TypedKey> {
         let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         let mut may_have_column = |typed: &TypedKey| {

@@ -1,7 +1,7 @@
 //! The strings of a typed column.
 //!
-//! A batch of the head has one for each record. A row group of a part has the distinct ones, as they stand in the file's
-//! dictionary, and for each record its place among them: whoever asks the same of all of them asks each text once.
+//! A batch of the head has one for each record. A row group of a part has the distinct strings of the file's
+//! dictionary, and an index into them for each record. So a predicate is evaluated once for each distinct string.
 
 use super::downcast;
 use arrow_array::types::Int32Type;
@@ -13,7 +13,7 @@ use arrow_buffer::NullBuffer;
 pub enum Strings<'a> {
     /// One for each record.
     Each(&'a StringArray),
-    /// The distinct ones, and for each record its place among them. Some of them may belong to no record.
+    /// The distinct strings, and an index into them for each record. Some of them may belong to no record.
     Distinct {
         /// By record.
         numbers: &'a Int32Array,
@@ -23,7 +23,7 @@ pub enum Strings<'a> {
 }
 
 impl<'a> Strings<'a> {
-    /// The strings of a column that is one of either kind.
+    /// Wraps a column of either representation.
     pub(crate) fn of(column: &'a dyn Array) -> Strings<'a> {
         match column.as_any().downcast_ref::<DictionaryArray<Int32Type>>() {
             Some(column) => Strings::Distinct { numbers: column.keys(), values: downcast(&**column.values()) },
@@ -31,7 +31,7 @@ impl<'a> Strings<'a> {
         }
     }
 
-    /// Which records have one.
+    /// Which records have a string.
     pub fn nulls(&self) -> Option<&'a NullBuffer> {
         match *self {
             Strings::Each(column) => column.nulls(),
@@ -39,12 +39,12 @@ impl<'a> Strings<'a> {
         }
     }
 
-    /// True when the record has one.
+    /// True when the record has a string.
     pub fn is_valid(&self, row: usize) -> bool {
         self.nulls().is_none_or(|nulls| nulls.is_valid(row))
     }
 
-    /// That of a record that has one.
+    /// The string of a record that has one.
     pub fn value(&self, row: usize) -> &'a str {
         match *self {
             Strings::Each(column) => column.value(row),
@@ -60,7 +60,7 @@ impl Strings<'_> {
     }
 }
 
-/// A record's place among distinct strings. The reader of the file has compared it with their count.
+/// A record's index into the distinct strings. The reader of the file has checked its bounds.
 fn place(number: i32) -> usize {
     usize::try_from(number).expect("places are counted from zero")
 }

@@ -1,4 +1,4 @@
-//! What a manifest is told and tells: parts, tombstones, and the edits that make them true.
+//! The contents of a manifest: parts, tombstones, and the edits that add and remove them.
 
 use super::limits::REASON_BYTES_MAX;
 use basics::{TenantId, Timestamp};
@@ -23,7 +23,7 @@ pub struct TombstoneId(pub u64);
 /// One file of a part, as it was when the part was committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PartFile {
-    /// What the file is. The manifest does not care; one part has at most one file of a kind.
+    /// The kind of file, opaque to the manifest. A part has at most one file of each kind.
     pub kind: u8,
     /// Its length.
     pub bytes: u64,
@@ -36,9 +36,9 @@ pub struct PartFile {
 pub struct PartEntry {
     /// Its number.
     pub id: PartId,
-    /// Whose records.
+    /// The tenant of its records.
     pub tenant: TenantId,
-    /// Of which UTC day, counted from 1970-01-01.
+    /// Its UTC day, counted from 1970-01-01.
     pub day: i32,
     /// Time of the oldest record.
     pub time_min: Timestamp,
@@ -50,7 +50,7 @@ pub struct PartEntry {
     pub sequence_max: u64,
     /// Records, at least one.
     pub records: u64,
-    /// Bytes of the records as they came.
+    /// Uncompressed bytes of the records.
     pub raw_bytes: u64,
     /// Row groups.
     pub row_groups: u32,
@@ -73,7 +73,7 @@ impl PartEntry {
         TimeRange { start: self.time_min, end: Timestamp(self.time_max.0.saturating_add(1)) }
     }
 
-    /// The lowest sequence of its records, and the first one behind the highest.
+    /// The lowest sequence of its records, and one past the highest.
     pub fn sequence_range(&self) -> Range<u64> {
         self.sequence_min..self.sequence_max.saturating_add(1)
     }
@@ -84,7 +84,7 @@ impl PartEntry {
 pub struct Tombstone {
     /// Its number.
     pub id: TombstoneId,
-    /// Whose records.
+    /// The tenant of its records.
     pub tenant: TenantId,
     /// The oldest time of a record that it hides.
     pub time_min: Timestamp,
@@ -98,33 +98,33 @@ pub struct Tombstone {
     pub created_at: Timestamp,
     /// How many records it hides. Its file lists their sequences.
     pub records: u64,
-    /// Once everything before this position of the write-ahead log is in parts, none of its records is anywhere else.
+    /// Once everything before this position of the write-ahead log is sealed, its records exist only in parts.
     pub settled_at: u64,
     /// The CRC32C of the sequences in its file.
     pub crc: u32,
 }
 
-/// One thing that becomes true, together with all others of its commit.
+/// One change. It takes effect together with all others of its commit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Edit {
-    /// A part is there. Its id was never used; see [`Edit::NextIds`].
+    /// Adds a part. Its id was never used; see [`Edit::NextIds`].
     AddPart(PartEntry),
-    /// A part is there no longer.
+    /// Removes a part.
     RemovePart(PartId),
-    /// Everything before this position of the write-ahead log is in parts. Never falls.
+    /// Everything before this position of the write-ahead log is in parts. Never decreases.
     Sealed(u64),
-    /// Records of a tenant that were ever stored and are in parts or went with them. Never falls.
+    /// How many records of a tenant were ever sealed, including those whose parts are gone. Never decreases.
     LedgerBase {
         /// The tenant.
         tenant: TenantId,
         /// Its records.
         stored: u64,
     },
-    /// Records are hidden. The id is at least [`super::ManifestState::next_tombstone_id`].
+    /// Hides records. The id is at least [`super::ManifestState::next_tombstone_id`].
     AddTombstone(Tombstone),
-    /// The records of a tombstone are gone from all parts, so that nobody needs it any more.
+    /// Drops a tombstone whose records are gone from all parts.
     DropTombstone(TombstoneId),
-    /// A part is damaged and not read any more. A second reason takes the place of the first.
+    /// Marks a part as damaged, so that it is not read any more. A second reason replaces the first.
     Quarantine {
         /// The part.
         part: PartId,
@@ -132,7 +132,7 @@ pub enum Edit {
         reason: String,
     },
     /// Ids below `part` and `tombstone` are not given out any more, whether they were used or not. Watermarks never
-    /// fall, and rise by themselves when an id is used.
+    /// decrease, and advance automatically when an id is used.
     NextIds {
         /// The lowest part id that was never given out.
         part: u64,
@@ -145,13 +145,13 @@ pub enum Edit {
 }
 
 impl Edit {
-    /// A quarantine whose reason is cut where it would be too long for a manifest.
+    /// A quarantine whose reason is truncated to fit a manifest.
     pub fn quarantine(part: PartId, reason: &str) -> Edit {
         let end = (0..=reason.len().min(REASON_BYTES_MAX)).rev().find(|at| reason.is_char_boundary(*at)).unwrap_or(0);
         Edit::Quarantine { part, reason: reason.get(..end).unwrap_or_default().to_string() }
     }
 
-    /// Tells whether the edit leaves more to keep: a full disk is no place for it.
+    /// True when the edit adds data to keep. Such an edit is refused on a full disk.
     pub(crate) fn adds(&self) -> bool {
         match self {
             Edit::AddPart(_) | Edit::AddTombstone(_) => true,

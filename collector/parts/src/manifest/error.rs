@@ -1,13 +1,13 @@
-//! What can go wrong with a manifest, what then is true, and who must act.
+//! Errors of a manifest, the state that each leaves, and who must act.
 
-use super::state::Broken;
+use super::state::BrokenRule;
 use basics::{ErrorClass, StateError};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Why a manifest did not do what it was asked for.
+/// Why an operation on a manifest failed.
 ///
-/// After a commit that failed its edits are not true, and will not be after a restart. The one exception is
+/// The edits of a failed commit are not in effect, and will not be after a restart. The one exception is
 /// [`ManifestError::InDoubt`].
 #[derive(Debug, thiserror::Error)]
 pub enum ManifestError {
@@ -17,42 +17,42 @@ pub enum ManifestError {
         /// The number of the edit among those of the commit.
         edit: usize,
         /// What is wrong with it.
-        broken: Broken,
+        broken: BrokenRule,
     },
     /// A ceiling is reached. Nothing was written; removing parts or dropping tombstones helps.
     #[error("manifest is full: {limit} {what} are the limit")]
     Full {
-        /// Of what there are too many.
+        /// What is limited.
         what: &'static str,
         /// How many there may be.
         limit: u64,
     },
-    /// The disk failed. From a commit: its edits are not true, also after a restart.
+    /// The disk failed. The edits of a commit are then not in effect, also after a restart.
     #[error("cannot {action} {}", path.display())]
     Disk {
         /// What was attempted.
         action: &'static str,
-        /// With which file or directory.
+        /// The file or directory.
         path: PathBuf,
-        /// What the system said.
+        /// The error of the disk.
         source: io::Error,
     },
-    /// The disk failed twice: the edits of this commit may be true after a restart, all together, or not. Nothing may be
-    /// removed that either of the two needs. Once [`super::Manifest::settle`] or a later commit succeeds, they are not
-    /// true for good.
-    #[error("cannot {action} {}, and the outcome of the commit is open", path.display())]
+    /// The disk failed twice: after a restart, either all edits of this commit are in effect or none is. The caller
+    /// must keep what either outcome needs. Once [`super::Manifest::settle`] or a later commit succeeds, the edits are
+    /// undone for good.
+    #[error("cannot {action} {}, and the outcome of the commit is unknown", path.display())]
     InDoubt {
         /// What was attempted.
         action: &'static str,
-        /// With which file or directory.
+        /// The file or directory.
         path: PathBuf,
-        /// What the system said.
+        /// The error of the disk.
         source: io::Error,
     },
     /// The file is damaged.
     #[error("{0}; keep a copy of the file, look at the disk, and restore the store's directory from a backup")]
     Corrupt(StateError),
-    /// There is no manifest beside files that only a manifest can explain.
+    /// The manifest is missing, but the directory holds files that need one.
     #[error(
         "there is no manifest in {}, though {beside} is there; without it the valid parts are unknown: restore the \
          store's directory from a backup",
@@ -108,7 +108,7 @@ impl ManifestError {
         move |source| ManifestError::Disk { action, path, source }
     }
 
-    /// Tells whether more room on the disk would help.
+    /// True when freeing disk space would help.
     pub fn is_disk_full(&self) -> bool {
         match self {
             ManifestError::Disk { source, .. } | ManifestError::InDoubt { source, .. } => {
@@ -123,7 +123,7 @@ impl ManifestError {
         }
     }
 
-    /// The same failure, after which the outcome is open.
+    /// Converts this failure into one whose outcome is unknown.
     pub(crate) fn in_doubt(self) -> ManifestError {
         match self {
             ManifestError::Disk { action, path, source } => ManifestError::InDoubt { action, path, source },

@@ -7,15 +7,15 @@ use std::io::{self, IoSlice};
 use std::path::Path;
 use std::sync::Arc;
 
-/// Bytes of an input that are taken; more makes a run slow and shows nothing new.
+/// Most bytes of an input that are used; more make a run slow and find nothing new.
 const INPUT_BYTES_MAX: usize = 256 * 1024;
 
-/// Opens a manifest that holds `input` behind its first byte, commits to it and opens it again. When the lowest bit of
+/// Opens a manifest that holds `input` without its first byte, commits to it and opens it again. When the lowest bit of
 /// that byte is set, the input is the state inside a valid file, so that the code behind the checksum is reached.
 /// `disk` is empty.
 ///
-/// Asserts that nothing panics, that a manifest that can be opened says the same when it is opened again, and that it
-/// takes a commit and keeps it.
+/// Asserts that nothing panics, that a manifest that opens has the same state when it is opened again, and that it
+/// accepts a commit and keeps it.
 pub fn manifest(disk: Arc<dyn Disk>, input: &[u8]) {
     let Some((choice, rest)) = input.split_first() else { return };
     let bytes = rest.get(..rest.len().min(INPUT_BYTES_MAX)).unwrap_or_default();
@@ -46,7 +46,7 @@ pub fn manifest(disk: Arc<dyn Disk>, input: &[u8]) {
     assert_eq!(**again.state(), want, "what was committed is there");
 }
 
-/// A part, in place of one that is there.
+/// Edits that replace an existing part with a new one.
 fn edits(manifest: &Manifest) -> Vec<Edit> {
     let state = manifest.state();
     let part = PartEntry {

@@ -1,4 +1,4 @@
-//! What a manifest says at one moment, and the rules by which it changes.
+//! The state of a manifest at one moment, and the rules by which it changes.
 
 use super::edit::{Edit, PartEntry, PartId, Tombstone, TombstoneId};
 use super::limits::{FILES_MAX, OPEN_IDS_MAX, PARTS_MAX, REASON_BYTES_MAX, TOMBSTONES_MAX};
@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-/// All that is true at one moment. Never changes: a commit makes another one, so readers may keep it without a lock.
+/// The state at one moment. Never changes: a commit makes a new one, so readers may keep it without a lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ManifestState {
     commit_number: u64,
@@ -31,66 +31,68 @@ pub(crate) enum Phase {
     Commit,
 }
 
-/// Why an edit cannot become true.
+/// Why an edit cannot be applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Broken {
-    /// The id belongs to another part, or did, or was given up.
+pub enum BrokenRule {
+    /// The id belongs or belonged to another part, or was abandoned.
     PartIdUsed(PartId),
     /// There is no such part.
     NoSuchPart(PartId),
-    /// A part that cannot be.
+    /// The part is invalid.
     BadPart {
         /// Its id.
         part: PartId,
         /// What is wrong with it.
         why: &'static str,
     },
-    /// The id belongs to another tombstone, or did, or was given up.
+    /// The id belongs or belonged to another tombstone, or was abandoned.
     TombstoneIdUsed(TombstoneId),
     /// There is no such tombstone.
     NoSuchTombstone(TombstoneId),
-    /// A tombstone that cannot be.
+    /// The tombstone is invalid.
     BadTombstone {
         /// Its id.
         tombstone: TombstoneId,
         /// What is wrong with it.
         why: &'static str,
     },
-    /// A number that never falls would.
+    /// A number that must never decrease would decrease.
     Falls {
         /// Which one.
         what: &'static str,
-        /// What it is.
+        /// Its current value.
         from: u64,
-        /// What it would become.
+        /// The value in the edit.
         to: u64,
     },
-    /// Ids that are said to be open cannot be.
+    /// The list of open ids is invalid.
     BadOpenIds(&'static str),
     /// The reason of a quarantine is too long.
     ReasonTooLong,
-    /// There would be too many.
+    /// A limit would be exceeded.
     TooMany {
-        /// Of what.
+        /// What is limited.
         what: &'static str,
         /// How many there may be.
         limit: u64,
     },
 }
 
-impl fmt::Display for Broken {
+impl fmt::Display for BrokenRule {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Broken::PartIdUsed(part) => write!(out, "part id {part} is not free"),
-            Broken::NoSuchPart(part) => write!(out, "there is no part {part}"),
-            Broken::BadPart { part, why } => write!(out, "part {part}: {why}"),
-            Broken::TombstoneIdUsed(id) => write!(out, "tombstone id {} is not free", id.0),
-            Broken::NoSuchTombstone(id) => write!(out, "there is no tombstone {}", id.0),
-            Broken::BadTombstone { tombstone, why } => write!(out, "tombstone {}: {why}", tombstone.0),
-            Broken::Falls { what, from, to } => write!(out, "{what} would fall from {from} to {to}"),
-            Broken::BadOpenIds(why) => write!(out, "open part ids: {why}"),
-            Broken::ReasonTooLong => write!(out, "the reason of a quarantine is longer than {REASON_BYTES_MAX} bytes"),
-            Broken::TooMany { what, limit } => write!(out, "there are {limit} {what}, which is the limit"),
+            BrokenRule::PartIdUsed(part) => write!(out, "part id {part} is not free"),
+            BrokenRule::NoSuchPart(part) => write!(out, "there is no part {part}"),
+            BrokenRule::BadPart { part, why } => write!(out, "part {part}: {why}"),
+            BrokenRule::TombstoneIdUsed(id) => write!(out, "tombstone id {} is not free", id.0),
+            BrokenRule::NoSuchTombstone(id) => write!(out, "there is no tombstone {}", id.0),
+            BrokenRule::BadTombstone { tombstone, why } => write!(out, "tombstone {}: {why}", tombstone.0),
+            BrokenRule::Falls { what, from, to } => write!(out, "{what} would decrease from {from} to {to}"),
+            BrokenRule::BadOpenIds(why) => write!(out, "open part ids: {why}"),
+            BrokenRule::ReasonTooLong => {
+                write!(out, "the reason of a quarantine is longer than {REASON_BYTES_MAX} bytes")
+            }
+            BrokenRule::TooMany { what, limit } => write!(out, "there are {limit} {what}, which is the limit"),
         }
     }
 }
@@ -114,7 +116,7 @@ impl Default for ManifestState {
 }
 
 impl ManifestState {
-    /// The parts by rising id, those in quarantine included.
+    /// The parts by ascending id, including those in quarantine.
     pub fn parts(&self) -> impl ExactSizeIterator<Item = &Arc<PartEntry>> {
         self.parts.values()
     }
@@ -144,7 +146,7 @@ impl ManifestState {
         self.quarantined.iter().map(|(id, reason)| (*id, &**reason))
     }
 
-    /// The tombstones by rising id.
+    /// The tombstones by ascending id.
     pub fn tombstones(&self) -> impl ExactSizeIterator<Item = &Arc<Tombstone>> {
         self.tombstones.values()
     }
@@ -154,7 +156,7 @@ impl ManifestState {
         self.commit_number
     }
 
-    /// Records of a tenant that were ever stored and are in parts or went with them.
+    /// How many records of a tenant were ever sealed, including those whose parts are gone.
     pub fn ledger_base(&self, tenant: TenantId) -> u64 {
         self.ledger.get(&tenant).copied().unwrap_or(0)
     }
@@ -174,7 +176,7 @@ impl ManifestState {
         self.records
     }
 
-    /// The lowest part id that was never given out. Who gives ids out begins here at a start and counts up.
+    /// The lowest part id that was never given out. After a start, new ids count up from here.
     pub fn next_part_id(&self) -> u64 {
         self.next_part_id
     }
@@ -184,8 +186,8 @@ impl ManifestState {
         self.next_tombstone_id
     }
 
-    /// The state after some edits, or the number of the first one that cannot be and why.
-    pub(crate) fn with(&self, edits: &[Edit]) -> Result<ManifestState, (usize, Broken)> {
+    /// The state after some edits, or the index of the first invalid edit and the reason.
+    pub(crate) fn with(&self, edits: &[Edit]) -> Result<ManifestState, (usize, BrokenRule)> {
         let mut state = ManifestState { commit_number: self.commit_number.saturating_add(1), ..self.clone() };
         for (number, edit) in edits.iter().enumerate() {
             state.apply(edit, Phase::Commit).map_err(|broken| (number, broken))?;
@@ -198,8 +200,8 @@ impl ManifestState {
         ManifestState { commit_number, ..ManifestState::default() }
     }
 
-    /// Makes one edit true. After an error the state is of no use.
-    pub(crate) fn apply(&mut self, edit: &Edit, phase: Phase) -> Result<(), Broken> {
+    /// Applies one edit. After an error the state must be discarded.
+    pub(crate) fn apply(&mut self, edit: &Edit, phase: Phase) -> Result<(), BrokenRule> {
         match edit {
             Edit::AddPart(part) => self.add_part(part, phase),
             Edit::RemovePart(id) => self.remove_part(*id),
@@ -210,19 +212,19 @@ impl ManifestState {
             Edit::AddTombstone(tombstone) => self.add_tombstone(tombstone, phase),
             Edit::DropTombstone(id) => match self.tombstones.remove(id) {
                 Some(_) => Ok(()),
-                None => Err(Broken::NoSuchTombstone(*id)),
+                None => Err(BrokenRule::NoSuchTombstone(*id)),
             },
             Edit::Quarantine { part, reason } => self.quarantine(*part, reason),
             Edit::NextIds { part, tombstone, open_parts } => self.raise_ids(*part, *tombstone, open_parts),
         }
     }
 
-    /// Forgets which ids were given out and not used: whoever had them has ended.
+    /// Forgets the ids that were given out and not used: the process that had them has ended.
     pub(crate) fn close_open_ids(&mut self) {
         self.open_part_ids.clear();
     }
 
-    /// The edits that make this state out of the empty one, in [`Phase::Snapshot`].
+    /// The edits that build this state from the empty one, in [`Phase::Snapshot`].
     pub(crate) fn snapshot(&self) -> impl Iterator<Item = Edit> {
         let ids = Edit::NextIds {
             part: self.next_part_id,
@@ -237,40 +239,40 @@ impl ManifestState {
         [ids, Edit::Sealed(self.sealed)].into_iter().chain(ledger).chain(parts).chain(reasons).chain(tombstones)
     }
 
-    fn add_part(&mut self, part: &PartEntry, phase: Phase) -> Result<(), Broken> {
+    fn add_part(&mut self, part: &PartEntry, phase: Phase) -> Result<(), BrokenRule> {
         if let Some(why) = what_is_wrong_with(part) {
-            return Err(Broken::BadPart { part: part.id, why });
+            return Err(BrokenRule::BadPart { part: part.id, why });
         }
         if self.parts.len() >= PARTS_MAX {
-            return Err(Broken::TooMany { what: "parts", limit: PARTS_MAX as u64 });
+            return Err(BrokenRule::TooMany { what: "parts", limit: PARTS_MAX as u64 });
         }
         match phase {
             Phase::Snapshot => self.expect_used(part.id)?,
             Phase::Commit => self.use_part_id(part.id)?,
         }
-        let overflow = Broken::BadPart { part: part.id, why: "more records than can be counted" };
+        let overflow = BrokenRule::BadPart { part: part.id, why: "the number of records overflows" };
         self.records = self.records.checked_add(part.records).ok_or(overflow)?;
         self.parts.insert(part.id, Arc::new(part.clone()));
         Ok(())
     }
 
-    fn expect_used(&self, id: PartId) -> Result<(), Broken> {
+    fn expect_used(&self, id: PartId) -> Result<(), BrokenRule> {
         let is_used = (1..self.next_part_id).contains(&id.0) && !self.open_part_ids.contains(&id.0);
         match is_used && !self.parts.contains_key(&id) {
             true => Ok(()),
-            false => Err(Broken::PartIdUsed(id)),
+            false => Err(BrokenRule::PartIdUsed(id)),
         }
     }
 
-    /// Seals and merges end in another order than they begin in, so ids are not used in order.
-    fn use_part_id(&mut self, id: PartId) -> Result<(), Broken> {
+    /// Seals and merges may finish out of order, so ids are not used in order.
+    fn use_part_id(&mut self, id: PartId) -> Result<(), BrokenRule> {
         if id.0 < self.next_part_id {
             return match self.open_part_ids.remove(&id.0) {
                 true => Ok(()),
-                false => Err(Broken::PartIdUsed(id)),
+                false => Err(BrokenRule::PartIdUsed(id)),
             };
         }
-        let Some(next) = id.0.checked_add(1) else { return Err(Broken::PartIdUsed(id)) };
+        let Some(next) = id.0.checked_add(1) else { return Err(BrokenRule::PartIdUsed(id)) };
         let first_open = self.next_part_id.max(id.0.saturating_sub(OPEN_IDS_MAX as u64));
         self.open_part_ids.extend(first_open..id.0);
         self.next_part_id = next;
@@ -284,16 +286,16 @@ impl ManifestState {
         }
     }
 
-    fn remove_part(&mut self, id: PartId) -> Result<(), Broken> {
-        let Some(part) = self.parts.remove(&id) else { return Err(Broken::NoSuchPart(id)) };
-        let negative = Broken::BadPart { part: id, why: "it has more records than there are" };
+    fn remove_part(&mut self, id: PartId) -> Result<(), BrokenRule> {
+        let Some(part) = self.parts.remove(&id) else { return Err(BrokenRule::NoSuchPart(id)) };
+        let negative = BrokenRule::BadPart { part: id, why: "it has more records than the store" };
         self.records = self.records.checked_sub(part.records).ok_or(negative)?;
         self.quarantined.remove(&id);
         Ok(())
     }
 
-    fn add_tombstone(&mut self, tombstone: &Tombstone, phase: Phase) -> Result<(), Broken> {
-        let bad = |why| Broken::BadTombstone { tombstone: tombstone.id, why };
+    fn add_tombstone(&mut self, tombstone: &Tombstone, phase: Phase) -> Result<(), BrokenRule> {
+        let bad = |why| BrokenRule::BadTombstone { tombstone: tombstone.id, why };
         if tombstone.time_min > tombstone.time_max {
             return Err(bad("its times are the wrong way round"));
         }
@@ -304,7 +306,7 @@ impl ManifestState {
             return Err(bad("its sequences are the wrong way round"));
         }
         if self.tombstones.len() >= TOMBSTONES_MAX {
-            return Err(Broken::TooMany { what: "tombstones", limit: TOMBSTONES_MAX as u64 });
+            return Err(BrokenRule::TooMany { what: "tombstones", limit: TOMBSTONES_MAX as u64 });
         }
         let id = tombstone.id;
         let is_free = match phase {
@@ -312,7 +314,7 @@ impl ManifestState {
             Phase::Commit => id.0 >= self.next_tombstone_id && id.0 < u64::MAX,
         };
         if !is_free {
-            return Err(Broken::TombstoneIdUsed(id));
+            return Err(BrokenRule::TombstoneIdUsed(id));
         }
         if phase == Phase::Commit {
             self.next_tombstone_id = id.0 + 1;
@@ -321,28 +323,28 @@ impl ManifestState {
         Ok(())
     }
 
-    fn quarantine(&mut self, part: PartId, reason: &str) -> Result<(), Broken> {
+    fn quarantine(&mut self, part: PartId, reason: &str) -> Result<(), BrokenRule> {
         if !self.parts.contains_key(&part) {
-            return Err(Broken::NoSuchPart(part));
+            return Err(BrokenRule::NoSuchPart(part));
         }
         if reason.len() > REASON_BYTES_MAX {
-            return Err(Broken::ReasonTooLong);
+            return Err(BrokenRule::ReasonTooLong);
         }
         self.quarantined.insert(part, reason.into());
         Ok(())
     }
 
-    fn raise_ids(&mut self, part: u64, tombstone: u64, open: &[u64]) -> Result<(), Broken> {
+    fn raise_ids(&mut self, part: u64, tombstone: u64, open: &[u64]) -> Result<(), BrokenRule> {
         if open.len() > OPEN_IDS_MAX {
-            return Err(Broken::BadOpenIds("there are too many"));
+            return Err(BrokenRule::BadOpenIds("there are too many"));
         }
         if !open.is_sorted_by(|left, right| left < right) {
-            return Err(Broken::BadOpenIds("they do not rise"));
+            return Err(BrokenRule::BadOpenIds("they are not ascending"));
         }
         let before = self.next_part_id;
         let may_open = |id: &u64| (before..part).contains(id) || self.open_part_ids.contains(id);
         if !open.iter().all(may_open) {
-            return Err(Broken::BadOpenIds("one of them is not free"));
+            return Err(BrokenRule::BadOpenIds("one of them is not free"));
         }
         rise("the next part id", &mut self.next_part_id, part)?;
         rise("the next tombstone id", &mut self.next_tombstone_id, tombstone)?;
@@ -352,9 +354,9 @@ impl ManifestState {
     }
 }
 
-fn rise(what: &'static str, number: &mut u64, to: u64) -> Result<(), Broken> {
+fn rise(what: &'static str, number: &mut u64, to: u64) -> Result<(), BrokenRule> {
     if to < *number {
-        return Err(Broken::Falls { what, from: *number, to });
+        return Err(BrokenRule::Falls { what, from: *number, to });
     }
     *number = to;
     Ok(())

@@ -1,7 +1,7 @@
-//! How many bytes of parts each thread has read.
+//! Counts the bytes of parts that each thread has read.
 //!
-//! Each hand that works on a question has a thread to itself, so the difference between two looks is what the hand read.
-//! Counted where bytes come from the disk: what is kept in memory costs nothing.
+//! Each worker of a query has its own thread, so the difference between two readings is what that worker read. Only
+//! reads from the disk count; cache hits do not.
 
 use crate::part::INDEX_FILE;
 use std::cell::Cell;
@@ -26,7 +26,7 @@ impl BytesRead {
         READ.get()
     }
 
-    /// What came after an earlier look.
+    /// The bytes read since an earlier reading.
     #[must_use]
     pub fn since(self, earlier: BytesRead) -> BytesRead {
         BytesRead {

@@ -1,7 +1,7 @@
 //! One checksum for each column chunk, in the footer of the records file.
 //!
-//! Parquet as it is written here has no checksum of its own, and zstd frames carry none either: of single flipped bits,
-//! more than half would come back as other data without any error.
+//! Parquet as it is written here has no checksum of its own, and zstd frames carry none either: more than half of all
+//! single bit flips would return wrong data without any error.
 
 use crate::part::error::PartError;
 use crate::part::open::has_possible_places;
@@ -26,7 +26,7 @@ impl ChunkChecksums {
         ChunkChecksums { sums: Vec::new(), columns }
     }
 
-    /// Adds those of a row group whose bytes are `bytes`, the first of them at `first` in the file.
+    /// Adds the checksums of a row group whose `bytes` start at offset `first` of the file.
     pub(crate) fn add(&mut self, group: &RowGroupMetaData, bytes: &[u8], first: u64) -> Option<()> {
         for column in group.columns() {
             let (start, length) = column.byte_range();
@@ -52,7 +52,7 @@ impl ChunkChecksums {
         KeyValue { key: KEY.to_owned(), value: Some(text) }
     }
 
-    /// Reads them back. They must be as many as the file has chunks.
+    /// Reads the checksums. There must be one for each chunk of the file.
     pub(crate) fn read(
         entries: &[KeyValue],
         groups: usize,
@@ -73,7 +73,7 @@ impl ChunkChecksums {
     }
 }
 
-/// Makes the checksums of the chunks of any records file fit, for fuzzing, as far as its footer says where they are.
+/// For fuzzing: makes the chunk checksums of any records file valid, as far as its footer locates the chunks.
 pub(crate) fn mend_chunk_checksums(records: &mut [u8]) {
     if !footer_of(records).is_some_and(is_whole_struct) {
         return;
@@ -99,7 +99,7 @@ pub(crate) fn mend_chunk_checksums(records: &mut [u8]) {
     }
 }
 
-/// What lies where the end of a file says that its footer is.
+/// The bytes that the end of a file designates as its footer.
 fn footer_of(records: &[u8]) -> Option<&[u8]> {
     let (rest, end) = records.split_last_chunk::<8>()?;
     let length = u32::from_le_bytes(*end.first_chunk()?);

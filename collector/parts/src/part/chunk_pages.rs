@@ -1,8 +1,8 @@
 //! The pages of a column chunk in the forms that this program writes.
 //!
-//! The Parquet library reads any file; that generality costs it tens of microseconds for each chunk, and a question reads
-//! thousands of chunks. So chunks of the few forms that are met here are taken apart by hand: a header in Thrift's compact
-//! protocol, then a zstd frame. Anything else is [`Unfamiliar`], and left to the library.
+//! The Parquet library reads any file; that generality costs it tens of microseconds for each chunk, and a query reads
+//! thousands of chunks. So the few forms that occur here are parsed by hand: a header in Thrift's compact protocol,
+//! then a zstd frame. Anything else is [`Unfamiliar`], and left to the library.
 //!
 //! Source: parquet-format, `parquet.thrift` (PageHeader); Thrift compact protocol.
 
@@ -30,27 +30,27 @@ pub(crate) enum PageKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Layout {
     Plain,
-    /// Numbers of values of the dictionary.
+    /// Indexes into the dictionary.
     Numbers,
     Delta,
-    /// First the first bytes of all values, then the second ones, and so on.
+    /// The first bytes of all values, then their second bytes, and so on.
     Split,
 }
 
-/// A page as it lies in its chunk.
+/// A page as it is stored in its chunk.
 #[derive(Debug, Clone)]
 pub(crate) struct PackedPage {
     pub(crate) kind: PageKind,
     pub(crate) layout: Layout,
-    /// How many values, empty ones among them.
+    /// The number of values, including nulls.
     pub(crate) values: usize,
     unpacked_bytes: usize,
     packing: Packing,
-    /// Where it lies.
+    /// Its bytes in the chunk.
     range: Range<usize>,
 }
 
-/// Goes from page to page.
+/// Iterates over the pages of a chunk.
 #[derive(Debug, Clone)]
 pub(crate) struct ChunkPages<'a> {
     chunk: &'a [u8],
@@ -60,7 +60,7 @@ pub(crate) struct ChunkPages<'a> {
 }
 
 impl<'a> ChunkPages<'a> {
-    /// `unpacked_max` is how long a page can be at most when the chunk is what it says it is.
+    /// `unpacked_max` is the longest that a page can be if the chunk's metadata is right.
     pub(crate) fn new(chunk: &'a [u8], packing: Packing, unpacked_max: usize) -> ChunkPages<'a> {
         ChunkPages { chunk, at: 0, packing, unpacked_max }
     }
@@ -88,17 +88,17 @@ impl<'a> ChunkPages<'a> {
 }
 
 thread_local! {
-    /// A context of zstd is made once for each thread: making one takes longer than unpacking a small page.
+    /// Each thread creates one zstd context: creating it takes longer than unpacking a small page.
     static UNPACKER: RefCell<Option<Decompressor<'static>>> = const { RefCell::new(None) };
 }
 
 impl PackedPage {
-    /// True when nothing is in it.
+    /// True when the page has no bytes.
     pub(crate) fn is_empty(&self) -> bool {
         self.values == 0 && self.unpacked_bytes == 0
     }
 
-    /// The bytes that were packed, out of the chunk that it was found in.
+    /// Unpacks the page. `chunk` is the chunk that it was found in.
     pub(crate) fn unpack(&self, chunk: &[u8]) -> Result<Vec<u8>, Unfamiliar> {
         let packed = chunk.get(self.range.clone()).ok_or(Unfamiliar)?;
         if self.packing == Packing::Plain || self.unpacked_bytes == 0 {
@@ -120,8 +120,8 @@ impl PackedPage {
     }
 }
 
-/// True when the pages of a chunk follow each other to its end, whatever is in them. The library takes a length in a
-/// header at its word, and would be busy with one that lies for hours.
+/// True when the page headers chain up to the end of the chunk, whatever the pages hold. The library trusts the lengths
+/// in a header, and a false one would keep it busy for hours.
 pub(crate) fn has_whole_headers(chunk: &[u8]) -> bool {
     let mut rest = chunk;
     while !rest.is_empty() {
@@ -199,7 +199,7 @@ impl Header {
                 Some(DICTIONARY_PAGE) => PageKind::Dictionary,
                 _ => return Err(Unfamiliar),
             },
-            // Values of `Encoding`; those of numbers have an older and a newer one.
+            // Values of `Encoding`; dictionary indexes have an older and a newer one.
             layout: match layout {
                 Some(0) => Layout::Plain,
                 Some(2 | 8) => Layout::Numbers,

@@ -1,5 +1,5 @@
-//! Which characters the strings of a row group's attributes hold, column by column: a piece of an id is looked for in no
-//! column of names, and a word in none of numbers.
+//! The characters that occur in the string attributes of a row group, column by column. With them a search for a piece
+//! of an id skips columns of names, and a search for a word skips columns of numbers.
 
 use crate::attributes::{Strings, downcast};
 use crate::batch::Batch;
@@ -9,7 +9,7 @@ use arrow_schema::DataType;
 use model::ValueKind;
 use text_index::CharacterSet;
 
-/// The characters of each column; those of a column without strings are none.
+/// The characters of each column; empty for a column without strings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ColumnCharacters {
     /// Of the list of attributes without a column of their own, in their text form.
@@ -18,16 +18,16 @@ pub(crate) struct ColumnCharacters {
     pub(crate) typed: Vec<CharacterSet>,
 }
 
-/// Where the texts stand in an entry of the list.
+/// The index of the text field in an entry of the list.
 const REST_TEXT: usize = 3;
 const SET_BYTES: usize = 8;
 
 impl ColumnCharacters {
-    /// Those of a row group that is to be written: its list, and its typed columns.
+    /// Collects the characters of a row group that is about to be written, from its list and its typed columns.
     pub(crate) fn of(rest: &ArrayRef, typed: &[ArrayRef]) -> ColumnCharacters {
         let entries = downcast::<StructArray>(downcast::<ListArray>(&**rest).values());
         let typed = typed.iter().map(|column| match column.data_type() {
-            // Each of the distinct ones belongs to some record.
+            // Every dictionary value belongs to some record.
             DataType::Dictionary(..) => texts(downcast(&**downcast::<DictionaryArray<Int32Type>>(&**column).values())),
             DataType::Utf8 => texts(downcast(&**column)),
             _ => CharacterSet::default(),
@@ -35,7 +35,7 @@ impl ColumnCharacters {
         ColumnCharacters { rest: texts(downcast(entries.column(REST_TEXT))), typed: typed.collect() }
     }
 
-    /// The same by the columns of another part: at `places` stands for each own column which one it is there.
+    /// Rearranges the sets for another part. `places` maps each column to its number there.
     pub(crate) fn placed(&self, places: &[u8], count: usize) -> ColumnCharacters {
         let mut typed = vec![CharacterSet::default(); count];
         for (own, place) in self.typed.iter().zip(places) {
@@ -50,7 +50,7 @@ impl ColumnCharacters {
         std::iter::once(&self.rest).chain(&self.typed).flat_map(|set| set.bits().to_le_bytes()).collect()
     }
 
-    /// `None` for bytes that are not those of a row group with so many typed columns.
+    /// `None` unless the bytes describe a row group with `typed` typed columns.
     pub(crate) fn decode(bytes: &[u8], typed: usize) -> Option<ColumnCharacters> {
         let (sets, []) = bytes.as_chunks::<SET_BYTES>() else { return None };
         let mut sets = sets.iter().map(|bits| CharacterSet::from_bits(u64::from_le_bytes(*bits)));
@@ -59,14 +59,14 @@ impl ColumnCharacters {
     }
 }
 
-/// The characters of a column's texts, which lie one behind the other.
+/// The characters of a column's texts, which are contiguous in memory.
 fn texts(column: &StringArray) -> CharacterSet {
     let ends = column.value_offsets();
     let place = |end: Option<&i32>| end.and_then(|end| usize::try_from(*end).ok()).unwrap_or_default();
     CharacterSet::of(&column.value_data()[place(ends.first())..place(ends.last())])
 }
 
-/// A typed column of strings, which is read when it is asked for.
+/// A typed column of strings, which is read on first use.
 #[derive(Debug, Clone, Copy)]
 pub struct StringColumn<'a> {
     batch: &'a Batch,
@@ -74,8 +74,8 @@ pub struct StringColumn<'a> {
 }
 
 impl<'a> StringColumn<'a> {
-    /// Its distinct strings, read without what each record has of them: where none of them is wanted, the column need not be
-    /// read. `None` where each record has its own, or nobody knows.
+    /// Its distinct strings, without reading which record has which: if none of them matches, the column need not be
+    /// read. `None` when the column has no dictionary, or that is unknown.
     pub fn distinct(self) -> Option<&'a StringArray> {
         self.batch.distinct_strings(self.number)
     }

@@ -1,7 +1,7 @@
-//! The values of a column, gathered page by page.
+//! Decodes the values of a column, page by page.
 //!
-//! Of a page that somebody wants little of, only that is made: a text that nobody asked for is walked over, and a number
-//! left where it lies.
+//! When only a few records of a page are wanted, only those are decoded: other texts are skipped, and other numbers are
+//! not touched.
 
 mod texts;
 
@@ -30,7 +30,7 @@ pub(crate) struct Rows<'a> {
     pub(crate) first: usize,
     /// How many the page has.
     pub(crate) count: usize,
-    /// The numbers of those that are wanted, rising; `None` for all.
+    /// The numbers of the wanted records, ascending; `None` for all.
     pub(crate) only: Option<&'a [usize]>,
 }
 
@@ -49,15 +49,15 @@ impl Rows<'_> {
 #[derive(Debug)]
 pub(crate) struct PageValues<'a> {
     pub(crate) page: &'a PackedPage,
-    /// What is behind the levels.
+    /// The bytes after the levels.
     pub(crate) bytes: &'a [u8],
-    /// How many values are there.
+    /// The number of non-null values.
     pub(crate) there: usize,
     pub(crate) nulls: Option<NullBuffer>,
     pub(crate) dictionary: Option<&'a Dictionary<'a>>,
 }
 
-/// The page with the distinct values of a column, unpacked when it is first asked for.
+/// The page with the distinct values of a column, unpacked on first use.
 #[derive(Debug)]
 pub(crate) struct Dictionary<'a> {
     chunk: &'a [u8],
@@ -75,7 +75,7 @@ impl<'a> Dictionary<'a> {
         if !matches!(self.page.layout, Layout::Plain | Layout::Numbers) {
             return Err(Unfamiliar);
         }
-        // Nothing is packed as something.
+        // An empty page has nothing to unpack.
         if self.page.is_empty() {
             return Ok((0, &[]));
         }
@@ -92,7 +92,7 @@ impl<'a> Dictionary<'a> {
         plain_texts(bytes, count)
     }
 
-    /// Where the texts begin that it holds.
+    /// Locates the start of each text.
     fn texts(&self) -> Result<DictionaryTexts<'_>, Unfamiliar> {
         let (count, bytes) = self.values()?;
         Ok(DictionaryTexts { bytes, starts: starts_of(bytes, count)? })
@@ -100,8 +100,7 @@ impl<'a> Dictionary<'a> {
 }
 
 impl PageValues<'_> {
-    /// For each record that is wanted the place of its value among those that are there, which rises; `None` for an empty
-    /// one.
+    /// For each wanted record the index of its value among the non-null ones, ascending; `None` for a null.
     fn places(&self, rows: Rows<'_>, only: &[usize]) -> Vec<Option<usize>> {
         let Some(nulls) = &self.nulls else { return only.iter().map(|row| Some(row - rows.first)).collect() };
         let (mut passed, mut there) = (0, 0);
@@ -121,35 +120,35 @@ impl PageValues<'_> {
 
 /// Gathers the values of a column.
 pub(crate) trait Gather {
-    /// Takes those that are wanted of a page, which is behind those before.
+    /// Adds the wanted values of the next page.
     fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar>;
 
-    /// All that was taken.
+    /// Returns all values that were added.
     fn finish(self: Box<Self>) -> Result<ArrayRef, Unfamiliar>;
 }
 
-/// Gathers values of this type in a file as an array of that one. About so many are expected. `distinct` are the distinct
-/// ones of strings, where they have been read already.
+/// Returns a decoder from the physical type in a file to an array type, for about `expected` values. `distinct` is the
+/// dictionary of strings, if it was read already.
 pub(crate) fn gather(
     data_type: &DataType,
     physical: Type,
     expected: usize,
     distinct: Option<&StringArray>,
 ) -> Result<Box<dyn Gather>, Unfamiliar> {
-    // Row groups that are written here have no more.
-    let room = expected.min(GROUP_RECORDS);
+    // This program writes no larger row groups.
+    let capacity = expected.min(GROUP_RECORDS);
     Ok(match (data_type, physical) {
-        (DataType::Int64, Type::INT64) => numbers::<Int64Type>(data_type, room, u64::cast_signed),
+        (DataType::Int64, Type::INT64) => numbers::<Int64Type>(data_type, capacity, u64::cast_signed),
         (DataType::Timestamp(TimeUnit::Nanosecond, _), Type::INT64) => {
-            numbers::<TimestampNanosecondType>(data_type, room, u64::cast_signed)
+            numbers::<TimestampNanosecondType>(data_type, capacity, u64::cast_signed)
         }
-        (DataType::UInt64, Type::INT64) => numbers::<UInt64Type>(data_type, room, |number| number),
-        (DataType::UInt32, Type::INT32) => numbers::<UInt32Type>(data_type, room, |number| {
+        (DataType::UInt64, Type::INT64) => numbers::<UInt64Type>(data_type, capacity, |number| number),
+        (DataType::UInt32, Type::INT32) => numbers::<UInt32Type>(data_type, capacity, |number| {
             let [a, b, c, d, ..] = number.to_le_bytes();
             u32::from_le_bytes([a, b, c, d])
         }),
-        (DataType::UInt8, Type::INT32) => numbers::<UInt8Type>(data_type, room, |number| number.to_le_bytes()[0]),
-        (DataType::Float64, Type::DOUBLE) => numbers::<Float64Type>(data_type, room, f64::from_bits),
+        (DataType::UInt8, Type::INT32) => numbers::<UInt8Type>(data_type, capacity, |number| number.to_le_bytes()[0]),
+        (DataType::Float64, Type::DOUBLE) => numbers::<Float64Type>(data_type, capacity, f64::from_bits),
         (DataType::Boolean, Type::BOOLEAN) => Box::new(Flags::default()),
         (DataType::Utf8, Type::BYTE_ARRAY) => Box::new(Texts::<Utf8Type>::default()),
         (DataType::Binary, Type::BYTE_ARRAY) => Box::new(Texts::<BinaryType>::default()),
@@ -160,21 +159,21 @@ pub(crate) fn gather(
         }
         (DataType::FixedSizeBinary(width), Type::FIXED_LEN_BYTE_ARRAY) => {
             let width = usize::try_from(*width).map_err(|_| Unfamiliar)?;
-            Box::new(Fixed { width, bytes: Vec::with_capacity(room.saturating_mul(width)) })
+            Box::new(Fixed { width, bytes: Vec::with_capacity(capacity.saturating_mul(width)) })
         }
         _ => return Err(Unfamiliar),
     })
 }
 
-/// Which of the values taken are there.
+/// Which of the decoded values are non-null.
 #[derive(Debug, Default)]
 struct Nulls {
-    /// From the first empty one on.
+    /// Allocated at the first null.
     valid: Option<BooleanBufferBuilder>,
 }
 
 impl Nulls {
-    /// `before` is how many were taken before.
+    /// `before` is the number of values that were added earlier.
     fn take(&mut self, before: usize, nulls: Option<&NullBuffer>, rows: Rows<'_>) {
         if self.valid.is_none() && nulls.is_some() {
             let mut valid = BooleanBufferBuilder::new(before + rows.len());
@@ -206,10 +205,10 @@ struct Numbers<T: ArrowPrimitiveType, F> {
 
 fn numbers<T: ArrowPrimitiveType>(
     data_type: &DataType,
-    room: usize,
+    capacity: usize,
     of: impl Fn(u64) -> T::Native + Copy + 'static,
 ) -> Box<dyn Gather> {
-    let (numbers, nulls) = (Vec::with_capacity(room), Nulls::default());
+    let (numbers, nulls) = (Vec::with_capacity(capacity), Nulls::default());
     Box::new(Numbers::<T, _> { data_type: data_type.clone(), of, numbers, nulls })
 }
 
@@ -217,7 +216,7 @@ impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Numbers<T, F> {
     /// Each type is 8 bytes in a file, or an INT32.
     const WIDTH: usize = if size_of::<T::Native>() == 8 { 8 } else { 4 };
 
-    /// All that are there.
+    /// All non-null values.
     fn dense(&self, values: &PageValues<'_>) -> Result<Vec<T::Native>, Unfamiliar> {
         let (bytes, there, of, width) = (values.bytes, values.there, self.of, Self::WIDTH);
         Ok(match values.page.layout {
@@ -236,7 +235,7 @@ impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Numbers<T, F> {
         })
     }
 
-    /// Those that are wanted.
+    /// Adds only the wanted values.
     fn take_only(&mut self, values: &PageValues<'_>, places: &[Option<usize>]) -> Result<(), Unfamiliar> {
         let (bytes, of, width) = (values.bytes, self.of, Self::WIDTH);
         let mut take = |at: &dyn Fn(usize) -> Result<u64, Unfamiliar>| {
@@ -284,7 +283,7 @@ impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Gather for Numbers<T
 
     fn finish(self: Box<Self>) -> Result<ArrayRef, Unfamiliar> {
         let numbers = PrimitiveArray::<T>::try_new(self.numbers.into(), self.nulls.finish()).map_err(|_| Unfamiliar)?;
-        // A time has a zone besides.
+        // The type of a time also includes its zone.
         Ok(Arc::new(numbers.with_data_type(self.data_type)))
     }
 }
@@ -347,7 +346,7 @@ impl Gather for Fixed {
     }
 }
 
-/// A number of a value of the dictionary.
+/// An index into the dictionary.
 fn place_of(number: Option<&i32>) -> Result<usize, Unfamiliar> {
     number.and_then(|number| usize::try_from(*number).ok()).ok_or(Unfamiliar)
 }
@@ -368,7 +367,7 @@ fn widened(number: &[u8]) -> u64 {
     u64::from_le_bytes(wide)
 }
 
-/// Numbers whose bytes stand apart: the first ones of all, then the second ones.
+/// Numbers that are split by byte: the first bytes of all of them, then the second bytes, and so on.
 #[derive(Debug, Clone, Copy)]
 struct SplitNumbers<'a> {
     bytes: &'a [u8],
@@ -386,7 +385,7 @@ impl SplitNumbers<'_> {
     }
 }
 
-/// Puts the values that are there into their places, behind those that are in `all`.
+/// Appends the non-null values to `all`, with a default in place of each null.
 fn spread<V: Copy + Default>(
     all: &mut Vec<V>,
     dense: Vec<V>,

@@ -1,24 +1,24 @@
-//! What can be wrong with a part.
+//! Errors of a part.
 
 use basics::{ErrorClass, contain_panic};
 use parquet::errors::ParquetError;
 use std::io;
 use std::path::PathBuf;
 
-/// A part that cannot be written or read.
+/// Why a part cannot be written or read.
 #[derive(Debug, thiserror::Error)]
 pub enum PartError {
-    /// The disk refused.
+    /// The disk failed.
     #[error("cannot {action} {}", path.display())]
     Disk {
         /// What was attempted.
         action: &'static str,
-        /// On which file.
+        /// The file.
         path: PathBuf,
-        /// The disk's own words.
+        /// The error of the disk.
         source: io::Error,
     },
-    /// Bytes are not those that were written.
+    /// The bytes differ from those that were written.
     #[error(
         "{what} of {} at byte {offset} has checksum {found:08x} where {expected:08x} was written", path.display()
     )]
@@ -34,15 +34,15 @@ pub enum PartError {
         /// The checksum of what was read.
         found: u32,
     },
-    /// Bytes contradict themselves although their checksum fits.
+    /// The bytes are inconsistent although their checksum matches.
     #[error("{} is malformed: {what}", path.display())]
     Malformed {
         /// The file.
         path: PathBuf,
-        /// What does not fit.
+        /// What is inconsistent.
         what: String,
     },
-    /// A later program wrote the file.
+    /// A newer version of the program wrote the file.
     #[error("{} has format version {found}; this program reads versions up to {known}", path.display())]
     Version {
         /// The file.
@@ -52,14 +52,14 @@ pub enum PartError {
         /// The highest version that is known here.
         known: u32,
     },
-    /// The Parquet library could not do its work.
+    /// The Parquet library failed.
     #[error("cannot {action} {}", path.display())]
     Parquet {
         /// What was attempted.
         action: &'static str,
-        /// On which file.
+        /// The file.
         path: PathBuf,
-        /// The library's own words.
+        /// The error of the library.
         source: ParquetError,
     },
 }
@@ -86,14 +86,14 @@ impl PartError {
         move |source| PartError::Parquet { action, path, source }
     }
 
-    /// What the Parquet library reads of a file. It trusts some bytes of page headers; where they lie and it panics, the
-    /// file is damaged, and the process goes on.
+    /// Runs a read of the Parquet library. It trusts some bytes of page headers and may panic when they are wrong; the
+    /// file is then reported as damaged, and the process continues.
     pub(crate) fn guard_parquet<T>(
         action: &'static str,
         path: &std::path::Path,
         read: impl FnOnce() -> parquet::errors::Result<T>,
     ) -> Result<T, PartError> {
-        let panicked = || Err(ParquetError::General("a page is not what its header says".to_owned()));
+        let panicked = || Err(ParquetError::General("a page does not match its header".to_owned()));
         contain_panic(read).unwrap_or_else(panicked).map_err(PartError::parquet(action, path))
     }
 

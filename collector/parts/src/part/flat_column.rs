@@ -1,7 +1,7 @@
-//! A column without lists, taken out of its chunk by hand.
+//! Decodes a column without lists from its chunk by hand.
 //!
-//! What it gives is what the Parquet library would have given; what it does not know is left to the library
-//! ([`Unfamiliar`]). Of a chunk in several pages only those are unpacked that hold records which somebody wants.
+//! The result equals that of the Parquet library; forms that are unknown here are left to the library ([`Unfamiliar`]).
+//! Only the pages that hold wanted records are unpacked.
 
 use crate::part::chunk_pages::{ChunkPages, Layout, PackedPage, Packing, PageKind};
 use crate::part::column_values::{Dictionary, PageValues, Rows, gather};
@@ -19,19 +19,19 @@ pub(crate) struct FlatColumn<'a> {
     pub(crate) chunk: &'a [u8],
     pub(crate) column: &'a ColumnChunkMetaData,
     pub(crate) data_type: &'a DataType,
-    /// How many the row group has.
+    /// The number of records in the row group.
     pub(crate) records: usize,
-    /// Those that are wanted, rising; `None` for all.
+    /// The wanted records, ascending; `None` for all.
     pub(crate) only: Option<&'a [usize]>,
 }
 
 impl FlatColumn<'_> {
-    /// The values of the records that are wanted. `distinct` is what [`FlatColumn::distinct`] gave, where it was asked for.
+    /// The values of the wanted records. `distinct` is the result of [`FlatColumn::distinct`], if that was called.
     pub(crate) fn read(&self, distinct: Option<&StringArray>) -> Result<ArrayRef, Unfamiliar> {
         let mut pages = pages_of(self.chunk, self.column)?;
         let has_dictionary = pages.clone().next()?.is_some_and(|page| page.kind == PageKind::Dictionary);
         let data_type = match self.data_type {
-            // Strings that nearly all differ are not kept as distinct ones, and are given as they are.
+            // Strings that nearly all differ are stored without a dictionary, and are returned that way.
             DataType::Dictionary(_, text) if !has_dictionary => text,
             data_type => data_type,
         };
@@ -70,7 +70,8 @@ impl FlatColumn<'_> {
         }
     }
 
-    /// The distinct strings of all records, without what each record has of them; `None` where some stand by themselves.
+    /// The distinct strings of all records, without reading which record has which; `None` when some are stored outside
+    /// the dictionary.
     pub(crate) fn distinct(&self) -> Result<Option<StringArray>, Unfamiliar> {
         let described = self.column.column_descr();
         let levels = (described.max_rep_level(), described.max_def_level());

@@ -26,15 +26,15 @@ use std::sync::Arc;
 pub(crate) struct Group {
     /// One array for each field of the file's schema.
     pub(crate) columns: Vec<ArrayRef>,
-    /// What is known of it; what the words tell is not filled in.
+    /// Its metadata, without the fields that come from its words.
     pub(crate) facts: GroupFacts,
 }
 
-/// Gathers row groups. A batch's attributes are brought into the part's columns once, however many row groups it ends
+/// Gathers row groups. A batch's attributes are converted to the part's columns once, however many row groups it ends
 /// up in.
 pub(crate) struct Gatherer<'a> {
     layout: &'a Layout,
-    /// By the batch's address. The batch is held, so that no other one gets it.
+    /// By the batch's address. Holding the batch keeps its address from being reused.
     conformed: HashMap<*const Batch, (Arc<Batch>, Conformed)>,
 }
 
@@ -52,7 +52,7 @@ impl<'a> Gatherer<'a> {
         streams: &mut StreamNumbers,
         shapes: Vec<u32>,
     ) -> Group {
-        let used = Used::of(batches.len(), rows);
+        let used = UsedBatches::of(batches.len(), rows);
         let batches: Vec<&Arc<Batch>> = used.batches.iter().map(|batch| &batches[*batch]).collect();
         for batch in &batches {
             let conformed = || ((*batch).clone(), conform(batch, typed));
@@ -120,23 +120,23 @@ impl<'a> Gatherer<'a> {
         Group { columns, facts }
     }
 
-    /// Gives up what is kept of all batches but these.
+    /// Drops the converted attributes of all batches but these.
     pub(crate) fn keep_only(&mut self, batches: &[Arc<Batch>]) {
         self.conformed.retain(|address, _| batches.iter().any(|batch| Arc::as_ptr(batch) == *address));
     }
 }
 
-/// Behind the columns that describe the stream.
+/// The first column after those that describe the stream.
 const DESCRIBED_END: usize = 6;
 
-/// The batches that some records are in, and each record's place among them.
-struct Used {
+/// The batches that some records are in, and each record's position in them.
+struct UsedBatches {
     batches: Vec<usize>,
     places: Vec<(usize, usize)>,
 }
 
-impl Used {
-    fn of(count: usize, rows: &[RowAt]) -> Used {
+impl UsedBatches {
+    fn of(count: usize, rows: &[RowAt]) -> UsedBatches {
         let mut numbers: Vec<Option<usize>> = vec![None; count];
         let mut batches = Vec::new();
         let places = rows
@@ -149,7 +149,7 @@ impl Used {
                 (number, at.row())
             })
             .collect();
-        Used { batches, places }
+        UsedBatches { batches, places }
     }
 }
 
@@ -158,8 +158,8 @@ fn pick(columns: &[&dyn Array], places: &[(usize, usize)]) -> ArrayRef {
         .expect("columns of one layout have one type, and a row group's texts stay far below what offsets can count")
 }
 
-/// The same of strings, whether each record of a batch has its own or not: as distinct ones unless nearly all differ, which
-/// copies few of them. Also the bytes that they would take one by one, where they are not so.
+/// Picks strings from columns with or without a dictionary. The result has a dictionary unless nearly all differ, so
+/// few strings are copied. For a dictionary, also returns the bytes that the strings would take without it.
 fn pick_strings(columns: &[Option<Strings<'_>>], places: &[(usize, usize)]) -> (ArrayRef, u64) {
     let found = |(batch, row): &(usize, usize)| {
         columns[*batch].filter(|column| column.is_valid(*row)).map(|column| column.value(*row))
@@ -176,12 +176,12 @@ fn pick_strings(columns: &[Option<Strings<'_>>], places: &[(usize, usize)]) -> (
     (Arc::new(picked.finish()), 0)
 }
 
-/// `None` when the distinct ones take too much to be a dictionary.
+/// `None` when the distinct strings are too large for a dictionary.
 fn distinct_strings(columns: &[Option<Strings<'_>>], places: &[(usize, usize)]) -> Option<ArrayRef> {
     let mut known = TextNumbers::default();
     let mut distinct: Vec<&str> = Vec::new();
     let mut bytes = 0;
-    // For each batch with distinct strings their numbers here.
+    // For each batch with a dictionary, the new numbers of its strings.
     let mut of_batches: Vec<Vec<Option<i32>>> = columns
         .iter()
         .map(|column| match column {
@@ -231,8 +231,8 @@ fn stream_numbers(batches: &[&Arc<Batch>], places: &[(usize, usize)], streams: &
     places.iter().map(number).collect()
 }
 
-/// The columns `service`, `resource` and `scope`: each distinct stream of the row group once, and a place in that list for
-/// each record.
+/// The columns `service`, `resource` and `scope`: each distinct stream of the row group once, and an index into that
+/// list for each record.
 fn describe(numbers: &[u32], streams: &StreamNumbers) -> [ArrayRef; 3] {
     let mut places: HashMap<u32, i32> = HashMap::new();
     let (mut services, mut resources, mut scopes) = (StringBuilder::new(), StringBuilder::new(), StringBuilder::new());

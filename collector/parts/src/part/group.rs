@@ -1,4 +1,4 @@
-//! One row group of a part, and its columns as they are asked for.
+//! One row group of a part, whose columns are read on demand.
 
 use crate::attributes::{IN_REST, TypedKey};
 use crate::batch::{Batch, typed_field};
@@ -37,9 +37,9 @@ pub struct StoredGroup {
     contents: Arc<Contents>,
     layout: Arc<Layout>,
     number: usize,
-    /// The records that are read, rising; `None` for all.
+    /// The records that are read, ascending; `None` for all.
     only: Option<Arc<[usize]>>,
-    /// The file of records, from the first read on.
+    /// The file of records, opened at the first read.
     file: Arc<OpenFile>,
 }
 
@@ -52,17 +52,15 @@ impl StoredGroup {
         StoredGroup { contents, layout, number, only: None, file }
     }
 
-    /// The batch that it is. Columns are read when they are asked for; the file is open from then on, as long as the batch
-    /// is.
+    /// Opens it as a batch. Columns are read on first use; the file then stays open as long as the batch exists.
     pub fn open(mut self) -> Batch {
-        // A file of its own: what it was copied from may be kept for longer.
+        // A separate handle: the value that this was cloned from may live longer.
         self.file = Arc::default();
         let layout = self.layout.clone();
         Batch::stored(&layout, self)
     }
 
-    /// The batch of some of its records, by their numbers, which rise. Reads less the fewer they are: what lies in other
-    /// pages of a column is not unpacked.
+    /// Opens some of its records as a batch, by their ascending numbers. Pages that hold none of them are not unpacked.
     pub fn open_only(mut self, rows: &[usize]) -> Batch {
         debug_assert!(
             rows.is_sorted_by(|one, next| one < next) && rows.last().is_none_or(|last| *last < self.all_records())
@@ -85,7 +83,7 @@ impl StoredGroup {
         self.contents.groups[self.number].times()
     }
 
-    /// The lowest sequence, and the first one behind the highest.
+    /// The lowest sequence, and one past the highest.
     pub fn sequence_range(&self) -> Range<u64> {
         self.contents.groups[self.number].sequences()
     }
@@ -95,7 +93,7 @@ impl StoredGroup {
         self.contents.groups[self.number].text_bytes
     }
 
-    /// The part's own distinct key: the same for all of its row groups that were listed together.
+    /// Identifies the part: equal for all of its row groups that were listed together.
     pub fn part_key(&self) -> usize {
         Arc::as_ptr(&self.contents).addr()
     }
@@ -105,12 +103,12 @@ impl StoredGroup {
         self.number
     }
 
-    /// Where the values of an attribute's key are in its part.
+    /// Where its part stores the values of an attribute key.
     pub fn key_place(&self, key: &str) -> KeyPlace {
         self.contents.key_place(key).unwrap_or(KeyPlace::Anywhere)
     }
 
-    /// True when all values of a key are strings in one column, whose words are those of values.
+    /// True when all values of a key are strings in one column, so that the word set of values covers them.
     pub fn has_strings_in_column_only(&self, key: &str) -> bool {
         let is_of_strings = |number: usize| self.contents.typed[number].kind == ValueKind::Str;
         matches!(self.key_place(key), KeyPlace::Column(number) if is_of_strings(number))
@@ -131,13 +129,13 @@ impl StoredGroup {
         Ok(self.contents.shapes()?.count())
     }
 
-    /// Which of the part's shapes have the needle in all of their texts, and which perhaps in some.
+    /// Which of the part's shapes always contain the needle, and which may.
     pub fn find_shapes(&self, matcher: &ShapeMatcher) -> Result<ShapeAnswer, PartError> {
         let shapes = self.contents.shapes()?;
-        // What cannot be read of them leaves more open.
+        // If the forms cannot be read, more shapes remain candidates.
         let forms = self.contents.forms().ok();
         let forms = forms.as_ref().and_then(|forms| forms.as_ref().as_ref());
-        // Few texts are kept, and are as soon judged as looked up.
+        // A small list is cached, and scanning it is as fast as a lookup.
         match shapes.text_bytes() > SHAPE_LIST_BYTES_MAX || matcher.is_only_in_variables() {
             true => self.contents.stored(shapes.find(matcher, forms)),
             false => Ok(self.contents.shape_list()?.find(matcher, forms)),
@@ -165,8 +163,8 @@ impl StoredGroup {
         Ok(self.contents.letters(self.number)?.as_ref().as_ref().is_none_or(|letters| letters.may_hold_all(trigrams)))
     }
 
-    /// False when one of these folded characters occurs in no string of a typed column, by its number; of all attributes
-    /// without a column of their own where there is none.
+    /// False when one of these folded characters occurs in no string of the typed column `typed`. For `None`, checks
+    /// all attributes without a column of their own.
     pub(crate) fn may_hold_characters(&self, typed: Option<usize>, folded: CharacterSet) -> bool {
         let Ok(characters) = self.contents.characters(self.number) else { return true };
         characters.as_ref().as_ref().is_none_or(|characters| {
@@ -196,8 +194,8 @@ impl StoredGroup {
         self.contents.streams.clone()
     }
 
-    /// The distinct strings of a column of the batch that this row group is, without what each record has of them. `None`
-    /// where there are none, or where reading the column will tell why not.
+    /// The distinct strings of a column of the batch, without reading which record has which. `None` when there is no
+    /// dictionary, or after an error, which reading the column will report.
     pub(crate) fn distinct(&self, index: usize) -> Option<StringArray> {
         let contents = &*self.contents;
         let leaves = contents.leaves.get(contents.file_layout.of_batch_column(index))?.clone();
@@ -211,22 +209,19 @@ impl StoredGroup {
         FlatColumn { chunk: &chunk, column, data_type: &DataType::Utf8, records, only: None }.distinct().ok()?
     }
 
-    /// Reads a column of the batch that this row group is. `distinct` are its distinct strings where they were asked for.
+    /// Reads a column of the batch. `distinct` is its dictionary, if that was read already.
     pub(crate) fn load(&self, index: usize, distinct: Option<&StringArray>) -> Result<ArrayRef, PartError> {
         let column = self.read(self.contents.file_layout.of_batch_column(index), distinct)?;
         let column = if index == TIME { plain_times(&column) } else { Some(column) };
         let expected = self.data_type(index);
         match column.filter(|column| is_same_type(column.data_type(), &expected) && column.len() == self.records()) {
             Some(column) if self.has_sense(index, &*column) => Ok(named_as_today(column, &expected)),
-            Some(_) => {
-                Err(PartError::malformed(&self.contents.path, format!("column {index} holds what nobody writes")))
-            }
+            Some(_) => Err(PartError::malformed(&self.contents.path, format!("column {index} holds invalid values"))),
             None => Err(PartError::malformed(&self.contents.path, format!("column {index} is not of type {expected}"))),
         }
     }
 
-    /// False when a column of the right type holds numbers of things that do not exist: streams, columns of
-    /// attributes, or kinds of values.
+    /// False when a column of the right type refers to streams, attribute columns or kinds of values that do not exist.
     fn has_sense(&self, index: usize, column: &dyn Array) -> bool {
         let are_kinds = |kinds: &dyn Array| {
             let kinds = kinds.as_any().downcast_ref::<UInt8Array>();
@@ -252,17 +247,17 @@ impl StoredGroup {
         kind != Some(index) || are_kinds(column)
     }
 
-    /// What is known of it.
+    /// Its metadata from the index.
     pub(crate) fn facts(&self) -> GroupFacts {
         self.contents.groups[self.number]
     }
 
-    /// Where columns stand in its file.
+    /// The positions of the columns in its file.
     pub(crate) fn file_layout(&self) -> FileLayout {
         self.contents.file_layout
     }
 
-    /// What the index keeps of its words, as it was written.
+    /// One of its sections of the index, as stored.
     pub(crate) fn index_section(&self, section: Section) -> Result<Option<Vec<u8>>, PartError> {
         self.contents.index.section(section, u32::try_from(self.number).unwrap_or(u32::MAX))
     }
@@ -289,7 +284,7 @@ impl StoredGroup {
         Some(pages).filter(|_| self.only.is_none())
     }
 
-    /// A column with nothing in it.
+    /// A column of empty values.
     pub(crate) fn blank(&self, index: usize) -> ArrayRef {
         new_null_array(&self.data_type(index), self.records())
     }
@@ -309,7 +304,7 @@ impl StoredGroup {
         let leaves = contents.leaves.get(root).cloned().ok_or_else(missing)?;
         let read = |leaf| contents.read_chunk(&self.file, self.number, leaf);
         let ranges = leaves.clone().map(read).collect::<Result<Vec<(u64, Bytes)>, _>>()?;
-        // What is not of the forms that this program writes is the library's, and so is telling what is damaged.
+        // The library reads the forms that this program does not write, and reports damage.
         if let Ok(column) = self.read_by_hand(root, leaves, &ranges, distinct) {
             return Ok(column);
         }
@@ -339,7 +334,7 @@ impl StoredGroup {
 }
 
 impl StoredGroup {
-    /// The column whose chunks these are, when they are of the forms that this program writes.
+    /// Decodes these chunks as a column, if they have the forms that this program writes.
     fn read_by_hand(
         &self,
         root: usize,
@@ -360,13 +355,13 @@ impl StoredGroup {
     }
 }
 
-/// Times as the numbers they are.
+/// Converts timestamps to plain integers.
 fn plain_times(column: &ArrayRef) -> Option<ArrayRef> {
     let times = column.as_any().downcast_ref::<TimestampNanosecondArray>()?;
     Some(Arc::new(Int64Array::new(times.values().clone(), times.nulls().cloned())))
 }
 
-/// A list of an older part, whose entries have another name there.
+/// Renames the entries of a list from an older part, where they have another name.
 fn named_as_today(column: ArrayRef, expected: &DataType) -> ArrayRef {
     match (column.as_any().downcast_ref::<ListArray>(), expected) {
         (Some(list), DataType::List(entry)) if list.data_type() != expected => {
@@ -380,7 +375,7 @@ fn named_as_today(column: ArrayRef, expected: &DataType) -> ArrayRef {
     }
 }
 
-/// Names and nullability inside of a list do not matter; what is inside does.
+/// Names and nullability inside a list do not matter; the types do.
 fn is_same_type(found: &DataType, expected: &DataType) -> bool {
     match (found, expected) {
         (DataType::List(found), DataType::List(expected)) => is_same_type(found.data_type(), expected.data_type()),
@@ -391,7 +386,7 @@ fn is_same_type(found: &DataType, expected: &DataType) -> bool {
                     .zip(expected)
                     .all(|(found, expected)| is_same_type(found.data_type(), expected.data_type()))
         }
-        // Strings, each distinct one once.
+        // Strings with a dictionary.
         (DataType::Dictionary(number, found), DataType::Utf8) => {
             **number == DataType::Int32 && **found == DataType::Utf8
         }

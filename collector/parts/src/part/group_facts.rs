@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use crate::part::index_file::{number, wide};
 
-/// A row group in short.
+/// The summary of a row group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct GroupFacts {
     pub(crate) records: u32,
@@ -46,7 +46,7 @@ pub(crate) fn encode(groups: &[GroupFacts]) -> Vec<u8> {
     out
 }
 
-/// Reads them back; `None` for bytes that are no whole number of them.
+/// Decodes a list of summaries; `None` when the length is not a multiple of their size.
 pub(crate) fn decode(bytes: &[u8]) -> Option<Vec<GroupFacts>> {
     if !bytes.len().is_multiple_of(FACTS_BYTES) {
         return None;

@@ -1,6 +1,6 @@
-//! The file with the index: numbered sections, each with its own checksum, and a directory of them at the end.
+//! The index file: numbered sections, each with its own checksum, and a directory of them at the end.
 //!
-//! Drawn in docs/formats/part.md. What a section holds is its writer's and reader's business.
+//! Drawn in docs/formats/part.md. The contents of a section are opaque here.
 
 use crate::part::bytes_read;
 use crate::part::error::PartError;
@@ -19,7 +19,7 @@ const TRAILER_BYTES: usize = 16;
 /// What a section is. Its number in the file is that of its variant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Section {
-    /// What is known of each row group.
+    /// The summary of each row group.
     Groups = 1,
     /// The distinct streams.
     Streams,
@@ -35,11 +35,11 @@ pub(crate) enum Section {
     Characters,
     /// The distinct names and values of labels, of a part with series.
     LabelTexts,
-    /// What is known of the row groups of such a part.
+    /// The summaries of the row groups of such a part.
     SeriesGroups,
     /// The rows of one of them, and their pages.
     SeriesRows,
-    /// Records counted in advance: 0 by stream, others by the typed column before that number.
+    /// Precomputed counts of records: number 0 by stream, number n by typed column n - 1.
     Rollup,
     /// The keys of attributes that have no column.
     OtherKeys,
@@ -75,7 +75,7 @@ impl Section {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Place {
+struct SectionLocation {
     section: u32,
     group: u32,
     offset: u64,
@@ -87,7 +87,7 @@ struct Place {
 pub(crate) struct IndexWriter {
     path: PathBuf,
     file: Box<dyn DiskFile>,
-    places: Vec<Place>,
+    places: Vec<SectionLocation>,
     written: u64,
 }
 
@@ -104,7 +104,7 @@ impl IndexWriter {
 
     /// Adds a section; `group` is 0 for those of the whole part.
     pub(crate) fn add(&mut self, section: Section, group: u32, bytes: &[u8]) -> Result<(), PartError> {
-        let place = Place {
+        let place = SectionLocation {
             section: section.number(),
             group,
             offset: self.written,
@@ -144,12 +144,12 @@ impl IndexWriter {
     }
 }
 
-/// An index file whose directory is read and checked. The file is open only while something is read of it: a store has
-/// more parts than a process may have files open.
+/// An index file whose directory was read and checked. The file is open only during a read: a store has more parts than
+/// a process may have files open.
 pub(crate) struct IndexReader {
     path: PathBuf,
     disk: Arc<dyn Disk>,
-    places: Vec<Place>,
+    places: Vec<SectionLocation>,
 }
 
 impl std::fmt::Debug for IndexReader {
@@ -175,20 +175,20 @@ impl IndexReader {
         }
         let header = read(0, usize::try_from(HEADER_BYTES).unwrap_or(0))?;
         if header.first_chunk::<8>() != Some(MAGIC) {
-            return Err(PartError::malformed(path, "it does not begin as an index does"));
+            return Err(PartError::malformed(path, "it does not begin with the magic bytes of an index"));
         }
         let version = number(&header, 8);
         if version != VERSION {
             return Err(PartError::Version { path: path.to_path_buf(), found: version, known: VERSION });
         }
         if number(&header, 12) != 0 {
-            return Err(PartError::malformed(path, "its beginning holds what no writer puts there"));
+            return Err(PartError::malformed(path, "its header is invalid"));
         }
         let trailer_at = length.checked_sub(TRAILER_BYTES as u64).filter(|at| *at >= HEADER_BYTES);
         let trailer_at = trailer_at.ok_or_else(too_short)?;
         let trailer = read(trailer_at, TRAILER_BYTES)?;
         if trailer.last_chunk::<8>() != Some(MAGIC) {
-            return Err(PartError::malformed(path, "it does not end as an index does"));
+            return Err(PartError::malformed(path, "it does not end with the magic bytes of an index"));
         }
         let (count, expected) = (number(&trailer, 0), number(&trailer, 4));
         let bytes = u64::from(count) * ENTRY_BYTES as u64;
@@ -196,11 +196,11 @@ impl IndexReader {
         let offset = offset.ok_or_else(|| PartError::malformed(path, "its directory is longer than the file"))?;
         let directory = read(offset, usize::try_from(bytes).unwrap_or(usize::MAX))?;
         check(path, "directory", offset, &directory, expected)?;
-        // The directory of another index would be whole as well.
+        // The directory of another index would pass its own checksum too.
         check(path, "directory", offset, &[&directory[..], &trailer[..]].concat(), facts.tail_crc32c)?;
-        let places: Vec<Place> = directory
+        let places: Vec<SectionLocation> = directory
             .chunks_exact(ENTRY_BYTES)
-            .map(|entry| Place {
+            .map(|entry| SectionLocation {
                 section: number(entry, 0),
                 group: number(entry, 4),
                 offset: wide(entry, 8),
@@ -208,9 +208,9 @@ impl IndexReader {
                 crc32c: number(entry, 24),
             })
             .collect();
-        let fits = |place: &Place| place.offset.checked_add(place.bytes).is_some_and(|end| end <= offset);
+        let fits = |place: &SectionLocation| place.offset.checked_add(place.bytes).is_some_and(|end| end <= offset);
         if !places.iter().all(fits) {
-            return Err(PartError::malformed(path, "a section lies outside of it"));
+            return Err(PartError::malformed(path, "a section extends beyond the file"));
         }
         Ok(IndexReader { path: path.to_path_buf(), disk: disk.clone(), places })
     }
@@ -227,7 +227,7 @@ impl IndexReader {
         Ok(Some(bytes))
     }
 
-    /// The same of a section that every index has.
+    /// Like `section`, for a section that every index has.
     pub(crate) fn required(&self, section: Section, group: u32) -> Result<Vec<u8>, PartError> {
         let missing = || PartError::malformed(&self.path, format!("it has no {}", section.name()));
         self.section(section, group)?.ok_or_else(missing)
@@ -261,7 +261,7 @@ pub(crate) fn read_at(file: &dyn DiskFile, path: &Path, offset: u64, bytes: usiz
     Ok(buffer)
 }
 
-/// Makes the checksums of any bytes fit, for fuzzing: of each section that lies within them, and of the directory.
+/// For fuzzing: makes the checksums of arbitrary bytes valid, for the directory and for each section within bounds.
 pub(crate) fn mend_index_checksums(bytes: &mut [u8]) {
     let Some(trailer_at) = bytes.len().checked_sub(TRAILER_BYTES) else { return };
     let count = number(bytes, trailer_at) as usize;
@@ -294,7 +294,7 @@ pub(crate) fn check(
     }
 }
 
-/// The little-endian number at `at` of bytes that reach that far.
+/// The little-endian number at `at`, which must be within bounds.
 pub(crate) fn number(bytes: &[u8], at: usize) -> u32 {
     let number = bytes.get(at..).and_then(|rest| rest.first_chunk::<4>());
     number.map_or(0, |number| u32::from_le_bytes(*number))

@@ -1,7 +1,7 @@
-//! What a merge leaves out: records that were deleted, and all that only they had.
+//! What a merge leaves out: deleted records, and the keys and shapes that only they had.
 //!
-//! A key or a shape that no other record has would tell of a deleted one. So they are looked for before a merge writes
-//! anything, in those inputs only that hold deleted records.
+//! A key or a shape that no other record has would reveal a deleted record. So they are identified before a merge
+//! writes anything, and only in the inputs that hold deleted records.
 
 use crate::batch::Batch;
 use crate::hidden::HiddenSequences;
@@ -23,8 +23,8 @@ pub(crate) struct LeftOut {
 }
 
 impl LeftOut {
-    /// Looks at an input. Reads two columns of the row groups that may hold deleted records; when some do, the shapes of
-    /// all.
+    /// Examines an input. Reads two columns of the row groups that may hold deleted records; if some do, also the
+    /// shapes of all row groups.
     pub(crate) fn of(
         number: usize,
         part: &Part,

@@ -1,7 +1,8 @@
-//! A column of lists of structures, taken out of its chunks by hand: the attributes that have no column of their own.
+//! Decodes a column of lists of structures by hand: the attributes that have no column of their own.
 //!
-//! Nothing of it may be null: a record without entries has an empty list. So two levels tell all: the repetition level is 0
-//! where a record begins, the definition level 1 where there is an entry. They are the same in each leaf.
+//! Nothing in it may be null: a record without entries has an empty list. So two levels describe it fully: the
+//! repetition level is 0 where a record begins, the definition level 1 where there is an entry. They are the same in
+//! each leaf.
 
 use crate::limits::ENTRIES_PER_RECORD_MAX;
 use crate::part::chunk_pages::{PackedPage, PageKind};
@@ -21,9 +22,9 @@ use std::sync::Arc;
 pub(crate) struct ListColumn<'a> {
     pub(crate) leaves: &'a [(&'a [u8], &'a ColumnChunkMetaData)],
     pub(crate) data_type: &'a DataType,
-    /// How many the row group has.
+    /// The number of records in the row group.
     pub(crate) records: usize,
-    /// Those that are wanted, rising; `None` for all.
+    /// The wanted records, ascending; `None` for all.
     pub(crate) only: Option<&'a [usize]>,
 }
 
@@ -39,7 +40,7 @@ impl ListColumn<'_> {
         let mut columns: Vec<ArrayRef> = Vec::with_capacity(fields.len());
         for ((chunk, column), field) in self.leaves.iter().zip(fields) {
             let leaf = Leaf::read(chunk, column)?;
-            // Each record has a level at least, and more only for entries, of which it may have so many.
+            // Each record has at least one level, and more only for its entries, whose number is limited.
             if leaf.page.values > self.records.saturating_mul(ENTRIES_PER_RECORD_MAX) {
                 return Err(Unfamiliar);
             }

@@ -1,17 +1,17 @@
-//! Makes one part of several, in memory that hardly grows with them: what is counted of all records is kept until the end.
+//! Merges several parts into one. Memory hardly grows with their size; only the counts of all records are kept until
+//! the end.
 //!
-//! The row groups of all inputs are opened in the order of their times. A record is written once no unopened row group
-//! may hold an older one, so what is open at once is about two row groups of each input whose times overlap, and about
-//! two in all where they follow each other. A large row group whose time nothing else meets is not unpacked at all
-//! ([`spliced`]).
+//! The row groups of all inputs are opened in time order. A record is written once no unopened row group may hold an
+//! older one. So about two row groups are open for each input whose times overlap, and about two in all when the inputs
+//! follow each other. A large row group that overlaps no other is not unpacked at all ([`spliced`]).
 //!
 //! Always true:
-//! - each input is compared with all of its checksums before anything is made of it, and a column that cannot be read
-//!   ends the merge: what is damaged never becomes part of something that looks whole;
-//! - numbers of shapes are final from the start: the shapes of all inputs are known, and no other is taken;
-//! - of records that were deleted nothing is taken, not even a key or a shape that only they had.
+//! - all checksums of an input are verified before it is used, and an unreadable column ends the merge: damaged data
+//!   never ends up in a part that looks intact;
+//! - shape numbers are final from the start: the shapes of all inputs are known, and no others are added;
+//! - nothing of a deleted record is copied, not even a key or a shape that only deleted records had.
 //!
-//! Not done here: what is merged, ids, the manifest. The caller deletes the output of a failed merge.
+//! Not done here: choosing the inputs, ids, the manifest. The caller deletes the output of a failed merge.
 //!
 //! Start at [`merge_parts`].
 
@@ -44,7 +44,7 @@ pub enum MergeFailure {
     Input {
         /// Which one.
         number: usize,
-        /// Whether it is damaged, or the disk did not give it.
+        /// Whether it is damaged, or the disk failed.
         class: ErrorClass,
         /// What is wrong.
         what: String,
@@ -59,19 +59,19 @@ impl MergeFailure {
     }
 }
 
-/// What became of several parts.
+/// The result of a merge.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Merged {
     /// The part; `None`, and no directory, when all records were deleted.
     pub(crate) written: Option<WrittenPart>,
     /// Records that were left out since they were deleted.
     pub(crate) left_out: u64,
-    /// How many row groups of the inputs it has as they were packed.
+    /// How many row groups were copied without repacking.
     pub(crate) spliced: u64,
 }
 
-/// Writes the records of all inputs, but for the hidden ones, into a new directory `dir`, and makes them durable, the
-/// directory's own name aside. Asks `is_stopped` before each part and each row group.
+/// Writes the records of all inputs, except hidden ones, into a new directory `dir` and syncs them. Does not sync the
+/// parent directory. Calls `is_stopped` before each part and each row group.
 pub(crate) fn merge_parts(
     disk: &dyn Disk,
     dir: &Path,
@@ -161,17 +161,17 @@ fn left_out(
 }
 
 /// A row group of an input.
-struct Source {
+struct InputGroup {
     input: usize,
     group: StoredGroup,
 }
 
 /// The row groups of all inputs, by the time of their oldest record. They are small: nothing of them is read yet.
-fn groups_in_order(inputs: &[&Part]) -> Result<Vec<Source>, MergeFailure> {
+fn groups_in_order(inputs: &[&Part]) -> Result<Vec<InputGroup>, MergeFailure> {
     let mut sources = Vec::new();
     for (input, part) in inputs.iter().enumerate() {
         let groups = part.groups().map_err(|error| MergeFailure::input(input, &error))?;
-        sources.extend(groups.into_iter().map(|group| Source { input, group }));
+        sources.extend(groups.into_iter().map(|group| InputGroup { input, group }));
     }
     sources.sort_by_key(|source| source.group.time_range().start);
     Ok(sources)
@@ -179,7 +179,7 @@ fn groups_in_order(inputs: &[&Part]) -> Result<Vec<Source>, MergeFailure> {
 
 /// The keys that get columns.
 fn typed_keys(
-    sources: &[Source],
+    sources: &[InputGroup],
     hidden: &HiddenSequences,
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<Vec<TypedKey>, MergeFailure> {
@@ -200,14 +200,14 @@ fn sound(input: usize, batch: &Batch) -> Result<(), MergeFailure> {
     batch.damage().map_or(Ok(()), |error| Err(MergeFailure::input(input, error)))
 }
 
-/// The shapes of all inputs, numbered in the order of their texts, in a table that takes no others.
+/// The shapes of all inputs, numbered in the order of their texts, in a table that accepts no others.
 fn shapes(inputs: &[&Part], left_out: &[LeftOut], limits: ShapeLimits) -> Result<ShapeTable, MergeFailure> {
     let mut all = ShapeTable::new(limits);
     for ((number, part), left_out) in inputs.iter().enumerate().zip(left_out) {
         let mut shape_number = 0;
         let told = part.for_each_shape(&mut |shape| {
             if left_out.has_shape(shape_number) {
-                // A shape that is one too many has no number there; its messages are stored without one.
+                // A shape beyond the limit gets no number; its messages are stored without a shape.
                 all.number(shape);
             }
             shape_number += 1;
@@ -215,8 +215,8 @@ fn shapes(inputs: &[&Part], left_out: &[LeftOut], limits: ShapeLimits) -> Result
         told.map_err(|error| MergeFailure::input(number, &error))?;
     }
     let texts = all.sorted().texts;
-    // In another order other texts may find no place among those whose hashes lie side by side. Without them the table is
-    // the same, and then it is as full as it may be.
+    // In another order, different texts may be refused because of hash collisions. Without those texts the table is the
+    // same, and it is then at its limit.
     let (table, count) = filled(&texts, texts.len());
     Ok(if count == texts.len() { table } else { filled(&texts, count).0 })
 }
@@ -240,8 +240,8 @@ fn shape_numbers(inputs: &[&Part], table: &mut ShapeTable) -> Result<Vec<Vec<Opt
     Ok(all)
 }
 
-/// Takes in what the variables of the inputs' shapes have in common. What deleted records had is among it: of a shape that
-/// one of them had, nothing is known from now on.
+/// Combines the variable forms of the inputs' shapes. They include the values of deleted records, so the forms of any
+/// shape that a deleted record had are discarded.
 fn join_forms(
     inputs: &[&Part],
     left_out: &[LeftOut],
@@ -260,10 +260,11 @@ fn join_forms(
     Ok(())
 }
 
-/// With at least this part of a full one, records that wait make a row group of their own where the next one may stay.
+/// Pending records form their own row group, so that the next one can be spliced, when they are at least this fraction
+/// of a full one.
 const WAITING_SHARE: usize = 4;
 
-/// A merge under way.
+/// A merge in progress.
 struct Merging<'a> {
     layout: &'a Layout,
     settings: &'a PartSettings,
@@ -278,25 +279,25 @@ struct Merging<'a> {
     gatherer: Gatherer<'a>,
     /// Row groups with records that are not written yet.
     open: Vec<Arc<Batch>>,
-    /// For each of them, of which input it is.
+    /// The input of each of them.
     inputs: Vec<usize>,
     /// Those records, by time and sequence.
     rows: Vec<(i64, u64, RowAt)>,
-    /// Row groups that were written as they were packed.
+    /// Row groups that were copied without repacking.
     spliced: u64,
 }
 
 impl Merging<'_> {
-    /// Writes a row group as it is packed, where it is large, whole, and alone in its time: what waits is not newer than it
-    /// begins, and what is still to be opened (from `next_start` on) not older than it ends. False, and nothing done, where
-    /// it is not.
+    /// Copies a row group without repacking if it is large, has no deleted records, and overlaps nothing in time: no
+    /// pending record is newer than its start, and no unopened one (from `next_start` on) is older than its end.
+    /// Otherwise does nothing and returns false.
     fn splice(
         &mut self,
-        source: &Source,
+        source: &InputGroup,
         next_start: Option<i64>,
         is_stopped: &dyn Fn() -> bool,
     ) -> Result<bool, MergeFailure> {
-        let Source { input, group } = source;
+        let InputGroup { input, group } = source;
         let is_large = is_share(group.records(), group.text_bytes(), LARGE_SHARE, self.settings);
         let (start, last) = (group.time_range().start.0, group.time_range().end.0.saturating_sub(1));
         let waiting = self.rows.last().map(|(newest, _, _)| *newest);
@@ -318,14 +319,14 @@ impl Merging<'_> {
         Ok(true)
     }
 
-    /// True when the records that wait may make a row group of their own.
+    /// True when the pending records are enough for a row group of their own.
     fn are_many_waiting(&self) -> bool {
         let costs = costs(&self.open);
         let bytes = self.rows.iter().map(|(_, _, at)| costs[at.batch()]).sum();
         is_share(self.rows.len(), bytes, WAITING_SHARE, self.settings)
     }
 
-    fn open(&mut self, source: Source) -> Result<(), MergeFailure> {
+    fn open(&mut self, source: InputGroup) -> Result<(), MergeFailure> {
         let batch = Arc::new(source.group.open());
         let number = self.open.len();
         let stays = staying(&batch, self.hidden);
@@ -340,9 +341,9 @@ impl Merging<'_> {
         Ok(())
     }
 
-    /// Writes row groups as long as they are full of records that are not newer than `until`. All that is still to be
-    /// opened is that new at least. What makes up to one and a half row groups waits: with less than that left behind, it
-    /// would be too few records to let the next row group stay as it is.
+    /// Writes full row groups of records that are not newer than `until`; no unopened record is older than that. Up to
+    /// one and a half row groups stay pending: a smaller remainder would be too few records to let the next row group
+    /// be spliced.
     fn write_full_groups(&mut self, until: i64, is_stopped: &dyn Fn() -> bool) -> Result<(), MergeFailure> {
         let mut ready = self.rows.partition_point(|(time, _, _)| *time <= until);
         while let NextGroup::Full(count) = self.next_group(ready) {
@@ -382,7 +383,7 @@ impl Merging<'_> {
         Ok(())
     }
 
-    /// Lets go of row groups whose records are all written.
+    /// Releases the row groups whose records are all written.
     fn close_written(&mut self) {
         let mut is_left = vec![false; self.open.len()];
         self.rows.iter().for_each(|(_, _, at)| is_left[at.batch()] = true);
@@ -399,7 +400,7 @@ impl Merging<'_> {
     }
 }
 
-/// True for at least this part of the records or bytes of a full row group.
+/// True for at least this fraction of the records or bytes of a full row group.
 fn is_share(records: usize, bytes: u64, share: usize, settings: &PartSettings) -> bool {
     records.saturating_mul(share) >= settings.group_records
         || bytes.saturating_mul(share as u64) >= settings.group_text_bytes

@@ -1,8 +1,8 @@
-//! A part that is read.
+//! Reads a part.
 //!
-//! Its footer and its index are read when they are needed and kept in memory as long as there is room ([`Keeper`]).
-//! An index is open only while something is read of it, a file of records as long as a row group of it is open or a merge
-//! reads it: open files are bounded by how many read, not by how many parts.
+//! Its footer and its index are read on demand and cached ([`IndexCache`]). An index is open only during a read. A file of
+//! records is open while one of its row groups is open or a merge reads it. So the number of open files depends on the
+//! number of readers, not of parts.
 
 use crate::attributes::TypedKey;
 use crate::layout::Layout;
@@ -12,8 +12,8 @@ use crate::part::column_characters::ColumnCharacters;
 use crate::part::error::PartError;
 use crate::part::group::StoredGroup;
 use crate::part::group_facts::{self, GroupFacts};
+use crate::part::index_cache::{Cached, IndexCache};
 use crate::part::index_file::{IndexReader, Section, check, number, read_at};
-use crate::part::keeper::{Keeper, Kept};
 use crate::part::rollup::{KeyPlace, OtherKeys, Rollup};
 use crate::part::schema::{FileLayout, reading_schema, typed_keys};
 use crate::part::stream_numbers;
@@ -33,15 +33,15 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use text_index::{LetterTrigrams, ShapeForms, ShapeIndex, ShapeList, WordSet};
 
-/// A part on disk. Nothing of it is read before it is needed; what was read of its footer and index is kept.
+/// A part on disk. It is read on demand, and its footer and index are cached.
 pub struct Part {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     layout: Arc<Layout>,
     files: PartFiles,
-    keeper: Arc<Keeper>,
-    contents: Kept<Contents>,
-    /// What was found wrong with a part of the index that answers can do without.
+    cache: Arc<IndexCache>,
+    contents: Cached<Contents>,
+    /// Damage to a section of the index that queries can do without.
     index_damage: Arc<OnceLock<String>>,
 }
 
@@ -59,28 +59,28 @@ pub(crate) struct Contents {
     pub(crate) streams: Arc<[Arc<Stream>]>,
     pub(crate) groups: Vec<GroupFacts>,
     pub(crate) index: IndexReader,
-    /// It may hold this: a strong reference would keep both for ever.
-    keeper: Weak<Keeper>,
+    /// The cache may hold this value, so a strong reference would form a cycle.
+    cache: Weak<IndexCache>,
     index_damage: Arc<OnceLock<String>>,
-    shapes: Kept<ShapeIndex>,
-    shape_list: Kept<ShapeList>,
-    forms: Kept<Option<ShapeForms>>,
+    shapes: Cached<ShapeIndex>,
+    shape_list: Cached<ShapeList>,
+    forms: Cached<Option<ShapeForms>>,
     /// By stream, then for each typed column.
-    rollups: Vec<Kept<Option<Rollup>>>,
-    other_keys: Kept<Option<OtherKeys>>,
-    /// Where the keys are that were asked about.
+    rollups: Vec<Cached<Option<Rollup>>>,
+    other_keys: Cached<Option<OtherKeys>>,
+    /// The locations of the keys that were looked up.
     key_places: Mutex<HashMap<Box<str>, KeyPlace>>,
     group_words: Vec<GroupWords>,
 }
 
-/// The words of a row group, as far as they are in memory.
+/// The cached word sets of a row group.
 #[derive(Default)]
 struct GroupWords {
-    messages: Kept<Option<WordSet>>,
-    values: Kept<Option<WordSet>>,
-    letters: Kept<Option<LetterTrigrams>>,
-    value_letters: Kept<Option<LetterTrigrams>>,
-    characters: Kept<Option<ColumnCharacters>>,
+    messages: Cached<Option<WordSet>>,
+    values: Cached<Option<WordSet>>,
+    letters: Cached<Option<LetterTrigrams>>,
+    value_letters: Cached<Option<LetterTrigrams>>,
+    characters: Cached<Option<ColumnCharacters>>,
 }
 
 impl std::fmt::Debug for Part {
@@ -105,9 +105,9 @@ impl Part {
         dir: PathBuf,
         layout: Arc<Layout>,
         files: PartFiles,
-        keeper: Arc<Keeper>,
+        cache: Arc<IndexCache>,
     ) -> Part {
-        Part { disk, dir, layout, files, keeper, contents: Kept::default(), index_damage: Arc::default() }
+        Part { disk, dir, layout, files, cache, contents: Cached::default(), index_damage: Arc::default() }
     }
 
     /// The directory.
@@ -115,23 +115,23 @@ impl Part {
         &self.dir
     }
 
-    /// The row groups, oldest first. Reads the footer and the index when nobody has.
+    /// The row groups, oldest first. Reads the footer and the index unless they are cached.
     pub fn groups(&self) -> Result<Vec<StoredGroup>, PartError> {
         let contents = self.contents()?;
         let count = contents.groups.len();
-        // One file serves whoever reads them one after the other.
+        // They share one file handle, for callers that read them in turn.
         let file = Arc::<OpenFile>::default();
         let group = |number| StoredGroup::new(contents.clone(), self.layout.clone(), number, file.clone());
         Ok((0..count).map(group).collect())
     }
 
-    /// The records counted by stream, or by the typed column of this number, in advance. `None` where nobody counted them,
-    /// because they differ too much.
+    /// Precomputed counts of records by stream, or by the typed column of this number. `None` when the records were too
+    /// varied to count.
     pub fn rollup(&self, typed: Option<usize>) -> Result<Arc<Option<Rollup>>, PartError> {
         self.contents()?.rollup(&self.layout, typed)
     }
 
-    /// Where the values of an attribute's key are.
+    /// Where the values of an attribute key are stored.
     pub fn key_place(&self, key: &str) -> Result<KeyPlace, PartError> {
         self.contents()?.key_place(key)
     }
@@ -141,7 +141,7 @@ impl Part {
         Ok(self.contents()?.typed.clone())
     }
 
-    /// Hands out the texts of all shapes in the order of their numbers.
+    /// Calls `each` with the text of every shape, in the order of their numbers.
     pub(crate) fn for_each_shape(&self, each: &mut dyn FnMut(&str)) -> Result<(), PartError> {
         let contents = self.contents()?;
         let shapes = contents.shapes()?;
@@ -158,12 +158,12 @@ impl Part {
         self.files.index.bytes
     }
 
-    /// Reads all of the index into memory, and says how many bytes it takes there. What is damaged of it is noted, and
-    /// questions do without.
+    /// Loads the whole index, and returns its size in memory. Damage is recorded, and queries do without the damaged
+    /// sections.
     pub(crate) fn read_ahead(&self) -> Result<u64, PartError> {
         let contents = self.contents()?;
         let mut bytes = contents.memory_bytes() + self.files.index.bytes;
-        // The error of one of them is told to whoever looks after parts; the others are read all the same.
+        // An error in one section is recorded for maintenance; the others are still read.
         for group in 0..contents.groups.len() {
             drop(contents.message_words(group));
             drop(contents.value_words(group));
@@ -171,7 +171,7 @@ impl Part {
             drop(contents.value_letters(group));
             drop(contents.characters(group));
         }
-        // Those by attribute are as soon read as they are asked for, and would drive out words.
+        // Rollups by attribute are quick to read on demand, and would evict word sets.
         if let Ok(rollup) = contents.rollup(&self.layout, None) {
             bytes += rollup.as_ref().as_ref().map_or(0, Rollup::memory_bytes);
         }
@@ -199,13 +199,13 @@ impl Part {
         Ok(())
     }
 
-    /// What was found wrong with the index, when answers can do without: they take longer then, and are the same.
+    /// Damage to the index that queries can work around: they take longer and return the same results.
     pub fn index_damage(&self) -> Option<&str> {
         self.index_damage.get().map(String::as_str)
     }
 
     pub(crate) fn contents(&self) -> Result<Arc<Contents>, PartError> {
-        self.contents.get(&self.keeper, || {
+        self.contents.get(&self.cache, || {
             let contents = self.read_contents()?;
             let bytes = contents.memory_bytes();
             Ok((contents, bytes))
@@ -215,7 +215,7 @@ impl Part {
     /// How many records each row group has, by the records' own footer.
     pub(crate) fn record_counts(&self) -> Result<Vec<u32>, PartError> {
         let (_, metadata) = self.read_metadata(&self.dir.join(RECORDS_FILE))?;
-        let malformed = || PartError::malformed(&self.dir.join(RECORDS_FILE), "a row group has no possible length");
+        let malformed = || PartError::malformed(&self.dir.join(RECORDS_FILE), "a row group has an impossible length");
         let count = |rows: i64| u32::try_from(rows).ok().filter(|rows| *rows <= GROUP_RECORDS_MAX);
         let counts = metadata.metadata().row_groups().iter().map(|group| count(group.num_rows()));
         counts.collect::<Option<Vec<u32>>>().ok_or_else(malformed)
@@ -235,14 +235,14 @@ impl Part {
         let (tail_at, tail) = read_footer(&*file, path, length)?;
         check(path, "footer", tail_at, &tail, facts.tail_crc32c)?;
         if !tail.split_last_chunk::<8>().is_some_and(|(footer, _)| is_whole_struct(footer)) {
-            return Err(PartError::malformed(path, "its footer is no structure of Parquet"));
+            return Err(PartError::malformed(path, "its footer is not a valid Parquet structure"));
         }
         let ranges = Ranges { file_bytes: length, ranges: vec![(tail_at, tail.into())] };
         let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);
         let load = || ArrowReaderMetadata::load(&ranges, options);
         let metadata = PartError::guard_parquet("read the footer of", path, load)?;
         if !metadata.metadata().row_groups().iter().all(has_possible_places) {
-            return Err(PartError::malformed(path, "a column chunk begins in front of it, or is less than empty"));
+            return Err(PartError::malformed(path, "a column chunk has a negative offset or length"));
         }
         let schema = reading_schema(metadata.schema(), FileLayout::of(&self.layout).first_typed());
         let options = ArrowReaderOptions::new().with_schema(Arc::new(schema));
@@ -272,17 +272,14 @@ impl Part {
                 .zip(metadata.metadata().row_groups())
                 .all(|(facts, group)| i64::from(facts.records) == group.num_rows() && facts.records > 0);
         if groups.iter().any(|facts| facts.records > GROUP_RECORDS_MAX) {
-            return Err(PartError::malformed(
-                index.path(),
-                "a row group has more records than any reader makes room for",
-            ));
+            return Err(PartError::malformed(index.path(), "a row group has more records than a reader accepts"));
         }
         if !are_same {
-            return Err(PartError::malformed(index.path(), "its row groups are not those of the records"));
+            return Err(PartError::malformed(index.path(), "its row groups do not match the records"));
         }
         let streams = stream_numbers::decode(&index.required(Section::Streams, 0)?)
             .map_err(|what| PartError::malformed(index.path(), what))?;
-        let rollups = std::iter::repeat_with(Kept::default).take(typed.len() + 1).collect();
+        let rollups = std::iter::repeat_with(Cached::default).take(typed.len() + 1).collect();
         Ok(Contents {
             path,
             disk: self.disk.clone(),
@@ -296,19 +293,19 @@ impl Part {
             group_words: groups.iter().map(|_| GroupWords::default()).collect(),
             groups,
             index,
-            keeper: Arc::downgrade(&self.keeper),
+            cache: Arc::downgrade(&self.cache),
             index_damage: self.index_damage.clone(),
-            shapes: Kept::default(),
-            shape_list: Kept::default(),
-            forms: Kept::default(),
+            shapes: Cached::default(),
+            shape_list: Cached::default(),
+            forms: Cached::default(),
             rollups,
-            other_keys: Kept::default(),
+            other_keys: Cached::default(),
             key_places: Mutex::default(),
         })
     }
 }
 
-/// False when a chunk's place or length is negative, which the library does not survive.
+/// False when a chunk's offset or length is negative, which the library cannot handle.
 pub(crate) fn has_possible_places(group: &RowGroupMetaData) -> bool {
     group.columns().iter().all(|column| {
         let start = column.dictionary_page_offset().unwrap_or_else(|| column.data_page_offset());
@@ -316,7 +313,7 @@ pub(crate) fn has_possible_places(group: &RowGroupMetaData) -> bool {
     })
 }
 
-/// The footer of a records file and where it begins. Its length stands before the last four bytes.
+/// The footer of a records file and its offset. Its length is stored before the last four bytes.
 fn read_footer(file: &dyn DiskFile, path: &Path, length: u64) -> Result<(u64, Vec<u8>), PartError> {
     let end = length.checked_sub(FOOTER_END_BYTES).map(|at| read_at(file, path, at, 8)).transpose()?;
     let footer_bytes = end.map(|end| u64::from(number(&end, 0)) + FOOTER_END_BYTES);
@@ -326,23 +323,23 @@ fn read_footer(file: &dyn DiskFile, path: &Path, length: u64) -> Result<(u64, Ve
     }
 }
 
-/// A footer's length and Parquet's mark.
+/// A footer's length and Parquet's magic bytes.
 const FOOTER_END_BYTES: u64 = 8;
 
-/// Keys whose places are remembered; beyond, all are forgotten.
+/// Most cached key locations; beyond it, all are forgotten.
 const KEY_PLACES_MAX: usize = 256;
 
 impl Contents {
-    /// Who holds what is read next: nobody when the store has gone.
-    fn keeper(&self) -> Arc<Keeper> {
-        self.keeper.upgrade().unwrap_or_else(|| Arc::new(Keeper::new(0)))
+    /// The cache for further reads; one without capacity when the store is gone.
+    fn cache(&self) -> Arc<IndexCache> {
+        self.cache.upgrade().unwrap_or_else(|| Arc::new(IndexCache::new(0)))
     }
 
     /// The bytes of a column chunk, checked.
     pub(crate) fn read_chunk(&self, file: &OpenFile, group: usize, leaf: usize) -> Result<(u64, Bytes), PartError> {
         let (start, length) = self.metadata.metadata().row_group(group).column(leaf).byte_range();
         if start.checked_add(length).is_none_or(|end| end > self.bytes) {
-            return Err(PartError::malformed(&self.path, "a column chunk lies outside of it"));
+            return Err(PartError::malformed(&self.path, "a column chunk extends beyond the file"));
         }
         let length =
             usize::try_from(length).map_err(|_| PartError::malformed(&self.path, "a column chunk is too long"))?;
@@ -354,13 +351,13 @@ impl Contents {
     /// The words of a row group's messages that are in no shape; `None` when there are too many to be kept.
     pub(crate) fn message_words(&self, group: usize) -> Result<Arc<Option<WordSet>>, PartError> {
         let read = || self.read_words(Section::MessageWordSet, group);
-        self.group_words[group].messages.get(&self.keeper(), read)
+        self.group_words[group].messages.get(&self.cache(), read)
     }
 
     /// The words of a row group's attributes and ids; `None` when there are too many to be kept.
     pub(crate) fn value_words(&self, group: usize) -> Result<Arc<Option<WordSet>>, PartError> {
         let read = || self.read_words(Section::ValueWordSet, group);
-        self.group_words[group].values.get(&self.keeper(), read)
+        self.group_words[group].values.get(&self.cache(), read)
     }
 
     fn read_words(&self, section: Section, group: usize) -> Result<(Option<WordSet>, u64), PartError> {
@@ -372,12 +369,12 @@ impl Contents {
 
     /// The letters of a row group's variables.
     pub(crate) fn letters(&self, group: usize) -> Result<Arc<Option<LetterTrigrams>>, PartError> {
-        self.group_words[group].letters.get(&self.keeper(), || self.read_letters(Section::Letters, group))
+        self.group_words[group].letters.get(&self.cache(), || self.read_letters(Section::Letters, group))
     }
 
     /// The letters of a row group's attributes.
     pub(crate) fn value_letters(&self, group: usize) -> Result<Arc<Option<LetterTrigrams>>, PartError> {
-        self.group_words[group].value_letters.get(&self.keeper(), || self.read_letters(Section::ValueLetters, group))
+        self.group_words[group].value_letters.get(&self.cache(), || self.read_letters(Section::ValueLetters, group))
     }
 
     fn read_letters(&self, section: Section, group: usize) -> Result<(Option<LetterTrigrams>, u64), PartError> {
@@ -387,20 +384,20 @@ impl Contents {
         }
     }
 
-    /// Which characters the strings of a row group's attributes hold. Older parts do not know.
+    /// Which characters the strings of a row group's attributes hold. Older parts lack this.
     pub(crate) fn characters(&self, group: usize) -> Result<Arc<Option<ColumnCharacters>>, PartError> {
-        self.group_words[group].characters.get(&self.keeper(), || {
+        self.group_words[group].characters.get(&self.cache(), || {
             let bytes = self.index.section(Section::Characters, u32::try_from(group).unwrap_or(u32::MAX));
             let Some(bytes) = self.told(bytes)? else { return Ok((None, 0)) };
             let characters = ColumnCharacters::decode(&bytes, self.typed.len());
-            let malformed = || PartError::malformed(self.index.path(), "characters are not those of its columns");
+            let malformed = || PartError::malformed(self.index.path(), "its character sets do not match its columns");
             Ok((Some(self.told(characters.ok_or_else(malformed))?), bytes.len() as u64))
         })
     }
 
     /// The distinct shapes.
     pub(crate) fn shapes(&self) -> Result<Arc<ShapeIndex>, PartError> {
-        self.shapes.get(&self.keeper(), || {
+        self.shapes.get(&self.cache(), || {
             let bytes = self.told(self.index.required(Section::Shapes, 0))?;
             let length = bytes.len() as u64;
             Ok((self.stored(ShapeIndex::open(bytes))?, length))
@@ -409,16 +406,16 @@ impl Contents {
 
     /// The texts of the distinct shapes, unpacked.
     pub(crate) fn shape_list(&self) -> Result<Arc<ShapeList>, PartError> {
-        self.shape_list.get(&self.keeper(), || {
+        self.shape_list.get(&self.cache(), || {
             let list = self.stored(self.shapes()?.unpack())?;
             let bytes = list.memory_bytes() as u64;
             Ok((list, bytes))
         })
     }
 
-    /// What the variables of each shape have in common. Older parts do not know.
+    /// What the variables of each shape have in common. Older parts lack this.
     pub(crate) fn forms(&self) -> Result<Arc<Option<ShapeForms>>, PartError> {
-        self.forms.get(&self.keeper(), || {
+        self.forms.get(&self.cache(), || {
             let Some(bytes) = self.told(self.index.section(Section::VariableForms, 0))? else { return Ok((None, 0)) };
             let shapes = self.shapes()?;
             let mut forms = self.stored(ShapeForms::read(&bytes, shapes.count()))?;
@@ -432,25 +429,25 @@ impl Contents {
         let number = typed.map_or(0, |typed| typed + 1);
         let kept = self.rollups.get(number);
         let kept = kept.ok_or_else(|| PartError::malformed(&self.path, format!("it has no typed column {number}")))?;
-        kept.get(&self.keeper(), || {
+        kept.get(&self.cache(), || {
             let bytes = self.told(self.index.section(Section::Rollup, u32::try_from(number).unwrap_or(u32::MAX)))?;
             let Some(bytes) = bytes else { return Ok((None, 0)) };
             let typed = typed.and_then(|typed| self.typed.get(typed));
             let rollup = Rollup::decode(&bytes, layout, typed, &self.streams, &self.groups);
             let malformed =
-                || PartError::malformed(self.index.path(), "counts of records are not those of its row groups");
+                || PartError::malformed(self.index.path(), "its counts of records do not match its row groups");
             let rollup = self.told(rollup.ok_or_else(malformed))?;
             let bytes = rollup.memory_bytes();
             Ok((Some(rollup), bytes))
         })
     }
 
-    /// Where the values of a key are. An answer is remembered, since each row group is asked.
+    /// Where the values of a key are stored. The result is cached, since each row group asks.
     pub(crate) fn key_place(&self, key: &str) -> Result<KeyPlace, PartError> {
         if let Some(known) = self.key_places.lock().unwrap_or_else(PoisonError::into_inner).get(key) {
             return Ok(*known);
         }
-        let other_keys = self.other_keys.get(&self.keeper(), || {
+        let other_keys = self.other_keys.get(&self.cache(), || {
             let Some(bytes) = self.told(self.index.section(Section::OtherKeys, 0))? else { return Ok((None, 0)) };
             let malformed = || PartError::malformed(self.index.path(), "its keys without a column cannot be read");
             let keys = self.told(OtherKeys::decode(&bytes).ok_or_else(malformed))?;
@@ -475,7 +472,7 @@ impl Contents {
         Ok(place)
     }
 
-    /// Memory that it takes, what is kept of its index aside.
+    /// Its memory, without the cached sections of its index.
     fn memory_bytes(&self) -> u64 {
         let metadata = self.metadata.metadata().memory_size();
         let groups = self.groups.len() * (size_of::<GroupFacts>() + size_of::<GroupWords>());
@@ -483,12 +480,12 @@ impl Contents {
         (metadata + groups + streams + self.checksums.memory_bytes()) as u64
     }
 
-    /// Says which file a damaged stored form is in.
+    /// Adds the file's path to a decoding error.
     pub(crate) fn stored<T>(&self, read: Result<T, text_index::StoredError>) -> Result<T, PartError> {
         self.told(read.map_err(|error| PartError::malformed(self.index.path(), error.to_string())))
     }
 
-    /// Remembers what is wrong with the index, for whoever looks after parts.
+    /// Records damage to the index, for maintenance.
     fn told<T>(&self, read: Result<T, PartError>) -> Result<T, PartError> {
         if let Err(error) = &read
             && error.class() == ErrorClass::Corrupt
@@ -499,7 +496,7 @@ impl Contents {
     }
 }
 
-/// A part's file of records, opened at the first read of it and kept open as long as this is.
+/// A part's file of records, opened at the first read and closed when this is dropped.
 #[derive(Default)]
 pub(crate) struct OpenFile(OnceLock<Box<dyn DiskFile>>);
 
@@ -516,7 +513,7 @@ impl OpenFile {
         }
         let path = &contents.path;
         let file = contents.disk.open(path, OpenMode::Read).map_err(PartError::disk("open", path))?;
-        // Whoever came first has opened the same.
+        // A thread that won the race has opened the same file.
         Ok(&**self.0.get_or_init(|| file))
     }
 }

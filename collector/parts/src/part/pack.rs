@@ -1,9 +1,9 @@
 //! Packs columns without lists into column chunks by hand.
 //!
-//! The Parquet library packs any column; that generality costs it ten nanoseconds for each value of a column that says the
-//! same throughout, a hash for each record of a text that all records share, and two contexts of zstd for each chunk. So
-//! columns of the types that parts have are packed here, in the forms that [`flat_column`] reads and every reader of Parquet
-//! knows: pages of version 1, packed with zstd. Anything else is left to the library, as are lists.
+//! The Parquet library packs any column; that generality costs it ten nanoseconds for each value of a constant column,
+//! a hash for each record of a text that all records share, and two zstd contexts for each chunk. So columns of the
+//! types that parts have are packed here, in forms that [`flat_column`] and every Parquet reader can read: pages of
+//! version 1, compressed with zstd. Anything else is left to the library, as are lists.
 //!
 //! Source: parquet-format, `parquet.thrift` and Encodings.md.
 //!
@@ -35,8 +35,8 @@ use values::{Kind, Numbers, Values};
 use varied::is_varied;
 use zstd::bulk::Compressor;
 
-/// A page is cut at this many bytes: that of messages where they have 4 KiB on average. Whoever looks for a record by the
-/// number of its page must not count on full pages behind such a one.
+/// A page is cut at this many bytes, which messages reach at 4 KiB on average. After a cut page, a record's page cannot
+/// be computed from its number.
 pub(crate) const PAGE_BYTES: usize = 4 << 20;
 
 /// How the values of a chunk are laid out.
@@ -48,7 +48,7 @@ enum Form {
     Split,
 }
 
-/// Packs one column after the other, in memory that it keeps.
+/// Packs one column after another, and reuses its buffers.
 #[derive(Default)]
 pub(crate) struct ColumnPacker {
     /// By level. Making one takes longer than packing a small page.
@@ -57,8 +57,8 @@ pub(crate) struct ColumnPacker {
     page: Vec<u8>,
 }
 
-/// What a file says of a column without bounds: how many values are missing. Some readers take a count that is not there for
-/// zero, others for all.
+/// The statistics of a column without bounds: its number of nulls. Some readers take a missing count for zero, others
+/// for all.
 pub(crate) fn null_count(physical: Type, nulls: u64) -> Statistics {
     let nulls = Some(nulls);
     match physical {
@@ -93,7 +93,7 @@ impl ColumnPacker {
         let values = Values::of(&**column).ok_or_else(|| refused("its type is not known here"))?;
         let is_nullable = described.max_def_level() > 0;
         if values.has_nulls() && !is_nullable {
-            return Err(refused("values are missing that its field says are there"));
+            return Err(refused("it has nulls, but its field is not nullable"));
         }
         let Compression::ZSTD(level) = properties.compression(path) else {
             return Err(refused("its pages are not to be packed with zstd"));
@@ -140,7 +140,7 @@ impl Form {
         match (encoding, values.kind) {
             (None | Some(Encoding::PLAIN), _) => Some(Form::Plain),
             (Some(Encoding::DELTA_BINARY_PACKED), Kind::Numbers(Numbers::Signed(_) | Numbers::Unsigned(_))) => {
-                // Differences of what is not there are none.
+                // Nulls have no differences.
                 Some(if values.has_nulls() { Form::Plain } else { Form::Delta })
             }
             (Some(Encoding::BYTE_STREAM_SPLIT), Kind::Numbers(Numbers::Doubles(_))) => Some(Form::Split),
@@ -149,8 +149,8 @@ impl Form {
     }
 }
 
-/// Puts the values of some records into a page: of the column, those of these records, which are at these places among all that
-/// are there.
+/// Writes the values of some records to a page. Takes the column, the records, and their indexes among its non-null
+/// values.
 type PutValues<'p> = &'p dyn Fn(&mut Vec<u8>, &Values<'_>, Range<usize>, Range<usize>);
 
 /// A column that is being packed.

@@ -5,23 +5,23 @@
 use crate::part::thrift::{Unfamiliar, read_varint, unzigzag};
 use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder};
 
-/// Bit-packed numbers come in groups of so many.
+/// Bit-packed numbers come in groups of this size.
 const GROUP: usize = 8;
 
 /// A piece of a hybrid of runs and groups.
-enum Piece<'a> {
-    /// So many times one number.
+enum HybridPiece<'a> {
+    /// One number, and how often it is repeated.
     Run(u64, usize),
-    /// So many numbers side by side.
+    /// Bit-packed numbers, and their count.
     Bits(&'a [u8], usize),
 }
 
-/// Hands out the pieces of `count` numbers of `width` bits.
+/// Calls back with each piece of `count` numbers of `width` bits.
 fn each_piece(
     mut bytes: &[u8],
     width: usize,
     count: usize,
-    mut each: impl FnMut(Piece<'_>) -> Result<(), Unfamiliar>,
+    mut each: impl FnMut(HybridPiece<'_>) -> Result<(), Unfamiliar>,
 ) -> Result<(), Unfamiliar> {
     let mut left = count;
     while left > 0 {
@@ -30,13 +30,13 @@ fn each_piece(
         if head & 1 == 0 {
             let (number, rest) = rest.split_at_checked(width.div_ceil(8)).ok_or(Unfamiliar)?;
             let length = length.min(left);
-            each(Piece::Run(little_endian(number), length))?;
+            each(HybridPiece::Run(little_endian(number), length))?;
             (bytes, left) = (rest, left - length);
         } else {
             let packed = length.checked_mul(width).ok_or(Unfamiliar)?;
             let (packed, rest) = rest.split_at_checked(packed).ok_or(Unfamiliar)?;
             let length = length.checked_mul(GROUP).ok_or(Unfamiliar)?.min(left);
-            each(Piece::Bits(packed, length))?;
+            each(HybridPiece::Bits(packed, length))?;
             (bytes, left) = (rest, left - length);
         }
     }
@@ -47,7 +47,7 @@ fn little_endian(bytes: &[u8]) -> u64 {
     bytes.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte))
 }
 
-/// `count` levels, which are 0 or 1, and the bytes behind them.
+/// `count` levels, which are 0 or 1, and the bytes after them.
 pub(crate) fn read_levels(page: &[u8], count: usize) -> Result<(BooleanBuffer, &[u8]), Unfamiliar> {
     let (length, rest) = page.split_first_chunk::<4>().ok_or(Unfamiliar)?;
     let length = usize::try_from(u32::from_le_bytes(*length)).map_err(|_| Unfamiliar)?;
@@ -55,20 +55,20 @@ pub(crate) fn read_levels(page: &[u8], count: usize) -> Result<(BooleanBuffer, &
     let mut high = BooleanBufferBuilder::new(count);
     each_piece(levels, 1, count, |piece| {
         match piece {
-            Piece::Run(level, length) => high.append_n(length, level & 1 == 1),
-            Piece::Bits(bits, length) => high.append_packed_range(0..length, bits),
+            HybridPiece::Run(level, length) => high.append_n(length, level & 1 == 1),
+            HybridPiece::Bits(bits, length) => high.append_packed_range(0..length, bits),
         }
         Ok(())
     })?;
     Ok((high.finish(), rest))
 }
 
-/// `count` numbers of values of a dictionary: a byte with their width in bits, then the hybrid.
+/// `count` dictionary indexes: a byte with their width in bits, then the hybrid.
 pub(crate) fn read_places(bytes: &[u8], count: usize) -> Result<Vec<i32>, Unfamiliar> {
     read_through(bytes, count, i32::MAX, |place| place)
 }
 
-/// The values that such numbers stand for.
+/// The dictionary values that such indexes refer to.
 pub(crate) fn read_values<V: Copy + Default>(
     bytes: &[u8],
     count: usize,
@@ -80,12 +80,12 @@ pub(crate) fn read_values<V: Copy + Default>(
     })
 }
 
-/// The same numbers, each made into a value. All must be below `limit`; that is looked at in the end, since a loop that may
-/// stop anywhere is several times slower.
+/// Reads dictionary indexes and maps each to a value. All must be below `limit`; that is checked at the end, since a
+/// loop with an early exit is several times slower.
 fn read_through<V: Copy>(bytes: &[u8], count: usize, limit: i32, of: impl Fn(i32) -> V) -> Result<Vec<V>, Unfamiliar> {
     let (width, bytes) = bytes.split_first().ok_or(Unfamiliar)?;
     let width = usize::from(*width);
-    // Places are positive.
+    // Indexes are not negative.
     if width >= 32 {
         return Err(Unfamiliar);
     }
@@ -93,19 +93,19 @@ fn read_through<V: Copy>(bytes: &[u8], count: usize, limit: i32, of: impl Fn(i32
     let mut highest = 0;
     each_piece(bytes, width, count, |piece| {
         match piece {
-            Piece::Run(place, length) => {
+            HybridPiece::Run(place, length) => {
                 let place = i32::try_from(place).map_err(|_| Unfamiliar)?;
                 highest = highest.max(place);
                 values.resize(values.len() + length, of(place));
             }
-            Piece::Bits(_, length) if width == 0 => values.resize(values.len() + length, of(0)),
-            Piece::Bits(bits, length) => {
+            HybridPiece::Bits(_, length) if width == 0 => values.resize(values.len() + length, of(0)),
+            HybridPiece::Bits(bits, length) => {
                 let mut left = length;
-                let mut room = [0; GROUPS_AT_ONCE * GROUP];
+                let mut buffer = [0; GROUPS_AT_ONCE * GROUP];
                 for bits in bits.chunks(GROUPS_AT_ONCE * width) {
-                    UNPACK_PLACES[width](bits, &mut room);
-                    // What is behind the last number is nothing, and may be no place either.
-                    let places = &room[..left.min(bits.len() / width * GROUP)];
+                    UNPACK_PLACES[width](bits, &mut buffer);
+                    // The padding after the last number need not be a valid index.
+                    let places = &buffer[..left.min(bits.len() / width * GROUP)];
                     highest = places.iter().fold(highest, |highest, place| highest.max(*place));
                     values.extend(places.iter().map(|place| of(*place)));
                     left -= places.len();
@@ -132,7 +132,7 @@ pub(crate) fn read_deltas(bytes: &[u8], count: usize) -> Result<Vec<u64>, Unfami
     if mini == 0 || mini % GROUP != 0 {
         return Err(Unfamiliar);
     }
-    let mut room = vec![0; mini];
+    let mut buffer = vec![0; mini];
     let mut numbers = Vec::with_capacity(count + mini);
     let mut last = unzigzag(first).cast_unsigned();
     numbers.push(last);
@@ -158,8 +158,8 @@ pub(crate) fn read_deltas(bytes: &[u8], count: usize) -> Result<Vec<u64>, Unfami
                 }));
                 continue;
             }
-            unpack(packed, width, &mut room);
-            numbers.extend(room.iter().map(|delta| {
+            unpack(packed, width, &mut buffer);
+            numbers.extend(buffer.iter().map(|delta| {
                 last = last.wrapping_add(least).wrapping_add(*delta);
                 last
             }));
@@ -172,10 +172,10 @@ pub(crate) fn read_deltas(bytes: &[u8], count: usize) -> Result<Vec<u64>, Unfami
 /// Blocks of other writers have 128 or 256 numbers.
 const BLOCK_MAX: usize = 1 << 16;
 
-/// Groups that are unpacked between two looks at what they are.
+/// How many groups are unpacked between two checks of their values.
 const GROUPS_AT_ONCE: usize = 32;
 
-/// Unpacks numbers of `width` bits, at least 1 and at most 64, from whole groups; `numbers` has room for them.
+/// Unpacks numbers of `width` bits, at least 1 and at most 64, from whole groups; `numbers` is long enough for them.
 fn unpack(packed: &[u8], width: usize, numbers: &mut [u64]) {
     debug_assert!(packed.len().is_multiple_of(width) && packed.len() / width * GROUP <= numbers.len());
     UNPACK[width](packed, numbers);
@@ -194,7 +194,7 @@ static UNPACK: [Unpack<u64>; 65] = {
     )
 };
 
-/// The same for numbers of less than 32 bits, which are compared several at a time in that form.
+/// Like `UNPACK`, for numbers of less than 32 bits, which can be compared several at a time in that type.
 static UNPACK_PLACES: [Unpack<i32>; 32] = {
     macro_rules! of_each {
         ($($width:literal)*) => { [|_, _| (), $(|packed, numbers| unpack_groups::<$width, _>(packed, numbers, low_half)),*] };
@@ -214,7 +214,7 @@ fn unpack_groups<const WIDTH: usize, N>(packed: &[u8], numbers: &mut [N], of: im
     }
 }
 
-/// Eight numbers of `width` bits, at least 1 and at most 64, from as many bytes.
+/// Eight numbers of `width` bits, at least 1 and at most 64, from `width` bytes.
 #[inline(always)]
 fn unpacked_group(bytes: &[u8], width: usize) -> [u64; GROUP] {
     debug_assert_eq!(bytes.len(), width);

@@ -1,10 +1,10 @@
-//! Makes a part anew from its records alone: for one whose index is damaged or gone.
+//! Rebuilds a part from its records alone, when its index is damaged or missing.
 //!
-//! The records are read under a makeshift index, which says no more than how many there are in each row group; from what
-//! is read a second one is made that a merge can work with; and a merge of this one part writes records and index anew.
+//! The records are read with a temporary index, which holds only the number of records in each row group. From them a
+//! second index is built that is enough for a merge. A merge of this one part then rewrites the records and the index.
 //!
-//! Always true: every column chunk is compared with its checksum before anything is made of the records, so what is
-//! damaged never becomes part of something that looks whole.
+//! Always true: the checksum of every column chunk is verified before the records are used, so damaged data never ends
+//! up in a part that looks intact.
 //!
 //! Start at [`rebuild`].
 
@@ -20,7 +20,7 @@ use crate::part::stream_numbers::StreamNumbers;
 use crate::part::stream_text;
 use crate::part::words::WordReader;
 use crate::part::write::{PartFiles, PartSettings, RowAt, WrittenPart};
-use crate::part::{INDEX_FILE, Keeper, Part, RECORDS_FILE, StoredGroup};
+use crate::part::{INDEX_FILE, IndexCache, Part, RECORDS_FILE, StoredGroup};
 use arrow_array::{Array, StringArray, UInt32Array};
 use basics::{Disk, error_chain};
 use model::Stream;
@@ -28,11 +28,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use text_index::{ShapeIndex, ShapeTable};
 
-/// Where a rebuild works.
-pub(crate) struct RebuildPlaces<'a> {
+/// The directories of a rebuild.
+pub(crate) struct RebuildDirs<'a> {
     /// The directory with the records.
     pub(crate) from: &'a Path,
-    /// A new directory for what is only needed meanwhile. Whoever calls removes it.
+    /// A new directory for temporary files. The caller removes it.
     pub(crate) scratch: PathBuf,
     /// A new directory for the part.
     pub(crate) to: &'a Path,
@@ -41,7 +41,7 @@ pub(crate) struct RebuildPlaces<'a> {
 /// Why there is no new part.
 #[derive(Debug)]
 pub(crate) enum RebuildFailure {
-    /// The records are damaged, or the disk does not give them.
+    /// The records are damaged, or the disk failed to read them.
     Records(PartError),
     /// The new part could not be written.
     Output(PartError),
@@ -52,37 +52,38 @@ const STREAM: usize = 2;
 const RESOURCE: usize = 4;
 const SCOPE: usize = 5;
 
-/// Writes a new part with the records of the file in `from`, which is as the manifest says, and makes it durable, its
-/// directory's own name aside.
+/// Writes and syncs a new part with the records of the file in `from`, which must match the manifest. Does not sync the
+/// parent directory.
 pub(crate) fn rebuild(
     disk: &Arc<dyn Disk>,
-    places: &RebuildPlaces<'_>,
+    places: &RebuildDirs<'_>,
     records: FileFacts,
     layout: &Arc<Layout>,
     settings: &PartSettings,
 ) -> Result<WrittenPart, RebuildFailure> {
-    let RebuildPlaces { from, scratch, to } = places;
+    let RebuildDirs { from, scratch, to } = places;
     let index_path = scratch.join(INDEX_FILE);
     let records_path = from.join(RECORDS_FILE);
     disk.create_dir_all(scratch).map_err(PartError::disk("create", scratch)).map_err(RebuildFailure::Output)?;
     disk.hard_link(&records_path, &scratch.join(RECORDS_FILE))
-        .map_err(PartError::disk("give a second name to", &records_path))
+        .map_err(PartError::disk("create a hard link to", &records_path))
         .map_err(RebuildFailure::Records)?;
     let open = |index| {
-        let (files, keeper) = (PartFiles { records, index }, Arc::new(Keeper::new(settings.kept_bytes)));
-        Part::open(disk.clone(), scratch.clone(), layout.clone(), files, keeper)
+        let (files, cache) = (PartFiles { records, index }, Arc::new(IndexCache::new(settings.kept_bytes)));
+        Part::open(disk.clone(), scratch.clone(), layout.clone(), files, cache)
     };
     let counts = open(FileFacts::default()).record_counts().map_err(RebuildFailure::Records)?;
     let groups: Vec<GroupFacts> =
         counts.into_iter().map(|records| GroupFacts { records, ..GroupFacts::default() }).collect();
-    let makeshift = Found { groups, streams: StreamNumbers::default(), shapes: ShapeTable::new(settings.shapes) };
+    let makeshift =
+        RecoveredIndex { groups, streams: StreamNumbers::default(), shapes: ShapeTable::new(settings.shapes) };
     let facts = makeshift.write(&**disk, &index_path, settings).map_err(RebuildFailure::Output)?;
     let found = look(&open(facts), layout, settings).map_err(RebuildFailure::Records)?;
     disk.remove_file(&index_path).map_err(PartError::disk("remove", &index_path)).map_err(RebuildFailure::Output)?;
     let facts = found.write(&**disk, &index_path, settings).map_err(RebuildFailure::Output)?;
     drop(found);
     let none_hidden = HiddenSequences::default();
-    // Row groups are written anew: the words of one that is taken over stand in the index that is lost.
+    // No splicing: the words of a spliced row group would come from the lost index.
     let settings = &PartSettings { splices: false, ..*settings };
     let merged = merge_parts(&**disk, to, layout, &[&open(facts)], &none_hidden, settings, &|| false);
     let written = merged.map_err(|failure| match failure {
@@ -93,14 +94,14 @@ pub(crate) fn rebuild(
     written.written.ok_or_else(|| RebuildFailure::Records(PartError::malformed(from, "it has no records")))
 }
 
-/// What an index says, read from the records.
-struct Found {
+/// The contents of an index, recovered from the records.
+struct RecoveredIndex {
     groups: Vec<GroupFacts>,
     streams: StreamNumbers,
     shapes: ShapeTable,
 }
 
-impl Found {
+impl RecoveredIndex {
     /// Writes as much of an index as a merge needs.
     fn write(&self, disk: &dyn Disk, path: &Path, settings: &PartSettings) -> Result<FileFacts, PartError> {
         let mut index = IndexWriter::create(disk, path)?;
@@ -115,15 +116,18 @@ impl Found {
 }
 
 /// Reads all records, checked.
-fn look(part: &Part, layout: &Layout, settings: &PartSettings) -> Result<Found, PartError> {
+fn look(part: &Part, layout: &Layout, settings: &PartSettings) -> Result<RecoveredIndex, PartError> {
     part.verify()?;
-    let mut found =
-        Found { groups: Vec::new(), streams: StreamNumbers::default(), shapes: ShapeTable::new(settings.shapes) };
+    let mut found = RecoveredIndex {
+        groups: Vec::new(),
+        streams: StreamNumbers::default(),
+        shapes: ShapeTable::new(settings.shapes),
+    };
     let mut reader = WordReader::new();
     let mut streams: Vec<Option<Arc<Stream>>> = Vec::new();
     for group in part.groups()? {
         let batch = Arc::new(group.clone().open());
-        // Not by way of the batch, which knows none of these streams yet.
+        // Not through the batch, which knows none of these streams yet.
         let numbers = group.read(STREAM, None)?;
         let numbers = numbers.as_any().downcast_ref::<UInt32Array>();
         let numbers = numbers.ok_or_else(|| PartError::malformed(part.dir(), "its streams have no numbers"))?;
@@ -147,7 +151,7 @@ fn look(part: &Part, layout: &Layout, settings: &PartSettings) -> Result<Found, 
     Ok(found)
 }
 
-/// Reads the streams of a row group that were not seen before, from the words that its records say about them.
+/// Reads the streams of a row group that were not seen before, from the columns that describe them as text.
 fn take_streams(
     part: &Part,
     group: &StoredGroup,
@@ -158,23 +162,23 @@ fn take_streams(
     let columns = [group.read(RESOURCE, None)?, group.read(SCOPE, None)?];
     let texts = |column: usize| columns[column].as_any().downcast_ref::<StringArray>();
     let (Some(resources), Some(scopes)) = (texts(0), texts(1)) else {
-        return Err(malformed("its streams are not in words"));
+        return Err(malformed("its streams are not stored as text"));
     };
     if resources.len() != numbers.len() || scopes.len() != numbers.len() {
-        return Err(malformed("its streams are more or fewer than its records"));
+        return Err(malformed("it does not have one stream for each record"));
     }
     for (row, number) in numbers.iter().enumerate() {
         let number = *number as usize;
         if number >= streams.len() {
-            // Numbers are given as streams come, so the next one is at most one for each record ahead.
+            // Streams are numbered in order of appearance, so each record adds at most one new number.
             if number > streams.len() + numbers.len() {
-                return Err(malformed("a stream has a number that no writer gives"));
+                return Err(malformed("a stream has an invalid number"));
             }
             streams.resize(number + 1, None);
         }
         if streams[number].is_none() {
             let stream = stream_text::read(resources.value(row), scopes.value(row));
-            streams[number] = Some(Arc::new(stream.ok_or_else(|| malformed("a stream is no text form of one"))?));
+            streams[number] = Some(Arc::new(stream.ok_or_else(|| malformed("the text of a stream cannot be parsed"))?));
         }
     }
     Ok(())

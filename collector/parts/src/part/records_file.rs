@@ -1,7 +1,8 @@
-//! The file with the records, row group by row group. Synced when it is whole; nobody reads it before.
+//! Writes the file of records, row group by row group. It is synced when it is complete, and not read before.
 //!
-//! Columns that say the same are stored once: the footer gives the place of the first for both. A moment of observation mostly is
-//! that of the record, and its nanoseconds pack as badly. Readers of Parquet look up each column's place, and find it there.
+//! Identical columns are stored once: the footer gives the offset of the first for both. The observed time usually
+//! equals the time of the record, and its nanoseconds compress just as badly. Parquet readers look up each column's
+//! offset, so they find it there.
 //!
 //! Start at [`RecordsWriter::write_group`].
 
@@ -34,7 +35,7 @@ use twins::{Twins, placeholder};
 pub struct FileFacts {
     /// Length of the file.
     pub bytes: u64,
-    /// CRC32C of its tail: the footer of a records file, the directory of an index, each with what says how long it is.
+    /// CRC32C of its tail: the footer of a records file or the directory of an index, each with its length field.
     pub tail_crc32c: u32,
 }
 
@@ -42,7 +43,7 @@ pub struct FileFacts {
 pub(crate) enum Column {
     /// To be packed.
     New(ArrayRef),
-    /// For each of its leaves the chunk as it lies in another file.
+    /// For each of its leaves the chunk as another file stores it.
     Packed(Vec<PackedChunk>),
 }
 
@@ -63,7 +64,7 @@ pub(crate) struct PackedChunk {
 }
 
 impl PackedChunk {
-    /// What the library would know of the chunk if it had packed it.
+    /// The metadata that the library would have if it had packed the chunk.
     fn closed(&self) -> ColumnCloseResult {
         ColumnCloseResult {
             bytes_written: self.metadata.compressed_size().unsigned_abs(),
@@ -76,7 +77,7 @@ impl PackedChunk {
     }
 }
 
-/// Where a column chunk lies, and its checksum.
+/// The location and checksum of a column chunk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ChunkPlace {
     pub(crate) start: u64,
@@ -98,7 +99,7 @@ pub(crate) struct RecordsWriter {
     library: ArrowRowGroupWriterFactory,
     /// The columns of strings nearly all of which may differ.
     may_be_varied: Range<usize>,
-    /// The row groups so far, as the footer tells of them.
+    /// The footer entries of the row groups so far.
     groups: Vec<RowGroupMetaData>,
     checksums: ChunkChecksums,
     written: u64,
@@ -145,7 +146,7 @@ impl RecordsWriter {
         self.write_columns(&columns.iter().cloned().map(Column::New).collect::<Vec<Column>>())
     }
 
-    /// The same of columns some of which are packed already.
+    /// Like `write_group`, when some columns are packed already.
     pub(crate) fn write_columns(&mut self, columns: &[Column]) -> Result<(), PartError> {
         let first = self.written;
         let group = self.pack_group(columns).map_err(PartError::parquet("pack records for", &self.path))?;
@@ -203,7 +204,7 @@ impl RecordsWriter {
         twins.placed(&closed)
     }
 
-    /// Where the chunks of a row group lie that is written.
+    /// The locations of the chunks of a written row group.
     pub(crate) fn chunks_of(&self, group: usize) -> Vec<ChunkPlace> {
         let columns = self.groups.get(group).map(|group| group.columns()).unwrap_or_default();
         let chunks = columns.iter().enumerate().map(|(number, column)| {
@@ -222,7 +223,7 @@ impl RecordsWriter {
     pub(crate) fn finish(mut self) -> Result<FileFacts, PartError> {
         self.writer.append_key_value_metadata(self.checksums.entry());
         let metadata = self.writer.finish().map_err(PartError::parquet("end", &self.path))?;
-        // The library has written the footer without the places of twins.
+        // The library has written the footer without the offsets of twins.
         drop(self.take_bytes()?);
         let metadata = metadata.into_builder().set_row_groups(std::mem::take(&mut self.groups)).build();
         let mut tail = Vec::new();
@@ -237,7 +238,7 @@ impl RecordsWriter {
     }
 
     fn take_bytes(&mut self) -> Result<Vec<u8>, PartError> {
-        // Into memory, so that the checksums are those of what was meant, not of what came back from the disk.
+        // Into memory, so that the checksums cover the intended bytes, not those read back from the disk.
         self.writer.flush().map_err(PartError::disk("pack", &self.path))?;
         Ok(std::mem::take(self.writer.inner_mut()))
     }
@@ -250,10 +251,10 @@ impl RecordsWriter {
     }
 }
 
-/// Has the footer say that doubles are ordered as their type is, and finds out whether it does.
+/// Patches the footer to declare the type-defined order for doubles, and returns whether that succeeded.
 ///
-/// The library names the total order of IEEE 754 for them, which some readers refuse whole files for (polars before 1.43,
-/// DataFusion before 51), and which tells nothing here, since doubles have no bounds. The order that all know is as long.
+/// The library declares the total order of IEEE 754, for which some readers refuse whole files (polars before 1.43,
+/// DataFusion before 51). It has no use here, since doubles have no bounds. Both declarations have the same length.
 fn has_orders_by_type(tail: &mut [u8]) -> bool {
     let Some((footer, _)) = tail.split_last_chunk_mut::<FOOTER_END_BYTES>() else { return false };
     let Ok(orders) = list_in_struct(footer, COLUMN_ORDERS) else { return false };
@@ -266,7 +267,7 @@ fn has_orders_by_type(tail: &mut [u8]) -> bool {
     !orders.is_empty() && orders.iter().all(|order| *order == ORDER_BY_TYPE)
 }
 
-/// A footer's length and Parquet's mark.
+/// A footer's length and Parquet's magic bytes.
 const FOOTER_END_BYTES: usize = 8;
 /// The field of `FileMetaData` in parquet.thrift.
 const COLUMN_ORDERS: i64 = 7;

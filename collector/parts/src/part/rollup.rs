@@ -1,14 +1,14 @@
-//! Records that were counted when their part was written: by stream and the columns that a layout counts, and by service, these
-//! columns and the value of one attribute.
+//! Counts of records, computed when their part is written: by stream and the counted columns of the layout, and by
+//! service, these columns and the value of one attribute.
 //!
-//! What is asked about nothing else (how many records a service has, of which levels, the most frequent routes) is answered from
-//! some thousand rows instead of all records. A row looks like a record ([`Rollup::batch`]), so whoever decides about records
-//! decides about it as well.
+//! A query that needs nothing else (how many records a service has, of which levels, the most frequent routes) reads a
+//! few thousand rows instead of all records. A row looks like a record ([`Rollup::batch`]), so the code that filters
+//! records filters it too.
 //!
 //! Always true:
-//! - a piece of a rollup counts each record of its row groups once, or says that it does not know them;
+//! - a piece of a rollup counts each record of its row groups once, or is marked as not counted;
 //! - all of it is derived from the records: where it is missing, damaged or was too large, records are read;
-//! - a merge counts anew, so that nothing is left of records that were deleted.
+//! - a merge counts again, so that no trace of deleted records remains.
 //!
 //! Start at [`RollupCounter`] for writing, at [`Part::rollup`] for reading.
 //!
@@ -31,50 +31,50 @@ use basics::Timestamp;
 use model::{Stream, TimeRange, ValueKind};
 use std::ops::Range;
 use std::sync::Arc;
-use stored::{Piece, Row, Slot, Table};
+use stored::{Row, StoredPiece, StoredRollup, StoredSlot};
 
-pub(crate) use count::{Counted, RollupCounter, StoredCounts};
+pub(crate) use count::{CountedColumns, RollupCounter, StoredCounts};
 pub(crate) use keys::OtherKeys;
 
-/// Records counted in advance.
+/// Precomputed counts of records.
 #[derive(Debug)]
 pub struct Rollup {
     batch: Batch,
     pieces: Vec<RollupPiece>,
 }
 
-/// Row groups that follow each other and were counted together.
+/// Consecutive row groups that were counted together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RollupPiece {
     /// The row groups, by number in the part.
     pub groups: Range<usize>,
-    /// The records by time, oldest first. `None` where nobody counted them.
+    /// The records by time, oldest first. `None` when they were not counted.
     pub slots: Option<Vec<RollupSlot>>,
 }
 
-/// How many records of some time are like which row.
+/// How many records of one time slot each row stands for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RollupSlot {
-    /// When they were, at most.
+    /// A range that contains their times.
     pub times: TimeRange,
-    /// Rows of the rollup's batch, rising, each with how many records are like it.
+    /// Rows of the rollup's batch, ascending, each with its number of records.
     pub counts: Vec<(u32, u32)>,
 }
 
-/// Where the values of an attribute's key are in a part.
+/// Where a part stores the values of an attribute key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KeyPlace {
     /// In streams alone, if anywhere: no record has it itself.
     Streams,
     /// In the typed column of this number and nowhere else, streams included.
     Column(usize),
-    /// In several places, or nobody knows: each record tells.
+    /// In several places, or unknown: each record must be checked.
     Anywhere,
 }
 
 impl Rollup {
-    /// The rows: a batch whose records have the stream, the counted columns and the attribute that the rollup is about. What else
-    /// is asked of them is empty, and tells nothing.
+    /// The rows: a batch whose records have the stream, the counted columns and the attribute of the rollup. All other
+    /// columns are empty and meaningless.
     pub fn batch(&self) -> &Batch {
         &self.batch
     }
@@ -100,7 +100,7 @@ impl Rollup {
         streams: &Arc<[Arc<Stream>]>,
         groups: &[GroupFacts],
     ) -> Option<Rollup> {
-        let table = Table::decode(bytes)?;
+        let table = StoredRollup::decode(bytes)?;
         let counted: Vec<usize> = layout.counted().collect();
         if table.rows.is_empty() || table.own.iter().any(|values| values.len() != counted.len()) {
             return None;
@@ -134,8 +134,8 @@ impl Rollup {
     }
 }
 
-/// The slots of a piece of these row groups; `None` unless they count as many records as there are.
-fn slots_of(piece: &Piece, groups: &[GroupFacts]) -> Option<Vec<RollupSlot>> {
+/// The slots of a piece of these row groups; `None` unless their counts add up to the number of records.
+fn slots_of(piece: &StoredPiece, groups: &[GroupFacts]) -> Option<Vec<RollupSlot>> {
     let records: u64 = groups.iter().map(|group| u64::from(group.records)).sum();
     let counts = || piece.slots.iter().flat_map(|slot| &slot.counts);
     if counts().map(|(_, count)| u64::from(*count)).sum::<u64>() != records {
@@ -143,7 +143,7 @@ fn slots_of(piece: &Piece, groups: &[GroupFacts]) -> Option<Vec<RollupSlot>> {
     }
     let (all, _) = group_facts::ranges(groups)?;
     let nanos = i64::from(piece.slot_seconds) * NANOS_PER_SECOND;
-    let times = |slot: &Slot| match nanos {
+    let times = |slot: &StoredSlot| match nanos {
         0 => Some(all),
         _ => {
             let start = all.start.0.div_euclid(nanos).checked_add(i64::from(slot.number))?.checked_mul(nanos)?;
@@ -171,12 +171,12 @@ fn own_column<'a>(layout: &Layout, column: usize, mut values: impl Iterator<Item
 }
 
 /// The column of the attribute.
-fn typed_column(kind: ValueKind, table: &Table) -> Option<ArrayRef> {
+fn typed_column(kind: ValueKind, table: &StoredRollup) -> Option<ArrayRef> {
     let values = || table.rows.iter().map(|row| row.value.checked_sub(1).map(|number| &*table.values[number as usize]));
     let bits = |value: &[u8]| value.try_into().ok().map(u64::from_le_bytes);
     Some(match kind {
         ValueKind::Str => {
-            // As distinct ones: a value has a row for each service and level.
+            // With a dictionary, because a value has a row for each service and level.
             let texts: Option<Vec<&str>> = table.values.iter().map(|value| std::str::from_utf8(value).ok()).collect();
             let number = |row: &Row| row.value.checked_sub(1).and_then(|number| i32::try_from(number).ok());
             let numbers: Int32Array = table.rows.iter().map(number).collect();

@@ -1,7 +1,7 @@
-//! The columns of a records file, and where those of a batch stand in it.
+//! The columns of a records file, and how those of a batch map to them.
 //!
-//! In order: `time`, `sequence`, `stream` (number in the part), `service`, `resource` and `scope` (the stream in words, for
-//! other programs and for building the index again), the signal's own, `shape` where there is a message, `order` and
+//! In order: `time`, `sequence`, `stream` (number in the part), `service`, `resource` and `scope` (the stream as text,
+//! for other programs and for rebuilding the index), the signal's own, `shape` where there is a message, `order` and
 //! `rest` and the typed attributes as in a batch.
 
 use crate::attributes::TypedKey;
@@ -19,18 +19,18 @@ use std::sync::Arc;
 /// Columns that only a file has, between the common ones and the signal's own: `service`, `resource`, `scope`.
 const DESCRIBING_COLUMNS: usize = 3;
 
-/// A page of ids, of attributes and of numbers that are near to each other holds so many records: one record of a row group can be read by unpacking a page of each
-/// column. Columns that are asked for as a whole, or are small, have one page, and messages have pages of their own
-/// ([`text_pages`]).
+/// Records in a page of ids, of attributes or of delta-encoded numbers: one record of a row group can be read by
+/// unpacking a page of each column. Columns that are read as a whole, or are small, have one page, and messages have
+/// pages of their own ([`text_pages`]).
 ///
 /// [`text_pages`]: crate::part::text_pages
 const PAGE_RECORDS: usize = 4_096;
-/// Application, version and build, in the form that the specification asks for: some readers take it apart.
+/// Application, version and build, in the form that the specification asks for: some readers parse it.
 pub(crate) const CREATED_BY: &str = concat!("outrigger version ", env!("CARGO_PKG_VERSION"), " (build release)");
-/// A dictionary larger than this is given up for plain values.
+/// A column whose dictionary would be larger than this is stored as plain values.
 pub(crate) const DICTIONARY_BYTES: usize = 1 << 20;
 
-/// Where the columns of a layout stand in a records file.
+/// The positions of a layout's columns in a records file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct FileLayout {
     own: usize,
@@ -91,8 +91,7 @@ pub(crate) fn arrow_schema(layout: &Layout, typed: &[TypedKey]) -> Schema {
     Schema::new(fields)
 }
 
-/// The schema that a file is read with: typed strings as the distinct ones and the records' places among them, which is
-/// how they are stored.
+/// The schema that a file is read with: typed strings are dictionary arrays, as they are stored.
 pub(crate) fn reading_schema(file: &Schema, first_typed: usize) -> Schema {
     let read = |(index, field): (usize, &FieldRef)| match field.data_type() {
         DataType::Utf8 if index >= first_typed => {
@@ -154,7 +153,7 @@ pub(crate) fn properties(layout: &Layout, typed: &[TypedKey], zstd_level: i32) -
     builder.build()
 }
 
-/// The typed attributes that a file's columns name; `None` when a name is none of ours.
+/// The typed attributes that a file's columns name; `None` when a name is not one that this program writes.
 pub(crate) fn typed_keys(fields: &[FieldRef]) -> Option<Vec<TypedKey>> {
     let keys = fields.iter().map(|field| {
         let (kind, key) = field.name().split_once(':')?;

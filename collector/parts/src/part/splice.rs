@@ -1,8 +1,8 @@
-//! Row groups that go from one part into another as they are packed.
+//! Copies row groups from one part into another without repacking them.
 //!
-//! Parts of one day mostly follow each other in time, so most row groups of a merge meet no record of another input. Their
-//! column chunks are copied; only what counts in a part's own numbers is written anew: streams, shapes, and which column
-//! holds an attribute.
+//! Parts of one day mostly follow each other in time, so most row groups of a merge overlap no record of another input.
+//! Their column chunks are copied. Only the columns that hold numbers local to a part are rewritten: streams, shapes,
+//! and which column holds an attribute.
 //!
 //! Start at [`spliced`].
 
@@ -15,7 +15,7 @@ use crate::part::group::StoredGroup;
 use crate::part::group_facts::GroupFacts;
 use crate::part::index_file::Section;
 use crate::part::records_file::{Column, PackedChunk};
-use crate::part::rollup::Counted;
+use crate::part::rollup::CountedColumns;
 use crate::part::stream_numbers::StreamNumbers;
 use crate::part::write::PartWriter;
 use arrow_array::{ArrayRef, UInt32Array, new_null_array};
@@ -26,20 +26,21 @@ pub(crate) struct Spliced {
     /// One for each field of the file's schema.
     pub(crate) columns: Vec<Column>,
     pub(crate) facts: GroupFacts,
-    /// What the index says of its words, as it was written.
+    /// The sections of the index with its words, as stored.
     pub(crate) words: Vec<(Section, Vec<u8>)>,
     /// Unpacked, to be counted.
-    pub(crate) counted: Counted,
+    pub(crate) counted: CountedColumns,
 }
 
 /// The batch's columns of times and of streams.
 const TIME: usize = 0;
 const STREAM: usize = 2;
-/// What an index keeps of the words of a row group.
+/// The sections of an index that hold the words of a row group.
 const WORDS: [Section; 4] = [Section::MessageWordSet, Section::ValueWordSet, Section::Letters, Section::ValueLetters];
 
-/// A row group, opened as `batch`, in the numbers of another part that is being written: with its typed columns, and for each
-/// shape its number there. `None` when something in it must be packed anew: a value moves between columns, or a shape has no number.
+/// Renumbers a row group, opened as `batch`, for the part that is being written, given that part's typed columns and
+/// the new number of each shape. `None` when the row group must be repacked: a value moves between columns, or a shape
+/// has no number.
 pub(crate) fn spliced(
     layout: &Layout,
     group: &StoredGroup,
@@ -60,7 +61,7 @@ pub(crate) fn spliced(
     let stream_column = stream_column(batch, streams);
     let order = renumbered(batch, &places);
     if batch.damage().is_some() {
-        // Whoever opened it tells what is wrong.
+        // The caller that opened the batch reports the error.
         return Ok(None);
     }
     let file = group.file_layout();
@@ -77,7 +78,7 @@ pub(crate) fn spliced(
             Column::Packed(packed(group, root)?)
         });
     }
-    let mut counted = Counted {
+    let mut counted = CountedColumns {
         time: batch.column_ref(TIME),
         stream: stream_column,
         own: layout.counted().map(|number| batch.column_ref(COMMON_COLUMNS + number)).collect(),
@@ -112,7 +113,7 @@ fn packed(group: &StoredGroup, root: usize) -> Result<Vec<PackedChunk>, PartErro
     group.chunks(root)
 }
 
-/// Each number in those of another part; `None` when one has none there.
+/// Translates shape numbers to those of another part; `None` when one has no number there.
 fn in_new_numbers(numbers: &UInt32Array, shapes: &[Option<u32>]) -> Option<ArrayRef> {
     let of = |number: Option<u32>| match number {
         None => Some(None),
@@ -122,7 +123,7 @@ fn in_new_numbers(numbers: &UInt32Array, shapes: &[Option<u32>]) -> Option<Array
     Some(Arc::new(UInt32Array::from(numbers?)))
 }
 
-/// Only streams of records that are here get a number.
+/// Only the streams of these records get a number.
 fn stream_column(batch: &Batch, streams: &mut StreamNumbers) -> ArrayRef {
     let mut numbers: Vec<Option<u32>> = vec![None; batch.streams().len()];
     let of = |own: &u32| {

@@ -8,7 +8,7 @@ use model::Stream;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// The distinct streams of a part, numbered as they came. Two are one when their texts are.
+/// The distinct streams of a part, numbered in order of appearance. Two are equal when their texts are.
 #[derive(Debug, Default)]
 pub(crate) struct StreamNumbers {
     by_address: HashMap<*const Stream, u32>,
@@ -40,7 +40,7 @@ impl StreamNumbers {
         number
     }
 
-    /// The records of a row group in the order of their streams; of one stream, they stay in order.
+    /// Sorts the records of a row group by stream. The sort is stable.
     pub(crate) fn in_stream_order(&mut self, batches: &[Arc<Batch>], rows: &[RowAt]) -> Vec<RowAt> {
         let mut maps: Vec<Option<Vec<u32>>> = vec![None; batches.len()];
         let mut numbered: Vec<(u32, RowAt)> = Vec::with_capacity(rows.len());
@@ -62,7 +62,7 @@ impl StreamNumbers {
         self.services[number as usize].as_deref()
     }
 
-    /// The stored form: how many, how long unpacked, then the texts, each behind its length, packed.
+    /// The stored form: the count, the unpacked length, then the length-prefixed texts, compressed.
     pub(crate) fn encode(&self, zstd_level: i32) -> Vec<u8> {
         let mut plain = Vec::new();
         for texts in &self.texts {
@@ -80,14 +80,14 @@ impl StreamNumbers {
     }
 }
 
-/// Reads streams back; what is wrong with the bytes, when something is.
+/// Decodes streams, or says what is wrong with the bytes.
 pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<Arc<Stream>>, &'static str> {
     if bytes.len() < COUNT_BYTES {
         return Err("the list of streams is cut off");
     }
     let length = usize::try_from(number(bytes, 4)).unwrap_or(usize::MAX);
     if length > STREAMS_BYTES_MAX {
-        return Err("the list of streams is longer than any");
+        return Err("the list of streams is too long");
     }
     let plain =
         zstd::bulk::decompress(&bytes[COUNT_BYTES..], length).map_err(|_| "the list of streams cannot be unpacked")?;
@@ -96,12 +96,12 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<Arc<Stream>>, &'static str> {
     while !rest.is_empty() {
         let resource = take_text(&mut rest).ok_or("a stream's resource is cut off")?;
         let scope = take_text(&mut rest).ok_or("a stream's scope is cut off")?;
-        let stream = stream_text::read(resource, scope).ok_or("a stream is no text form of one")?;
+        let stream = stream_text::read(resource, scope).ok_or("the text of a stream cannot be parsed")?;
         streams.push(Arc::new(stream));
     }
     match streams.len() == number(bytes, 0) as usize {
         true => Ok(streams),
-        false => Err("there are more or fewer streams than the list says"),
+        false => Err("the number of streams does not match the list"),
     }
 }
 

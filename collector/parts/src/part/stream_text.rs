@@ -49,7 +49,7 @@ fn entity(entity: &EntityRef) -> Value {
     ])
 }
 
-/// Reads a stream back; `None` for what [`write`] never wrote.
+/// Parses a stream; `None` for texts that [`write`] cannot produce.
 pub(crate) fn read(resource: &str, scope: &str) -> Option<Stream> {
     let mut stream = Stream { resource: map(Value::parse_text_form(resource)?)?, ..Stream::default() };
     for (name, value) in map(Value::parse_text_form(scope)?)? {
@@ -62,7 +62,7 @@ pub(crate) fn read(resource: &str, scope: &str) -> Option<Stream> {
             RESOURCE_SCHEMA => stream.resource_schema_url = text(value)?,
             RESOURCE_DROPPED => stream.resource_dropped_attributes = number(&value)?,
             ENTITIES => stream.entity_refs = list(value)?.into_iter().map(read_entity).collect::<Option<_>>()?,
-            // A later version may know more of a stream; what is known here is still true.
+            // A later version may add fields to a stream; the known ones are still valid.
             _ => {}
         }
     }

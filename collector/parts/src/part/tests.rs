@@ -19,8 +19,8 @@ pub(super) fn layout() -> Arc<Layout> {
     Arc::new(crate::tests::new_layout())
 }
 
-pub(super) fn keeper() -> Arc<Keeper> {
-    Arc::new(Keeper::new(1 << 20))
+pub(super) fn cache() -> Arc<IndexCache> {
+    Arc::new(IndexCache::new(1 << 20))
 }
 
 /// A layout with messages.
@@ -52,7 +52,7 @@ pub(super) fn message_batch(layout: &Layout, first: i64, said: &[(String, ValueK
 
 fn write(disk: &Arc<FaultyDisk>, batches: &[Arc<Batch>], range: TimeRange) -> Option<Part> {
     let written = write_part(&**disk, Path::new(DIR), &layout(), batches, range, &SETTINGS).unwrap()?;
-    Some(Part::open(disk.clone(), DIR.into(), layout(), written.files, keeper()))
+    Some(Part::open(disk.clone(), DIR.into(), layout(), written.files, cache()))
 }
 
 /// All records of a part, row group by row group.
@@ -174,14 +174,14 @@ fn a_flipped_bit_anywhere_is_found_by_a_check() {
                 continue;
             }
             disk.flip(&path, offset, u32::try_from(offset % 8).unwrap());
-            let part = Part::open(disk.clone(), DIR.into(), layout(), files, keeper());
+            let part = Part::open(disk.clone(), DIR.into(), layout(), files, cache());
             flips += 1;
             found += usize::from(part.verify().is_err());
             disk.flip(&path, offset, u32::try_from(offset % 8).unwrap());
         }
     }
     assert_eq!(found, flips);
-    Part::open(disk, DIR.into(), layout(), files, keeper()).verify().unwrap();
+    Part::open(disk, DIR.into(), layout(), files, cache()).verify().unwrap();
 }
 
 #[test]
@@ -230,7 +230,7 @@ fn a_message_has_a_shape_and_its_words_are_known() {
     );
     let disk = Arc::new(FaultyDisk::new(1));
     let written = write_part(&*disk, Path::new(DIR), &layout, &[Arc::new(batch)], TimeRange::ALL, &SETTINGS);
-    let part = Part::open(disk, DIR.into(), layout, written.unwrap().unwrap().files, keeper());
+    let part = Part::open(disk, DIR.into(), layout, written.unwrap().unwrap().files, cache());
     let contents = part.contents().unwrap();
     let mut shapes = Vec::new();
     contents.shapes().unwrap().for_each(&mut |_, shape| shapes.push(shape.to_owned())).unwrap();

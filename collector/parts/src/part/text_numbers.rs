@@ -1,9 +1,9 @@
-//! Tells texts apart that mostly came before, and numbers them as they come.
+//! Numbers texts in order of appearance, optimised for texts that mostly repeat.
 //!
-//! A row group has each text of its attributes hundreds of times. A hash of all bytes, and a comparison of all bytes with a
-//! text that lies elsewhere in memory, cost thirty nanoseconds for each; so the texts of late are remembered by their
-//! length, their first and their last eight bytes, which is all of a short one. What is not among them is looked up in a
-//! table whose hashes nobody can choose texts for.
+//! A row group has each text of its attributes hundreds of times. Hashing all bytes and comparing them with a text
+//! elsewhere in memory costs thirty nanoseconds each time. So recent texts are cached by their length and their first
+//! and last eight bytes, which cover all of a short text. A miss is looked up in a table whose hash resists chosen
+//! collisions.
 
 use basics::TextHash;
 use std::collections::HashMap;
@@ -14,11 +14,11 @@ use std::hash::{Hash, Hasher};
 #[derive(Debug, Default)]
 pub(crate) struct TextNumbers<'a> {
     known: HashMap<Text<'a>, u32, TextHash>,
-    /// Nothing until a text comes again: a column without values, or of a few records, needs no such room.
+    /// Allocated when a text first repeats: a column without values, or with few records, does not need it.
     recent: Vec<Recent<'a>>,
 }
 
-/// How many are remembered, each at the place that its ends lead to.
+/// The size of that cache. The ends of a text determine its slot.
 const RECENT: usize = 2048;
 const _: () = assert!(RECENT.is_power_of_two());
 
@@ -29,7 +29,7 @@ struct Recent<'a> {
     number: u32,
 }
 
-/// What is seen of a text at a glance.
+/// The length of a text, and its first and last bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Ends {
     length: usize,
@@ -37,7 +37,7 @@ struct Ends {
     last: u64,
 }
 
-/// No text is so long.
+/// No text is this long.
 const NOTHING: Ends = Ends { length: usize::MAX, first: 0, last: 0 };
 const END_BYTES: usize = 8;
 
@@ -52,8 +52,8 @@ impl<'a> TextNumbers<'a> {
     pub(crate) fn number(&mut self, text: &'a [u8]) -> (u32, bool) {
         let ends = Ends::of(text);
         let place = ends.place();
-        // Of a short one the ends are all there is, and no bytes are compared: for two empty texts, whose addresses nothing
-        // need lie at, that alone takes some 80 ns on processors with masked loads.
+        // The ends cover all of a short text, so no bytes are compared. For two empty texts, whose pointers may dangle,
+        // the comparison alone takes about 80 ns on processors with masked loads.
         if let Some(recent) = self.recent.get(place)
             && recent.ends == ends
             && (ends.length <= 2 * END_BYTES || recent.text == text)
@@ -89,7 +89,7 @@ impl Ends {
         Ends { length: text.len(), first, last }
     }
 
-    /// Where a text with such ends is remembered.
+    /// The cache slot of a text with these ends.
     #[inline]
     fn place(&self) -> usize {
         let mixed = (self.first ^ self.last.rotate_left(32) ^ self.length as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);

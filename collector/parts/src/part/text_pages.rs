@@ -1,8 +1,8 @@
-//! The pages of a row group's messages, unpacked one by one as they are asked for.
+//! The pages of a row group's messages, unpacked one by one on demand.
 //!
-//! Messages are most of a row group's bytes, and an index often leaves few of them open. So they lie in pages of
-//! [`MESSAGE_PAGE_RECORDS`], and whoever asks for some of them unpacks those pages alone. The chunk is read and compared
-//! with its checksum as a whole, once.
+//! Messages are most of a row group's bytes, and an index often leaves few of them as candidates. So they are stored in
+//! pages of [`MESSAGE_PAGE_RECORDS`], and a reader unpacks only the pages that it needs. The chunk is read and verified
+//! once, as a whole.
 
 use crate::part::chunk_pages::{Layout, PackedPage, PageKind};
 use crate::part::column_values::{LENGTH_BYTES, plain_texts};
@@ -28,11 +28,11 @@ pub(crate) struct TextPages {
     chunk: OnceLock<Chunk>,
     /// `None` for a page of another form or length than expected: all messages are read in the ordinary way then.
     pages: Box<[OnceLock<Option<StringArray>>]>,
-    /// Of which pages some texts were taken in passing.
+    /// Which pages were returned by `passed_page`.
     passed: Box<[AtomicBool]>,
 }
 
-/// A page whose texts are read in their order, with others passed over.
+/// A page whose texts are read in order, skipping unwanted ones.
 #[derive(Debug)]
 pub struct PassedPage {
     bytes: Vec<u8>,
@@ -41,7 +41,7 @@ pub struct PassedPage {
     row: usize,
 }
 
-/// The chunk, and where its pages lie in it; no pages when they are of another form.
+/// The chunk, and the locations of its pages; no pages when they have another form.
 struct Chunk {
     bytes: Bytes,
     pages: Vec<PackedPage>,
@@ -76,15 +76,15 @@ impl TextPages {
         let Some(page) = self.pages.get(number).filter(|_| is_inside) else { return Ok(None) };
         if page.get().is_none() {
             let texts = self.read(number)?;
-            // Whoever came first has set the same.
+            // A thread that won the race has set the same texts.
             page.get_or_init(|| texts);
         }
         let texts = page.get().and_then(Option::as_ref);
         Ok(texts.map(|texts| (texts, number * MESSAGE_PAGE_RECORDS)))
     }
 
-    /// The page that holds all of these records, for who reads few of them. It is kept for nobody, so each page is given
-    /// once in this way; `None` from then on, and where it has to be read in the ordinary way.
+    /// The page that holds all of these records, for a caller that reads few of them. The page is not cached, so each
+    /// is returned this way only once; `None` after that, and when it must be read in the ordinary way.
     pub(crate) fn passed_page(&self, rows: &Range<usize>) -> Result<Option<PassedPage>, PartError> {
         let number = rows.start / MESSAGE_PAGE_RECORDS;
         let is_inside = !rows.is_empty() && (rows.end - 1) / MESSAGE_PAGE_RECORDS == number;
@@ -112,7 +112,7 @@ impl TextPages {
 
     fn read(&self, number: usize) -> Result<Option<StringArray>, PartError> {
         let Chunk { bytes, pages } = self.chunk()?;
-        // What is wrong with a page is told where all messages are read.
+        // Reading all messages reports what is wrong with a page.
         let texts = self.page(pages, number);
         Ok(texts.and_then(|page| plain_texts(&page.unpack(bytes).ok()?, page.values).ok()))
     }
@@ -141,14 +141,14 @@ impl TextPages {
         }
         let countable = countable(pages.iter().map(|page| page.values));
         pages.truncate(countable);
-        // Whoever came first has read the same.
+        // A thread that won the race has read the same chunk.
         Ok(self.chunk.get_or_init(|| Chunk { bytes, pages }))
     }
 }
 
 impl PassedPage {
-    /// The text of a record behind those that were asked for before, by its number in the batch. `None` when the page does
-    /// not hold what it should: all messages are read in the ordinary way then, and that tells what is wrong.
+    /// The text of a record, by its number in the batch, which must be higher than in earlier calls. `None` when the
+    /// page is malformed: all messages are then read in the ordinary way, which reports the error.
     pub fn text(&mut self, row: usize) -> Option<&str> {
         while self.row < row {
             self.at = self.take()?.end;
@@ -158,7 +158,7 @@ impl PassedPage {
         std::str::from_utf8(&self.bytes[text]).ok()
     }
 
-    /// Where the text lies that is next.
+    /// The location of the next text.
     fn take(&self) -> Option<Range<usize>> {
         let length = self.bytes.get(self.at..)?.first_chunk::<LENGTH_BYTES>()?;
         let start = self.at + LENGTH_BYTES;
@@ -167,8 +167,8 @@ impl PassedPage {
     }
 }
 
-/// How many pages of these lengths, from the first on, begin where their number says. Very long texts may end a page early,
-/// and all pages behind such a one hold other records.
+/// How many leading pages of these lengths begin at the record that their number implies. Very long texts may end a
+/// page early, which shifts all later pages.
 fn countable(lengths: impl Iterator<Item = usize>) -> usize {
     let mut count = 0;
     for length in lengths {

@@ -1,8 +1,8 @@
-//! Thrift's compact protocol, as far as the structures of Parquet need it, and always within the bytes.
+//! A bounds-checked reader for as much of Thrift's compact protocol as Parquet's structures need.
 //!
-//! The Parquet library takes a count or a length in these structures at its word: a few bytes keep it busy for hours. So
-//! they are walked here before it reads them. The library goes by a field's number and not by the type that is written, so
-//! this is a bound for damage and for most of what is made up, and no proof against whoever writes fitting checksums.
+//! The Parquet library trusts the counts and lengths in these structures, so a few bytes can keep it busy for hours.
+//! They are therefore walked here before it reads them. The library goes by a field's number and not by its written
+//! type, so this guards against damage and most forged input, but not against an attacker who writes valid checksums.
 //!
 //! Source: Thrift compact protocol; parquet-format, `parquet.thrift`.
 
@@ -12,13 +12,13 @@ use std::ops::Range;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Unfamiliar;
 
-/// True when one structure takes all of the bytes, and each count in it is of elements that are there.
+/// True when one structure takes all of the bytes, and no count in it exceeds the elements that are present.
 pub(crate) fn is_whole_struct(bytes: &[u8]) -> bool {
     let mut thrift = Thrift { rest: bytes, has_lists: true };
     thrift.skip(Wire::Struct, STRUCT_DEPTH_MAX).is_ok() && thrift.rest.is_empty()
 }
 
-/// Where the elements lie of a list that is a field of a structure.
+/// The location of the elements of a list that is a field of a structure.
 pub(crate) fn list_in_struct(bytes: &[u8], wanted: i64) -> Result<Range<usize>, Unfamiliar> {
     let mut found = None;
     let mut thrift = Thrift { rest: bytes, has_lists: true };
@@ -49,15 +49,15 @@ pub(crate) enum Wire {
     List,
 }
 
-/// Structures of page headers lie no deeper than statistics in them.
+/// The deepest structures of a page header are its statistics.
 pub(crate) const DEPTH_MAX: usize = 4;
-/// Those of a footer: row groups, their columns, what is told of these, and statistics, each below a list.
+/// The depth of a footer: row groups, their columns, the metadata of these, and statistics, each inside a list.
 const STRUCT_DEPTH_MAX: usize = 16;
 
 /// Bytes in Thrift's compact protocol.
 pub(crate) struct Thrift<'a> {
     rest: &'a [u8],
-    /// Lists are in footers, and in no header of a page.
+    /// Footers have lists; page headers have none.
     has_lists: bool,
 }
 
@@ -86,7 +86,7 @@ impl<'a> Thrift<'a> {
         Thrift { rest, has_lists: false }
     }
 
-    /// What has not been taken.
+    /// The unread bytes.
     pub(crate) fn rest(&self) -> &'a [u8] {
         self.rest
     }
@@ -107,7 +107,7 @@ impl<'a> Thrift<'a> {
         Ok(unzigzag(self.varint()?))
     }
 
-    /// Hands out each field of a structure: its number, and how its value is written, which is taken by `each`.
+    /// Calls `each` with the number and wire type of every field of a structure. `each` consumes the value.
     pub(crate) fn each_field(&mut self, each: EachField<'_, 'a>) -> Result<(), Unfamiliar> {
         let mut field = 0i64;
         loop {
@@ -154,8 +154,8 @@ impl<'a> Thrift<'a> {
             count => u64::from(count),
         };
         let wire = Wire::of(head & 0x0f)?;
-        // A flag in a list takes a byte, and the library skips none for it: behind them it would read something else than is
-        // walked here. No list of a footer has flags; other elements take a byte at least.
+        // A bool in a list takes a byte, but the library skips none for it, so it would read different fields from
+        // those walked here. No list of a footer has bools; other elements take at least a byte.
         if wire == Wire::Bool || count > self.rest.len() as u64 {
             return Err(Unfamiliar);
         }
@@ -163,7 +163,7 @@ impl<'a> Thrift<'a> {
     }
 }
 
-/// A number in groups of seven bits, lowest first, and what is behind it.
+/// A number in groups of seven bits, lowest first, and the bytes after it.
 pub(crate) fn read_varint(bytes: &[u8]) -> Result<(u64, &[u8]), Unfamiliar> {
     let mut number = 0u64;
     for (place, byte) in bytes.iter().enumerate().take(VARINT_BYTES_MAX) {

@@ -14,7 +14,7 @@ use text_index::{
     for_each_word_key, key_of_plain_word,
 };
 
-/// No shape: the message is not a string, or its shape was not taken.
+/// No shape: the message is not a string, or the table refused its shape.
 pub(crate) const UNSHAPED: u32 = u32::MAX;
 
 /// The texts of a row group as the index sees them.
@@ -30,7 +30,7 @@ pub(crate) struct GroupWords {
     pub(crate) letters: LetterTrigrams,
     /// Letters of strings among the attributes.
     pub(crate) value_letters: LetterTrigrams,
-    /// Some message is not a string: such a one must be looked at whatever the words say.
+    /// Some message is not a string, and must be checked whatever the word sets say.
     pub(crate) has_other_messages: bool,
     /// Some message that is a string has no shape: the letters say nothing about it.
     pub(crate) has_unshaped: bool,
@@ -46,8 +46,8 @@ pub(crate) struct PackedWords {
     pub(crate) bytes: Option<Vec<u8>>,
 }
 
-/// Which shapes have a variable that may hold letters beside its known beginning and end: ids mostly. Messages of these stand
-/// behind the others in a row group, so that who looks for a piece of an id reads only their pages.
+/// Which shapes have a variable that may hold letters besides its known prefix and suffix: mostly ids. Their messages
+/// come last in a row group, so that a search for a piece of an id reads only their pages.
 #[derive(Debug)]
 pub(crate) struct Lettered(Vec<bool>);
 
@@ -56,7 +56,7 @@ impl Lettered {
         let letters = CharacterSet::of(b"abcdefghijklmnopqrstuvwxyz");
         let is_lettered = |shape| {
             let forms = forms.of(shape);
-            // Of one value nobody knows what is fixed.
+            // A single value does not show which of its characters are fixed.
             let open = |form: &VariableForm| match form.between().is_empty() {
                 true => form.characters(),
                 false => form.between(),
@@ -66,8 +66,8 @@ impl Lettered {
         Lettered((0..forms.count()).map(is_lettered).collect())
     }
 
-    /// The records of a row group, those of such shapes and those without a shape behind the others; each of the two as they
-    /// stand.
+    /// Moves the records with such a shape, or without a shape, after the others. The order within both sets is
+    /// preserved.
     pub(crate) fn behind_others(&self, rows: Vec<RowAt>, words: &mut GroupWords) -> Vec<RowAt> {
         if words.shapes.is_empty() {
             return rows;
@@ -83,12 +83,12 @@ impl Lettered {
     }
 }
 
-/// Reads texts for the index, in memory that it keeps.
+/// Reads texts for the index, and reuses its buffers.
 #[derive(Debug)]
 pub(crate) struct WordReader {
     splitter: Splitter,
     digits: Vec<u8>,
-    /// Keys of the row group at hand as they come, many of them more than once.
+    /// The keys of the current row group in order of appearance, with many duplicates.
     keys: Vec<u64>,
 }
 
@@ -179,12 +179,12 @@ impl WordReader {
         };
         let mut seen = TextNumbers::default();
         for (batch, rows) in batches.iter().zip(by_batch(batches.len(), rows)) {
-            // Column by column, since the values of one lie side by side.
+            // Column by column, since the values of a column are contiguous.
             for column in batch.string_attribute_columns() {
                 let (mut looked_at, mut new) = (0, 0);
                 for row in rows.iter().filter(|row| column.is_valid(**row)) {
                     let text = column.value(*row);
-                    // Where nearly all differ it costs more to look for those that were seen than to read them again.
+                    // When nearly all differ, detecting repeats costs more than reading them again.
                     let are_varied = looked_at >= VARIED_AFTER && new * 8 >= looked_at * 7;
                     let is_new = are_varied || seen.number(text.as_bytes()).1;
                     if !are_varied {
@@ -234,7 +234,7 @@ fn by_batch(batches: usize, rows: &[RowAt]) -> Vec<Vec<usize>> {
     all
 }
 
-/// So many strings of a column are looked for among those that were seen, whatever they are.
+/// This many strings of a column are always checked for repeats.
 const VARIED_AFTER: usize = 128;
 
 const HEX: &[u8; 16] = b"0123456789abcdef";

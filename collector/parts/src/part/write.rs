@@ -13,7 +13,7 @@ use crate::part::gather::{Gatherer, Group};
 use crate::part::group_facts::{self, GroupFacts};
 use crate::part::index_file::{IndexWriter, Section};
 use crate::part::records_file::{FileFacts, RecordsWriter};
-use crate::part::rollup::{Counted, RollupCounter, StoredCounts};
+use crate::part::rollup::{CountedColumns, RollupCounter, StoredCounts};
 use crate::part::schema::{FileLayout, arrow_schema, properties};
 use crate::part::splice::Spliced;
 use crate::part::stream_numbers::StreamNumbers;
@@ -38,15 +38,15 @@ pub struct PartSettings {
     pub group_records: usize,
     /// A row group is ended at this many bytes of text.
     pub group_text_bytes: u64,
-    /// How much of footers and indexes is kept in memory.
+    /// The size of the cache for footers and indexes.
     pub kept_bytes: u64,
-    /// Whether a merge takes row groups over as they are packed where it can.
+    /// Whether a merge copies row groups without repacking where it can.
     pub splices: bool,
 }
 
 impl PartSettings {
-    /// For parts made of the head. Neighbours are so much alike that a higher level finds nothing more before it takes several
-    /// times as long (`docs/decisions/0006`).
+    /// For parts that are sealed from the head. Neighbouring records are so alike that a higher level gains nothing
+    /// until it takes several times as long (`docs/decisions/0006`).
     pub const SEALED: PartSettings = PartSettings {
         zstd_level: 1,
         shapes: SEALED_SHAPES,
@@ -78,7 +78,7 @@ impl PartSettings {
     }
 }
 
-/// What a part's files are, as the manifest keeps it.
+/// The manifest's facts about a part's files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct PartFiles {
     /// The file with the records.
@@ -87,7 +87,7 @@ pub struct PartFiles {
     pub index: FileFacts,
 }
 
-/// A part that is on the disk, durable, and not part of anything yet.
+/// A part that is synced to the disk but not committed yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WrittenPart {
     /// How many records.
@@ -126,8 +126,8 @@ impl RowAt {
     }
 }
 
-/// Writes the records of `range` among batches into a new directory `dir`, and makes them durable, the directory's own
-/// name aside. `None`, and no directory, when there are none.
+/// Writes the records of the batches that are in `range` into a new directory `dir` and syncs them. Does not sync the
+/// parent directory. `None`, and no directory, when there are none.
 ///
 /// All batches are held in memory meanwhile.
 pub fn write_part(
@@ -179,7 +179,7 @@ fn typed_keys(batches: &[Arc<Batch>], range: TimeRange) -> Vec<TypedKey> {
     if batches.iter().all(is_within) {
         return frequent(batches, PART_RECORDS_PER_VALUE_MAX);
     }
-    // What others have that came in the same request gets no column.
+    // Keys that only other records of the same request have get no column.
     let mut counts = KeyCounts::default();
     for batch in batches {
         let times = batch.times();
@@ -216,13 +216,13 @@ fn cut(batches: &[Arc<Batch>], rows: &[RowAt], settings: &PartSettings) -> Vec<R
     cuts
 }
 
-/// Bytes of text of a record of each batch. Of one batch all records count the same: what matters is that a row group's
-/// texts fit into memory many times.
+/// The average bytes of text of a record, for each batch. An average is enough: a row group's texts only need to fit
+/// into memory many times over.
 pub(crate) fn costs(batches: &[Arc<Batch>]) -> Vec<u64> {
     batches.iter().map(|batch| batch.text_bytes() / batch.len().max(1) as u64).collect()
 }
 
-/// How many of these records, which follow each other, make a full row group; `None` when they are too few.
+/// How many of these consecutive records make a full row group; `None` when they are too few.
 fn full_group(costs: &[u64], rows: impl Iterator<Item = RowAt>, settings: &PartSettings) -> Option<usize> {
     let mut bytes = 0;
     for (count, at) in (1..).zip(rows) {
@@ -234,17 +234,17 @@ fn full_group(costs: &[u64], rows: impl Iterator<Item = RowAt>, settings: &PartS
     None
 }
 
-/// The next row group of records that follow each other, and how many it has.
+/// The next row group of consecutive records, and its length.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NextGroup {
     /// It is full, and enough is left for another one.
     Full(usize),
-    /// With it, or with one more of its size, all records are written. So the last one is never small where it has a
-    /// neighbour: a small one would be packed anew by every merge.
+    /// This row group, or one more of its size, takes all remaining records. So the last one is never small unless it
+    /// is the only one: every merge would repack a small one.
     Last(usize),
 }
 
-/// Cuts off the next row group of these records, behind which none come.
+/// Cuts the next row group from these records, which are the last ones.
 pub(crate) fn next_group(
     costs: &[u64],
     rows: impl ExactSizeIterator<Item = RowAt> + Clone,
@@ -264,7 +264,7 @@ pub(crate) fn next_group(
     }
 }
 
-/// A row group of at least this part of a full one is large.
+/// A row group of at least this fraction of a full one is large.
 pub(crate) const LARGE_SHARE: usize = 2;
 
 /// The columns of a file that hold times and numbers of streams.
@@ -278,7 +278,7 @@ pub(crate) struct PartWriter {
     index: IndexWriter,
     groups: Vec<GroupFacts>,
     rollups: RollupCounter,
-    /// The columns of the layout that are counted, by their place in the file.
+    /// The counted columns of the layout, by their position in the file.
     counted: Vec<usize>,
     /// The first column of an attribute.
     first_typed: usize,
@@ -327,7 +327,7 @@ impl PartWriter {
         let (own, typed) = group.columns.split_at(self.first_typed);
         if let Some(rest) = own.last() {
             self.index.add(Section::Characters, number, &ColumnCharacters::of(rest, typed).encode())?;
-            let counted = Counted {
+            let counted = CountedColumns {
                 time: own[TIME].clone(),
                 stream: own[STREAM].clone(),
                 own: self.counted.iter().map(|place| own[*place].clone()).collect(),
@@ -351,7 +351,7 @@ impl PartWriter {
         self.rollups.counts(typed)
     }
 
-    /// Adds a row group that comes from another part as it is packed.
+    /// Adds a row group from another part without repacking it.
     pub(crate) fn add_spliced(&mut self, group: &Spliced, streams: &StreamNumbers) -> Result<(), PartError> {
         self.rollups.add(&group.counted, streams);
         self.records.write_columns(&group.columns)?;

@@ -1,4 +1,4 @@
-//! One hash for a set of labels, wherever it is stored: in memory by its texts, in a part by the numbers of these.
+//! One hash for a set of labels, wherever it is stored: in memory as texts, or in a part as the numbers of texts.
 
 use basics::TextHash;
 use model::LabelSet;
@@ -20,7 +20,7 @@ impl LabelHash {
         self.texts.of(text)
     }
 
-    /// The hash of some labels and one more behind them.
+    /// Extends the hash of some labels by one more label.
     pub(crate) fn with(so_far: u64, name: u64, value: u64) -> u64 {
         let mixed = u128::from(so_far ^ name) * u128::from(value | 1) + u128::from(name.rotate_left(32) ^ value);
         let (low, high) = (mixed & u128::from(u64::MAX), mixed >> 64);

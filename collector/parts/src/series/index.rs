@@ -1,5 +1,5 @@
-//! What the index of a part with series holds: the texts of labels, what is known of each row group, and for each row its labels,
-//! times and where its samples are. Drawn in docs/formats/series-part.md.
+//! The index of a part with series: the texts of labels, a summary of each row group, and for each row its labels, its
+//! times and the location of its samples. Drawn in docs/formats/series-part.md.
 
 use crate::part::pack::numbers::{put_varint, put_zigzag};
 use crate::part::records_file::ChunkPlace;
@@ -16,14 +16,14 @@ pub(crate) enum ValueForm {
     Bits,
 }
 
-/// A row, its labels aside.
+/// A row without its labels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RowFacts {
     pub(crate) first_ms: i64,
     pub(crate) last_ms: i64,
     pub(crate) count: u32,
     pub(crate) form: ValueForm,
-    /// The first whole number; the others are told as differences to it.
+    /// The first whole number; the others are stored as differences from it.
     pub(crate) base: i64,
 }
 
@@ -46,15 +46,15 @@ pub(crate) struct GroupRows {
     pub(crate) rows: Vec<RowFacts>,
     /// Which names of labels each row has, by their number among [`KeySets`].
     pub(crate) keys: Vec<u32>,
-    /// Numbers of the values of labels: a row's in the order of their names, one row behind the other.
+    /// The numbers of label values, row after row; within a row in the order of their names.
     pub(crate) values: Vec<u32>,
-    /// Where each row's begin, and where the last one's end.
+    /// Where the values of each row begin, and where the last ones end.
     pub(crate) starts: Vec<u32>,
     /// Of times, whole numbers and doubles.
     pub(crate) pages: [Vec<PageAt>; 3],
 }
 
-/// The distinct lists of names that series have. Numbers of names, sorted by these.
+/// The distinct lists of label names that series have. Each holds the numbers of names, sorted by name.
 #[derive(Debug, Default)]
 pub(crate) struct KeySets {
     pub(crate) sets: Vec<Vec<u32>>,
@@ -75,7 +75,7 @@ impl KeySets {
     }
 }
 
-/// Most bytes of a section, unpacked: a length that lies makes nobody take more.
+/// Most unpacked bytes of a section, so that a false length cannot allocate more.
 const SECTION_BYTES_MAX: usize = 1 << 30;
 const BITS_FORM: u8 = u8::MAX;
 
@@ -93,9 +93,9 @@ fn unpacked(bytes: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Takes numbers from the front of some bytes.
-struct Taking<'a>(&'a [u8]);
+struct NumberReader<'a>(&'a [u8]);
 
-impl Taking<'_> {
+impl NumberReader<'_> {
     fn number(&mut self) -> Option<u64> {
         let (number, rest) = read_varint(self.0).ok()?;
         self.0 = rest;
@@ -110,7 +110,7 @@ impl Taking<'_> {
         usize::try_from(self.number()?).ok()
     }
 
-    /// A number of things each of which takes a byte at least.
+    /// A count of items, each of which takes at least a byte.
     fn count(&mut self) -> Option<usize> {
         self.place().filter(|count| *count <= self.0.len())
     }
@@ -140,7 +140,7 @@ pub(crate) fn encode_texts(texts: &LabelTexts, zstd_level: i32) -> Vec<u8> {
     packed(&plain, zstd_level)
 }
 
-/// The texts of a part, side by side.
+/// The texts of a part, concatenated.
 #[derive(Debug)]
 pub(crate) struct StoredTexts {
     texts: String,
@@ -152,16 +152,16 @@ pub(crate) struct StoredTexts {
 impl StoredTexts {
     pub(crate) fn decode(bytes: &[u8], hash: &LabelHash) -> Option<StoredTexts> {
         let plain = unpacked(bytes)?;
-        let mut taking = Taking(&plain);
-        let count = taking.count()?;
+        let mut reader = NumberReader(&plain);
+        let count = reader.count()?;
         let mut starts = Vec::with_capacity(count + 1);
         let mut end = 0u32;
         for _ in 0..count {
             starts.push(end);
-            end = end.checked_add(taking.short()?)?;
+            end = end.checked_add(reader.short()?)?;
         }
         starts.push(end);
-        let texts = String::from_utf8(taking.0.to_vec()).ok()?;
+        let texts = String::from_utf8(reader.0.to_vec()).ok()?;
         let is_cut_well = starts.iter().all(|start| texts.is_char_boundary(*start as usize));
         if texts.len() != end as usize || !is_cut_well {
             return None;
@@ -215,37 +215,37 @@ pub(crate) fn encode_groups(keys: &KeySets, groups: &[GroupFacts], zstd_level: i
     packed(&plain, zstd_level)
 }
 
-/// The lists of names and the row groups; `None` when they are not what a writer makes.
+/// The lists of names and the row groups; `None` for invalid bytes.
 pub(crate) fn decode_groups(bytes: &[u8], texts: usize) -> Option<(Vec<Vec<u32>>, Vec<GroupFacts>)> {
     let plain = unpacked(bytes)?;
-    let mut taking = Taking(&plain);
-    let text = |taking: &mut Taking<'_>| taking.short().filter(|number| (*number as usize) < texts);
+    let mut reader = NumberReader(&plain);
+    let text = |reader: &mut NumberReader<'_>| reader.short().filter(|number| (*number as usize) < texts);
     let mut sets = Vec::new();
-    for _ in 0..taking.count()? {
-        let count = taking.count()?;
-        sets.push((0..count).map(|_| text(&mut taking)).collect::<Option<Vec<u32>>>()?);
+    for _ in 0..reader.count()? {
+        let count = reader.count()?;
+        sets.push((0..count).map(|_| text(&mut reader)).collect::<Option<Vec<u32>>>()?);
     }
     let mut groups = Vec::new();
-    for _ in 0..taking.count()? {
-        let (rows, samples) = (taking.short()?, taking.number()?);
-        let (least_ms, most_ms) = (taking.signed()?, taking.signed()?);
+    for _ in 0..reader.count()? {
+        let (rows, samples) = (reader.short()?, reader.number()?);
+        let (least_ms, most_ms) = (reader.signed()?, reader.signed()?);
         // A series without a name has an empty one, which is a text too.
-        let names = (text(&mut taking)?, text(&mut taking)?);
+        let names = (text(&mut reader)?, text(&mut reader)?);
         let mut chunks = Vec::new();
-        for _ in 0..taking.count()? {
-            let (start, bytes) = (taking.number()?, taking.number()?);
-            chunks.push(ChunkPlace { start, bytes, crc32c: taking.checksum()? });
+        for _ in 0..reader.count()? {
+            let (start, bytes) = (reader.number()?, reader.number()?);
+            chunks.push(ChunkPlace { start, bytes, crc32c: reader.checksum()? });
         }
         groups.push(GroupFacts { rows, samples, least_ms, most_ms, names, chunks });
     }
-    taking.0.is_empty().then_some((sets, groups))
+    reader.0.is_empty().then_some((sets, groups))
 }
 
 impl GroupRows {
     pub(crate) fn encode(&self, zstd_level: i32) -> Vec<u8> {
         let mut plain = Vec::new();
         put_varint(&mut plain, self.rows.len() as u64);
-        // Column by column: so neighbours are alike.
+        // Column by column, so that neighbouring numbers are alike.
         self.keys.iter().for_each(|keys| put_varint(&mut plain, u64::from(*keys)));
         self.values.iter().for_each(|value| put_varint(&mut plain, u64::from(*value)));
         let mut last = 0i64;
@@ -271,55 +271,55 @@ impl GroupRows {
         packed(&plain, zstd_level)
     }
 
-    /// The rows; `None` when they are not what a writer makes.
+    /// The rows; `None` for invalid bytes.
     pub(crate) fn decode(bytes: &[u8], sets: &[Vec<u32>], texts: usize) -> Option<GroupRows> {
         let plain = unpacked(bytes)?;
-        let mut taking = Taking(&plain);
-        let count = taking.count()?;
+        let mut reader = NumberReader(&plain);
+        let count = reader.count()?;
         let mut keys = Vec::with_capacity(count);
         let mut starts = Vec::with_capacity(count + 1);
         let mut end = 0u32;
         for _ in 0..count {
-            let set = taking.short()?;
+            let set = reader.short()?;
             starts.push(end);
             end = end.checked_add(u32::try_from(sets.get(set as usize)?.len()).ok()?)?;
             keys.push(set);
         }
         starts.push(end);
-        if end as usize > taking.0.len() {
+        if end as usize > reader.0.len() {
             return None;
         }
         let mut values = Vec::with_capacity(end as usize);
         for _ in 0..end {
-            values.push(taking.short().filter(|value| (*value as usize) < texts)?);
+            values.push(reader.short().filter(|value| (*value as usize) < texts)?);
         }
         let mut rows = Vec::with_capacity(count);
         let mut last = 0i64;
         for _ in 0..count {
-            let first_ms = last.wrapping_add(taking.signed()?);
-            let last_ms = first_ms.wrapping_add(taking.signed()?);
+            let first_ms = last.wrapping_add(reader.signed()?);
+            let last_ms = first_ms.wrapping_add(reader.signed()?);
             rows.push(RowFacts { first_ms, last_ms, count: 0, form: ValueForm::Bits, base: 0 });
             last = first_ms;
         }
         for row in &mut rows {
-            row.count = taking.short().filter(|count| *count > 0)?;
+            row.count = reader.short().filter(|count| *count > 0)?;
         }
         for row in &mut rows {
-            row.form = match taking.byte()? {
+            row.form = match reader.byte()? {
                 BITS_FORM => ValueForm::Bits,
                 exponent if exponent <= EXPONENT_MAX => ValueForm::Scaled(exponent),
                 _ => return None,
             };
         }
         for row in &mut rows {
-            row.base = taking.signed()?;
+            row.base = reader.signed()?;
         }
         let mut pages = [const { Vec::new() }; 3];
         for pages in &mut pages {
             let (mut row, mut at) = (0usize, 0usize);
-            for _ in 0..taking.count()? {
-                let (rows, bytes) = (taking.place()?, taking.place()?);
-                let crc32c = taking.checksum()?;
+            for _ in 0..reader.count()? {
+                let (rows, bytes) = (reader.place()?, reader.place()?);
+                let crc32c = reader.checksum()?;
                 let page = PageAt { rows: row..row.checked_add(rows)?, bytes: at..at.checked_add(bytes)?, crc32c };
                 (row, at) = (page.rows.end, page.bytes.end);
                 pages.push(page);
@@ -328,7 +328,7 @@ impl GroupRows {
                 return None;
             }
         }
-        taking.0.is_empty().then_some(GroupRows { rows, keys, values, starts, pages })
+        reader.0.is_empty().then_some(GroupRows { rows, keys, values, starts, pages })
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {

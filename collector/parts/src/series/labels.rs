@@ -9,7 +9,7 @@ use std::sync::Arc;
 /// A label by the numbers of its name and value.
 pub(crate) type Pair = (u32, u32);
 
-/// The distinct names and values of labels of a part that is being written, numbered as they come.
+/// The distinct names and values of labels of a part that is being written, numbered in order of appearance.
 #[derive(Debug, Default)]
 pub struct LabelTexts {
     numbers: HashMap<Arc<str>, u32, TextHash>,

@@ -1,6 +1,6 @@
-//! Makes one part of several: the rows of one series become one, in memory that does not grow with the parts.
+//! Merges several parts into one and joins the rows of each series. Memory does not grow with the size of the parts.
 //!
-//! Of two samples of one time the one counts that is in the later input.
+//! Of two samples with the same time, the one in the later input wins.
 
 use crate::part::{MergeFailure, PartError};
 use crate::series::index::GroupRows;
@@ -14,16 +14,16 @@ use std::cmp::Ordering;
 use std::path::Path;
 use std::sync::Arc;
 
-/// What became of several parts.
+/// The result of a merge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MergedSeries {
     /// The part.
     pub written: WrittenSeries,
-    /// Samples that another one of the same series and time took the place of.
+    /// Samples that a later one of the same series and time replaced.
     pub doubled: u64,
 }
 
-/// An input, and the row that is next.
+/// An input, and its next row.
 struct Input {
     number: usize,
     contents: Arc<Contents>,
@@ -37,8 +37,8 @@ struct Input {
     texts: Vec<Option<u32>>,
 }
 
-/// Writes the series of all inputs, the oldest first, into a new directory `dir`, and makes them durable, the directory's own name
-/// aside. Asks `is_stopped` before each series. The caller deletes the output of a failed merge.
+/// Writes the series of all inputs, which are given oldest first, into a new directory `dir` and syncs them. Does not
+/// sync the parent directory. Calls `is_stopped` before each series. The caller deletes the output of a failed merge.
 pub fn merge_series(
     disk: &dyn Disk,
     dir: &Path,
@@ -89,7 +89,7 @@ fn least(open: &[Input]) -> Option<usize> {
     (!open.is_empty()).then_some(least)
 }
 
-/// By time; of several samples of one time the last one stays.
+/// Sorts by time, and keeps the last sample of each time.
 fn put_in_order(samples: &mut Samples) {
     let mut pairs: Vec<(i64, f64)> = samples.times_ms.drain(..).zip(samples.values.drain(..)).collect();
     pairs.sort_by_key(|(time_ms, _)| *time_ms);
@@ -120,7 +120,7 @@ impl Input {
         self.group >= self.contents.groups.len()
     }
 
-    /// Goes on to the next row group where there is no row left, and takes the labels of the row that is next.
+    /// Advances to the next row group if this one is exhausted, and loads the labels of the next row.
     fn settle(&mut self, output: &mut LabelTexts) -> Result<(), PartError> {
         while self.row >= self.rows.rows.len() {
             (self.group, self.row) = (self.group + 1, 0);
@@ -137,7 +137,7 @@ impl Input {
         Ok(())
     }
 
-    /// Compares the series that are next.
+    /// Compares the next series of two inputs.
     fn compare(&self, other: &Input) -> Ordering {
         // Most inputs have the same series.
         if self.labels == other.labels {

@@ -14,7 +14,7 @@ use parquet::schema::types::ColumnDescPtr;
 use std::ops::Range;
 use zstd::bulk::Compressor;
 
-/// Where a page lies in its chunk, and which rows it begins and ends with.
+/// The location of a page in its chunk, and the rows that it begins and ends with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PageAt {
     pub(crate) rows: Range<usize>,
@@ -27,7 +27,7 @@ pub(crate) struct PageAt {
 pub(crate) enum ListForm {
     /// By their differences.
     Deltas,
-    /// First the first bytes of all, then the second ones, and so on.
+    /// The first bytes of all numbers, then their second bytes, and so on.
     Split,
 }
 
@@ -35,14 +35,14 @@ pub(crate) enum ListForm {
 pub(crate) struct Lists<'a> {
     /// How many numbers each row has.
     pub(crate) counts: &'a [u32],
-    /// Those of all rows, one behind the other.
+    /// The numbers of all rows, concatenated.
     pub(crate) numbers: &'a [u64],
     pub(crate) form: ListForm,
     /// A page ends before a row that would make it longer than this.
     pub(crate) page_numbers: usize,
 }
 
-/// Most rows of a page: empty lists take no room, and whoever reads a page looks at all of its rows.
+/// Most rows of a page: empty lists take no space, but a reader iterates over all rows of a page.
 const PAGE_ROWS_MAX: usize = 4_096;
 
 impl Lists<'_> {
@@ -60,7 +60,7 @@ impl Lists<'_> {
             let (end, count) = self.end_of_page(row);
             let (counts, numbers) = (&self.counts[row..end], &self.numbers[first..first + count]);
             let start = chunk.bytes().len();
-            // Whoever measures at one moment sends the same times for all of its series.
+            // A sender that measures all its series at once sends the same times for each.
             let same = last.take().filter(|last| {
                 self.counts[last.rows.clone()] == *counts && self.numbers[last.numbers.clone()] == *numbers
             });
@@ -85,7 +85,7 @@ impl Lists<'_> {
         Ok((end(chunk, described, levels, self.counts.len())?, pages))
     }
 
-    /// The row behind a page that begins with `row`, and how many numbers the page has.
+    /// The first row after the page that begins with `row`, and how many numbers the page has.
     fn end_of_page(&self, row: usize) -> (usize, usize) {
         let (mut end, mut count) = (row, 0);
         while end < self.counts.len() && end - row < PAGE_ROWS_MAX {
@@ -118,7 +118,7 @@ impl Lists<'_> {
     }
 }
 
-/// The page before, and what it was made of.
+/// The previous page, and its input.
 struct LastPage {
     rows: Range<usize>,
     numbers: Range<usize>,
@@ -136,7 +136,7 @@ pub(crate) fn pack_texts(
     numbers: &[u32],
     counts: Option<&[u32]>,
 ) -> Result<PackedChunk> {
-    // Those of this row group get numbers of their own.
+    // The texts of this row group are renumbered for its dictionary.
     let mut own = vec![u32::MAX; texts.all().len()];
     let (mut plain, mut count) = (Vec::new(), 0u32);
     let mut places = Vec::with_capacity(numbers.len());
@@ -174,7 +174,7 @@ fn too_long() -> ParquetError {
     ParquetError::General("a label is longer than 4 GiB".to_owned())
 }
 
-/// Where lists begin and whether they are empty, and how many levels that are.
+/// Writes the levels that say where lists begin and whether they are empty. Returns their count.
 fn put_list_levels(out: &mut Vec<u8>, counts: &[u32]) -> usize {
     let levels = counts.iter().map(|count| (*count).max(1) as usize).sum();
     // Of repetition: 0 for the first number of a list, 1 for all others.
@@ -203,7 +203,7 @@ fn put_behind_length(out: &mut Vec<u8>, put: impl FnOnce(&mut Vec<u8>)) {
     out[start..start + 4].copy_from_slice(&length.to_le_bytes());
 }
 
-/// Levels as runs of one of them.
+/// Run-length encodes levels.
 struct Runs<'a> {
     out: &'a mut Vec<u8>,
     level: u8,

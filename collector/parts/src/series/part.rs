@@ -1,11 +1,11 @@
-//! A part with series that is read: which rows a question is about, and what their labels are.
+//! Reads a part with series: which rows a query selects, and what their labels are.
 //!
-//! Its index is read when it is needed and kept in memory as long as there is room ([`Keeper`]).
+//! Its index is read on demand and cached ([`IndexCache`]).
 //!
 //! Start at [`SeriesPart::finder`].
 
+use crate::part::index_cache::{Cached, IndexCache};
 use crate::part::index_file::{IndexReader, Section, check, read_at};
-use crate::part::keeper::{Keeper, Kept};
 use crate::part::{PartError, PartFiles};
 use crate::series::index::{GroupFacts, GroupRows, StoredTexts, decode_groups};
 use crate::series::reader::RowReader;
@@ -15,22 +15,22 @@ use model::{LabelMatcher, LabelSet, LabelTest, NAME_LABEL, SeriesError, SeriesSe
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// What the parts of a store share.
-pub struct SeriesShelf {
+/// What the parts of a store share: the disk, the index cache and the hash of labels.
+pub struct SeriesContext {
     disk: Arc<dyn Disk>,
-    keeper: Arc<Keeper>,
+    cache: Arc<IndexCache>,
     hash: LabelHash,
 }
 
 /// A part on disk. Nothing of it is read before it is needed.
 pub struct SeriesPart {
-    shelf: Arc<SeriesShelf>,
+    context: Arc<SeriesContext>,
     dir: PathBuf,
     files: PartFiles,
-    contents: Kept<Contents>,
+    contents: Cached<Contents>,
 }
 
-/// What the index says, rows aside.
+/// The contents of the index, without the rows.
 pub(crate) struct Contents {
     pub(crate) path: PathBuf,
     pub(crate) texts: StoredTexts,
@@ -38,7 +38,7 @@ pub(crate) struct Contents {
     pub(crate) sets: Vec<Vec<u32>>,
     pub(crate) groups: Vec<GroupFacts>,
     index: IndexReader,
-    rows: Vec<Kept<GroupRows>>,
+    rows: Vec<Cached<GroupRows>>,
 }
 
 impl std::fmt::Debug for SeriesPart {
@@ -47,10 +47,10 @@ impl std::fmt::Debug for SeriesPart {
     }
 }
 
-impl SeriesShelf {
-    /// Of what is read of indexes, `kept_bytes` are kept in memory.
-    pub fn new(disk: Arc<dyn Disk>, kept_bytes: u64, hash: LabelHash) -> SeriesShelf {
-        SeriesShelf { disk, keeper: Arc::new(Keeper::new(kept_bytes)), hash }
+impl SeriesContext {
+    /// `kept_bytes` is the size of the index cache.
+    pub fn new(disk: Arc<dyn Disk>, kept_bytes: u64, hash: LabelHash) -> SeriesContext {
+        SeriesContext { disk, cache: Arc::new(IndexCache::new(kept_bytes)), hash }
     }
 
     /// The hash that rows with these labels have.
@@ -60,7 +60,7 @@ impl SeriesShelf {
 
     /// The part in a directory, whose files are as the manifest says.
     pub fn part(self: &Arc<Self>, dir: PathBuf, files: PartFiles) -> SeriesPart {
-        SeriesPart { shelf: self.clone(), dir, files, contents: Kept::default() }
+        SeriesPart { context: self.clone(), dir, files, contents: Cached::default() }
     }
 }
 
@@ -70,7 +70,7 @@ impl SeriesPart {
         &self.dir
     }
 
-    /// Finds the rows that a question is about, row group by row group.
+    /// Finds the rows that a query selects, row group by row group.
     pub fn finder<'a>(&'a self, selection: &'a SeriesSelection) -> Result<GroupFinder<'a>, PartError> {
         let contents = self.contents()?;
         let known = vec![Vec::new(); selection.matchers.len()];
@@ -87,7 +87,7 @@ impl SeriesPart {
 
     /// Reads samples of rows.
     pub fn reader(&self) -> Result<RowReader, PartError> {
-        Ok(RowReader::new(self.contents()?, self.open()?, self.shelf.keeper.clone()))
+        Ok(RowReader::new(self.contents()?, self.open()?, self.context.cache.clone()))
     }
 
     /// Reads every byte of both files and compares every checksum; then counts the samples that its index names.
@@ -97,28 +97,28 @@ impl SeriesPart {
         let (file, path) = (self.open()?, &contents.path);
         let length = file.len().map_err(PartError::disk("measure", path))?;
         if read_at(&*file, path, 0, PARQUET_MARK.len())? != PARQUET_MARK {
-            return Err(PartError::malformed(path, "it does not begin as a Parquet file does"));
+            return Err(PartError::malformed(path, "it does not begin with the magic bytes of Parquet"));
         }
         let mut end = 0;
         for chunk in contents.groups.iter().flat_map(|group| &group.chunks) {
             let fits = chunk.start.checked_add(chunk.bytes).is_some_and(|end| end <= length);
             let bytes = usize::try_from(chunk.bytes).ok().filter(|_| fits);
-            let bytes = bytes.ok_or_else(|| PartError::malformed(path, "a column chunk lies outside of it"))?;
+            let bytes = bytes.ok_or_else(|| PartError::malformed(path, "a column chunk extends beyond the file"))?;
             check(path, "column chunk", chunk.start, &read_at(&*file, path, chunk.start, bytes)?, chunk.crc32c)?;
             end = end.max(chunk.start + chunk.bytes);
         }
-        // What is behind the last chunk is the footer.
+        // The footer follows the last chunk.
         let tail_bytes = usize::try_from(length.saturating_sub(end)).unwrap_or(usize::MAX);
         check(path, "footer", end, &read_at(&*file, path, end, tail_bytes)?, self.files.records.tail_crc32c)?;
         for group in 0..contents.groups.len() {
-            contents.rows(group, &self.shelf.keeper)?;
+            contents.rows(group, &self.context.cache)?;
         }
         Ok(contents.groups.iter().map(|group| group.samples).sum())
     }
 
     fn open(&self) -> Result<Box<dyn DiskFile>, PartError> {
         let path = self.dir.join(SERIES_FILE);
-        let file = self.shelf.disk.open(&path, OpenMode::Read).map_err(PartError::disk("open", &path))?;
+        let file = self.context.disk.open(&path, OpenMode::Read).map_err(PartError::disk("open", &path))?;
         let (length, expected) = (file.len().map_err(PartError::disk("measure", &path))?, self.files.records.bytes);
         match length == expected {
             true => Ok(file),
@@ -127,15 +127,15 @@ impl SeriesPart {
     }
 
     fn contents(&self) -> Result<Arc<Contents>, PartError> {
-        self.contents.get(&self.shelf.keeper, || {
+        self.contents.get(&self.context.cache, || {
             let path = self.dir.join(SERIES_INDEX_FILE);
-            let index = IndexReader::open(&self.shelf.disk, &path, self.files.index)?;
+            let index = IndexReader::open(&self.context.disk, &path, self.files.index)?;
             let malformed = |what: &str| PartError::malformed(&path, what);
-            let texts = StoredTexts::decode(&index.required(Section::LabelTexts, 0)?, &self.shelf.hash);
-            let texts = texts.ok_or_else(|| malformed("its texts of labels are no texts"))?;
+            let texts = StoredTexts::decode(&index.required(Section::LabelTexts, 0)?, &self.context.hash);
+            let texts = texts.ok_or_else(|| malformed("its texts of labels are invalid"))?;
             let groups = decode_groups(&index.required(Section::SeriesGroups, 0)?, texts.len());
-            let (sets, groups) = groups.ok_or_else(|| malformed("its list of row groups is no such list"))?;
-            let rows = groups.iter().map(|_| Kept::default()).collect();
+            let (sets, groups) = groups.ok_or_else(|| malformed("its list of row groups is invalid"))?;
+            let rows = groups.iter().map(|_| Cached::default()).collect();
             let path = self.dir.join(SERIES_FILE);
             let bytes = texts.memory_bytes() + groups.len() * GROUP_BYTES;
             Ok((Contents { path, texts, sets, groups, index, rows }, bytes as u64))
@@ -145,14 +145,14 @@ impl SeriesPart {
 
 /// How a Parquet file begins and ends.
 const PARQUET_MARK: &[u8] = b"PAR1";
-/// What a row group takes in memory, its rows aside.
+/// The memory of a row group without its rows.
 const GROUP_BYTES: usize = 512;
 
 impl Contents {
-    pub(crate) fn rows(&self, group: usize, keeper: &Keeper) -> Result<Arc<GroupRows>, PartError> {
+    pub(crate) fn rows(&self, group: usize, cache: &IndexCache) -> Result<Arc<GroupRows>, PartError> {
         let malformed = |what: &str| PartError::malformed(self.index.path(), what);
         let kept = self.rows.get(group).ok_or_else(|| malformed("it has no such row group"))?;
-        kept.get(keeper, || {
+        kept.get(cache, || {
             let number = u32::try_from(group).unwrap_or(u32::MAX);
             let bytes = self.index.required(Section::SeriesRows, number)?;
             let rows = GroupRows::decode(&bytes, &self.sets, self.texts.len());
@@ -160,7 +160,7 @@ impl Contents {
                 let samples = rows.rows.iter().map(|row| u64::from(row.count)).sum::<u64>();
                 rows.rows.len() == self.groups[group].rows as usize && samples == self.groups[group].samples
             });
-            let rows = rows.ok_or_else(|| malformed("its list of rows is no such list"))?;
+            let rows = rows.ok_or_else(|| malformed("its list of rows is invalid"))?;
             let bytes = rows.memory_bytes() as u64;
             Ok((rows, bytes))
         })
@@ -174,7 +174,7 @@ impl Contents {
         }
     }
 
-    /// Where among the labels of a list of names one stands.
+    /// The position of a name in a list of label names.
     fn place_of(&self, set: u32, name: &str) -> Option<usize> {
         self.sets[set as usize].iter().position(|label| self.texts.text(*label) == name)
     }
@@ -184,7 +184,7 @@ impl Contents {
         self.sets[rows.keys[row] as usize].iter().copied().zip(rows.values_of(row).iter().copied())
     }
 
-    /// The same as texts.
+    /// Like `pairs`, as texts.
     pub(crate) fn texts_of<'a>(&'a self, rows: &'a GroupRows, row: usize) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.pairs(rows, row).map(|(name, value)| (self.texts.text(name), self.texts.text(value)))
     }
@@ -195,40 +195,39 @@ impl Contents {
     }
 }
 
-/// A row that a question is about.
+/// A row that a query selects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FoundRow {
     /// The number of its row group.
     pub group: u32,
-    /// Its number in that.
+    /// Its number in the row group.
     pub row: u32,
 }
 
-/// Finds rows in a part. What was found out about a value of a label is known for all rows that have it.
+/// Finds rows in a part. The result of matching a label value is reused for all rows that have it.
 pub struct GroupFinder<'a> {
     part: &'a SeriesPart,
     contents: Arc<Contents>,
     selection: &'a SeriesSelection,
     /// For each matcher what is known of each text.
-    known: Vec<Vec<Known>>,
-    /// Those of the row group that was searched last.
+    known: Vec<Vec<TextVerdict>>,
+    /// The rows of the row group that was searched last.
     rows: Arc<GroupRows>,
-    /// Texts that were handed out.
+    /// The texts that were listed already.
     listed: Vec<bool>,
-    /// Those that are in label sets, each held once.
+    /// The texts that are used in label sets, each allocated once.
     shared: Vec<Option<Arc<str>>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Known {
+enum TextVerdict {
     Nothing,
     Fits,
     FitsNot,
 }
 
-/// What is asked of the labels of a list of names: which matcher about which of them. `None` where one of those it has not rules it
-/// out.
-type Asked = Option<Vec<(usize, usize)>>;
+/// For one list of label names, which matcher tests which label. `None` when a missing label rules the list out.
+type LabelTests = Option<Vec<(usize, usize)>>;
 
 impl GroupFinder<'_> {
     /// How many row groups there are.
@@ -255,9 +254,9 @@ impl GroupFinder<'_> {
         if facts.least_ms > *last_ms || facts.most_ms < *first_ms || !may_have_name {
             return Ok(Ok(()));
         }
-        self.rows = self.contents.rows(group, &self.part.shelf.keeper)?;
+        self.rows = self.contents.rows(group, &self.part.context.cache)?;
         let (contents, rows) = (&self.contents, &self.rows);
-        let mut asked: Vec<Option<Asked>> = vec![None; contents.sets.len()];
+        let mut asked: Vec<Option<LabelTests>> = vec![None; contents.sets.len()];
         let number = u32::try_from(group).unwrap_or(u32::MAX);
         let of_name = match wanted {
             Some(wanted) => rows_of(contents, rows, wanted),
@@ -275,18 +274,18 @@ impl GroupFinder<'_> {
             for (matcher, place) in asked.iter() {
                 let (value, known) = (values[*place], &mut self.known[*matcher]);
                 if known.is_empty() {
-                    known.resize(contents.texts.len(), Known::Nothing);
+                    known.resize(contents.texts.len(), TextVerdict::Nothing);
                 }
                 let known = &mut known[value as usize];
-                if *known == Known::Nothing {
+                if *known == TextVerdict::Nothing {
                     let text = contents.texts.text(value);
                     if let Err(stopped) = worked(text.len()) {
                         return Ok(Err(stopped));
                     }
                     let fits = matchers[*matcher].matches(text);
-                    *known = if fits { Known::Fits } else { Known::FitsNot };
+                    *known = if fits { TextVerdict::Fits } else { TextVerdict::FitsNot };
                 }
-                if *known == Known::FitsNot {
+                if *known == TextVerdict::FitsNot {
                     continue 'rows;
                 }
             }
@@ -295,12 +294,12 @@ impl GroupFinder<'_> {
         Ok(Ok(()))
     }
 
-    /// The hash of the labels of a row that was found last: [`SeriesShelf::hash`] of these.
+    /// The hash of the labels of a row from the last search; equal to [`SeriesContext::hash`].
     pub fn hash(&self, found: &FoundRow) -> u64 {
         self.contents.hash(&self.rows, found.row as usize)
     }
 
-    /// The labels of a row that was found last.
+    /// The labels of a row from the last search.
     pub fn labels(&mut self, found: &FoundRow) -> LabelSet {
         let GroupFinder { contents, rows, shared, .. } = self;
         shared.resize(contents.texts.len(), None);
@@ -310,13 +309,13 @@ impl GroupFinder<'_> {
         LabelSet::new(pairs.map(|(name, value)| (text(name), text(value))).collect())
     }
 
-    /// Whether a row that was found last has these labels.
+    /// Whether a row from the last search has these labels.
     pub fn has_labels(&self, found: &FoundRow, labels: &LabelSet) -> bool {
         let pairs = self.contents.texts_of(&self.rows, found.row as usize);
         pairs.eq(labels.iter().map(|(name, value)| (&**name, &**value)))
     }
 
-    /// Hands out the values that rows found last have of a label, each text once in the life of the finder.
+    /// Calls `each` with the values of a label in rows from the last search. A finder reports each text only once.
     pub fn each_value(&mut self, found: &[FoundRow], label: &str, each: &mut dyn FnMut(&str)) {
         self.listed.resize(self.contents.texts.len(), false);
         let places: Vec<Option<usize>> =
@@ -331,7 +330,7 @@ impl GroupFinder<'_> {
         }
     }
 
-    /// Hands out the names of labels that rows found last have, each once in the life of the finder.
+    /// Calls `each` with the label names of rows from the last search. A finder reports each name only once.
     pub fn each_name(&mut self, found: &[FoundRow], each: &mut dyn FnMut(&str)) {
         self.listed.resize(self.contents.texts.len(), false);
         let mut was_seen = vec![false; self.contents.sets.len()];
@@ -349,7 +348,7 @@ impl GroupFinder<'_> {
     }
 }
 
-/// The one name of a metric that a matcher lets through, where it is such a one.
+/// The metric that a matcher selects, if it selects exactly one.
 fn name_of(matcher: &LabelMatcher) -> Option<&str> {
     match &matcher.test {
         LabelTest::Equal(name) if *matcher.name == *NAME_LABEL && !matcher.is_negated => Some(name),
@@ -357,7 +356,7 @@ fn name_of(matcher: &LabelMatcher) -> Option<&str> {
     }
 }
 
-/// The rows of a metric: they stand together.
+/// The rows of a metric, which are contiguous.
 fn rows_of(contents: &Contents, rows: &GroupRows, name: &str) -> std::ops::Range<usize> {
     let first_with = |is_before: &dyn Fn(&str) -> bool| {
         let (mut from, mut to) = (0, rows.rows.len());
@@ -373,7 +372,7 @@ fn rows_of(contents: &Contents, rows: &GroupRows, name: &str) -> std::ops::Range
     first_with(&|other| other < name)..first_with(&|other| other <= name)
 }
 
-fn asked_of(contents: &Contents, set: u32, matchers: &[LabelMatcher]) -> Asked {
+fn asked_of(contents: &Contents, set: u32, matchers: &[LabelMatcher]) -> LabelTests {
     let mut asked = Vec::new();
     for (number, matcher) in matchers.iter().enumerate() {
         match contents.place_of(set, &matcher.name) {

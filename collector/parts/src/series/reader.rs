@@ -3,8 +3,8 @@
 use crate::limits::PAGE_BYTES_MAX;
 use crate::part::PartError;
 use crate::part::chunk_pages::{ChunkPages, Packing, PageKind};
+use crate::part::index_cache::IndexCache;
 use crate::part::index_file::{check, read_at};
-use crate::part::keeper::Keeper;
 use crate::part::packed_numbers::read_deltas;
 use crate::series::index::{GroupRows, RowFacts, ValueForm};
 use crate::series::part::Contents;
@@ -16,11 +16,11 @@ use model::Samples;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Reads rows of one part, best in their order: the page that was unpacked last is kept.
+/// Reads rows of one part. It is fastest in row order, because the last unpacked page is cached.
 pub struct RowReader {
     contents: Arc<Contents>,
     file: Box<dyn DiskFile>,
-    keeper: Arc<Keeper>,
+    cache: Arc<IndexCache>,
     group: Option<(u32, Arc<GroupRows>)>,
     lists: [OpenPage; 3],
 }
@@ -37,15 +37,15 @@ struct OpenPage {
     /// Its rows; none when nothing is unpacked.
     rows: Range<usize>,
     numbers: Vec<u64>,
-    /// As it lies in the file.
+    /// As stored in the file.
     packed: Vec<u8>,
     /// A row, and where its numbers begin.
     at: (usize, usize),
 }
 
 impl RowReader {
-    pub(crate) fn new(contents: Arc<Contents>, file: Box<dyn DiskFile>, keeper: Arc<Keeper>) -> RowReader {
-        RowReader { contents, file, keeper, group: None, lists: Default::default() }
+    pub(crate) fn new(contents: Arc<Contents>, file: Box<dyn DiskFile>, cache: Arc<IndexCache>) -> RowReader {
+        RowReader { contents, file, cache, group: None, lists: Default::default() }
     }
 
     pub(crate) fn contents(&self) -> &Arc<Contents> {
@@ -53,10 +53,10 @@ impl RowReader {
     }
 
     pub(crate) fn group_rows(&self, group: usize) -> Result<Arc<GroupRows>, PartError> {
-        self.contents.rows(group, &self.keeper)
+        self.contents.rows(group, &self.cache)
     }
 
-    /// Adds the samples of a row that lie in a range, both ends included, behind those that `samples` has.
+    /// Appends to `samples` the samples of a row that are in a range, both ends included.
     pub fn read(
         &mut self,
         (group, row): (u32, u32),
@@ -99,9 +99,9 @@ impl RowReader {
         match &self.group {
             Some((number, rows)) if *number == group => Ok(rows.clone()),
             _ => {
-                let rows = self.contents.rows(group as usize, &self.keeper)?;
+                let rows = self.contents.rows(group as usize, &self.cache)?;
                 self.group = Some((group, rows.clone()));
-                // What is unpacked may be that of the next row group too.
+                // The next row group may reuse the unpacked page.
                 self.lists.iter_mut().for_each(|list| list.rows = 0..0);
                 Ok(rows)
             }
@@ -115,7 +115,7 @@ impl RowReader {
             self.lists[list] = self.unpack(rows, group, row, list, last)?;
         }
         let open = &mut self.lists[list];
-        // Rows are mostly asked for as they stand.
+        // Rows are mostly read in order.
         let (mut at_row, mut at) = if open.at.0 <= row { open.at } else { (open.rows.start, 0) };
         while at_row < row {
             at += length(&rows.rows[at_row], list);
@@ -138,7 +138,7 @@ impl RowReader {
         last: OpenPage,
     ) -> Result<OpenPage, PartError> {
         let path = &self.contents.path;
-        let malformed = || PartError::malformed(path, "a page is not what its index says");
+        let malformed = || PartError::malformed(path, "a page does not match its index");
         let pages = &rows.pages[list];
         let page = pages.get(pages.partition_point(|page| page.rows.end <= row)).ok_or_else(malformed)?;
         let chunk = self.contents.groups[group as usize].chunks.get(LEAVES[list]).ok_or_else(malformed)?;
@@ -170,11 +170,11 @@ fn length(row: &RowFacts, list: usize) -> usize {
     if has_some { row.count as usize } else { 0 }
 }
 
-/// The numbers of a page; `None` when it has others than so many.
+/// The numbers of a page; `None` unless there are exactly `count`.
 fn unpacked(bytes: &[u8], count: usize, is_split: bool) -> Option<Vec<u64>> {
     let page = ChunkPages::new(bytes, Packing::Zstd, PAGE_BYTES_MAX).next().ok()??;
     let plain = page.unpack(bytes).ok().filter(|_| page.kind == PageKind::Data)?;
-    // Levels of repetition and definition say what the index does.
+    // The levels of repetition and definition only repeat what the index says.
     let rest = behind_levels(behind_levels(&plain)?)?;
     if !is_split {
         return if count == 0 { Some(Vec::new()) } else { read_deltas(rest, count).ok() };

@@ -27,18 +27,18 @@ const NANOS_PER_MILLI: i64 = 1_000_000;
 pub struct SeriesSettings {
     /// Level of zstd.
     pub zstd_level: i32,
-    /// A row group ends with the row that brings it to so many samples.
+    /// A row group ends with the row that brings it to this many samples.
     pub group_samples: usize,
     /// Most samples of a page, unless one row has more.
     pub page_samples: usize,
 }
 
 impl SeriesSettings {
-    /// A page is what is unpacked to read one series, a row group what is held in memory while it is written.
+    /// Reading one series unpacks a page; writing holds one row group in memory.
     pub const USUAL: SeriesSettings = SeriesSettings { zstd_level: 1, group_samples: 1 << 19, page_samples: 1 << 13 };
 }
 
-/// A part that is on the disk, durable, and not part of anything yet.
+/// A part that is synced to the disk but not committed yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WrittenSeries {
     /// How many samples.
@@ -107,8 +107,8 @@ struct Group {
 }
 
 impl Group {
-    /// Lists that grow are copied time and again.
-    fn with_room(samples: usize) -> Group {
+    /// Preallocates, because growing lists are copied again and again.
+    fn with_capacity(samples: usize) -> Group {
         Group { times: Vec::with_capacity(samples), numbers: Vec::with_capacity(samples), ..Group::default() }
     }
 
@@ -137,7 +137,8 @@ impl SeriesWriter {
         let properties = schema::properties(settings.zstd_level).map_err(PartError::parquet("begin", &path))?;
         let records = RecordsWriter::create(disk, &path, schema, properties, 0..0)?;
         let index = IndexWriter::create(disk, &dir.join(SERIES_INDEX_FILE))?;
-        let compressor = Compressor::new(settings.zstd_level).map_err(PartError::disk("make room to pack", &path))?;
+        let compressor =
+            Compressor::new(settings.zstd_level).map_err(PartError::disk("set up compression for", &path))?;
         let mut texts = LabelTexts::default();
         Ok(SeriesWriter {
             path,
@@ -148,7 +149,7 @@ impl SeriesWriter {
             empty: texts.number(""),
             texts,
             keys: KeySets::default(),
-            group: Group::with_room(settings.group_samples),
+            group: Group::with_capacity(settings.group_samples),
             groups: Vec::new(),
             compressor,
             page: Vec::new(),
@@ -160,8 +161,8 @@ impl SeriesWriter {
         &mut self.texts
     }
 
-    /// Adds samples of a series, whose labels are numbers of [`SeriesWriter::texts`] by rising name. Times rise, and are later than
-    /// those the series has already.
+    /// Adds samples of a series, whose labels are numbers of [`SeriesWriter::texts`], sorted by name. Times ascend, and
+    /// are later than those the series has already.
     pub fn push(&mut self, labels: &[(u32, u32)], times_ms: &[i64], values: &[f64]) -> Result<(), PartError> {
         assert!(times_ms.len() == values.len(), "each sample has a time and a value");
         debug_assert!(times_ms.is_sorted_by(|one, next| one < next), "times rise");
@@ -237,7 +238,7 @@ impl SeriesWriter {
         let number = u32::try_from(number).expect("a part has few row groups");
         self.index.add(Section::SeriesRows, number, &group.rows.encode(self.settings.zstd_level))?;
         self.groups.push(facts);
-        // The next one takes the memory over: new pages cost as much as packing what is put there.
+        // The next row group reuses the buffers: faulting in fresh memory costs as much as packing its contents.
         group.clear();
         self.group = group;
         Ok(())
@@ -288,8 +289,8 @@ impl SeriesWriter {
         Ok(columns)
     }
 
-    /// Writes what is left and makes both files durable, the directory's own name aside. `None` when there was no sample; whoever
-    /// calls removes the directory then, and after an error.
+    /// Writes what is left and syncs both files, but not the parent directory. `None` when there was no sample; the
+    /// caller then removes the directory, as after an error.
     pub fn finish(mut self, disk: &dyn Disk) -> Result<Option<WrittenSeries>, PartError> {
         self.end_group()?;
         let SeriesWriter { records, mut index, settings, texts, keys, groups, path, .. } = self;
@@ -312,23 +313,23 @@ impl SeriesWriter {
     }
 }
 
-/// Most samples of a row, and of a page: readers make room for no more, whatever a file says. Twelve a second for a day.
+/// Most samples of a row, and of a page: readers allocate no more, whatever a file says. Twelve a second for a day.
 pub(crate) const ROW_SAMPLES_MAX: usize = 1 << 20;
 const _: () = assert!(SeriesSettings::USUAL.page_samples <= ROW_SAMPLES_MAX);
 
-/// A row costs about as much as so many doubles more than decimals do.
+/// An extra row costs about as much as storing this many decimals as doubles.
 const STRETCH_MIN: usize = 16;
 
-/// How many of these values the next row takes, and how it has them. Where that is as whole numbers, `numbers` are these.
+/// How many of these values the next row takes, and in which form. For whole numbers, `numbers` receives them.
 ///
-/// A series of decimals is one row; the marker at its end, which is no decimal, is another. Where both kinds are mixed, all are
-/// written with all of their bits.
+/// A series of decimals is one row; the marker at its end, which is not a decimal, is another. Where both kinds are
+/// mixed, all are written with all of their bits.
 fn stretch(values: &[f64], numbers: &mut Vec<i64>) -> (usize, ValueForm) {
     let (length, exponent) = decimals(values, numbers);
     if length == values.len() || length >= STRETCH_MIN {
         return (length, ValueForm::Scaled(exponent));
     }
-    // From here on up to the next stretch of decimals that is worth a row.
+    // The row extends to the next run of decimals that is worth a row of its own.
     let (mut at, mut found) = (length, 0);
     while at < values.len() && found < STRETCH_MIN {
         let is_decimal = (0..=EXPONENT_MAX).any(|exponent| scaled(values[at], exponent).is_some());
@@ -349,7 +350,7 @@ fn decimals(values: &[f64], numbers: &mut Vec<i64>) -> (usize, u8) {
                 numbers.push(number);
                 continue;
             }
-            // With a higher exponent those before may be too large.
+            // With a higher exponent the earlier values may be too large.
             let fits = |higher: &u8| values[..=place].iter().all(|value| scaled(*value, *higher).is_some());
             match (exponent + 1..=EXPONENT_MAX).find(|higher| scaled(*value, *higher).is_some()).filter(fits) {
                 Some(higher) => {

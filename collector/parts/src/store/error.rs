@@ -49,7 +49,9 @@ pub enum StoreError {
         what: String,
     },
     /// One delete covers too many records. Nothing was deleted.
-    #[error("{records} records are more than the {limit} that one delete takes; delete them in steps of shorter times")]
+    #[error(
+        "{records} records are more than the {limit} that one delete takes; delete them in several shorter time ranges"
+    )]
     TooManyDeleted {
         /// How many.
         records: usize,
@@ -58,7 +60,7 @@ pub enum StoreError {
     },
     /// Too many deleted records are not removed from their parts yet. Nothing was deleted.
     #[error(
-        "{hidden} deleted records wait to be removed from their parts, and {limit} is the most there may be; try again in a \
+        "{hidden} deleted records wait to be removed from their parts, and {limit} is the limit; try again in a \
          minute"
     )]
     TooManyHidden {

@@ -29,7 +29,7 @@ pub enum MergeOutcome {
     },
     /// An input was quarantined during the merge. Nothing else has changed.
     Overtaken,
-    /// A merge is due but not urgent, and the memory budget has no room for it at the moment.
+    /// A merge is due but not urgent, and the memory budget cannot cover it at the moment.
     Postponed,
     /// The caller asked to stop. Nothing has changed.
     Stopped,

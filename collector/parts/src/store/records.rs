@@ -24,7 +24,7 @@ use crate::layout::Layout;
 use crate::manifest::{ManifestState, PartEntry};
 use crate::merge_plan::MergePolicy;
 use crate::part::{
-    INDEX_FILE, Keeper, MergeFailure, PART_FORMAT_VERSION, PART_READER_VERSION, Part, PartError, PartFiles,
+    INDEX_FILE, IndexCache, MergeFailure, PART_FORMAT_VERSION, PART_READER_VERSION, Part, PartError, PartFiles,
     PartSettings, RECORDS_FILE, memory, merge_parts, write_part,
 };
 use basics::{Disk, Reservation, TenantId, Timestamp, error_chain};
@@ -42,7 +42,7 @@ pub type PartStore = Store<Records>;
 pub struct Records {
     layout: Arc<Layout>,
     settings: PartSettings,
-    index_cache: Arc<Keeper>,
+    index_cache: Arc<IndexCache>,
 }
 
 /// The records of one tenant at one moment.
@@ -149,7 +149,7 @@ impl StoreCheck {
 
 impl Records {
     fn new(layout: Layout, settings: PartSettings) -> Records {
-        Records { layout: Arc::new(layout), settings, index_cache: Arc::new(Keeper::new(settings.kept_bytes)) }
+        Records { layout: Arc::new(layout), settings, index_cache: Arc::new(IndexCache::new(settings.kept_bytes)) }
     }
 
     fn new_head(&self) -> Head {

@@ -1,9 +1,10 @@
 //! Looks for a short ASCII needle in a text as it is, without folding the text first.
 //!
-//! ASCII characters fold within ASCII and never join the character before them, so an occurrence whose neighbours
-//! are ASCII is decided here. Three things are not:
-//! - a character behind the occurrence may join its last one (`e` and U+0301 are `é`);
-//! - a character before it may itself be changed by what precedes it, and with it the question whether a word goes on;
+//! ASCII characters fold within ASCII and never join the character before them, so an occurrence whose neighbours are
+//! ASCII is decided here. Three things are not:
+//! - a character after the occurrence may join its last one (`e` and U+0301 are `é`);
+//! - a character before it may itself be changed by what precedes it, and with it the question whether a word
+//!   continues;
 //! - a few other characters fold to ASCII ([`is_lookalike`]), so that "not found" may be wrong.
 
 use super::{Borders, is_word_character};
@@ -16,11 +17,11 @@ use memchr::{memchr, memchr2};
 pub(super) struct InPlace {
     needle: Box<[u8]>,
     borders: Borders,
-    /// The rarest byte before the needle's first white space, where it stands, and its other case if it has one.
+    /// The rarest byte before the needle's first white space, its position, and its other case if it has one.
     rare: u8,
     rare_at: usize,
     rare_upper: Option<u8>,
-    /// Another character than the needle's own may fold to one of its characters.
+    /// Some character other than the needle's own folds to one of its characters.
     has_lookalikes: bool,
 }
 
@@ -39,7 +40,7 @@ impl InPlace {
         if !needle.is_ascii() || bytes.len() > IN_PLACE_NEEDLE_BYTES_MAX {
             return None;
         }
-        // Behind white space the distance to the needle's start varies.
+        // After white space the distance to the needle's start varies.
         let fixed = bytes.split(|byte| *byte == b' ').next()?;
         let (rare_at, rare) = fixed.iter().copied().enumerate().max_by_key(|(_, byte)| rarity(*byte))?;
         Some(InPlace {
@@ -111,7 +112,7 @@ impl InPlace {
     }
 }
 
-/// What stands beside an occurrence.
+/// What is next to an occurrence.
 enum Neighbour {
     /// Nothing, or a character that ends every run.
     Nothing,
@@ -139,7 +140,7 @@ fn behind(text: &str, end: usize) -> Neighbour {
     }
 }
 
-/// A settled character may still be joined by marks behind it or folded; neither changes whether it is of a word.
+/// A settled character may still be joined by marks after it or folded; neither changes whether it is a word character.
 fn neighbour(character: Option<char>) -> Neighbour {
     match character {
         None => Neighbour::Nothing,

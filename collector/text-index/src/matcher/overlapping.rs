@@ -1,6 +1,6 @@
 //! All occurrences of a needle, overlapping ones too, in time linear in the text (Knuth, Morris and Pratt, 1977).
 //!
-//! Slower per byte than `memmem`, so it serves only texts in which many occurrences have been passed over.
+//! Slower per byte than `memmem`, so it serves only texts in which many occurrences have been skipped.
 
 /// For each prefix of the needle, the length of its longest proper border: a beginning that is its end as well.
 #[derive(Debug, Clone)]

@@ -1,4 +1,4 @@
-//! Where everything lies in the stored shapes.
+//! The layout of the stored shapes.
 
 use crate::error::{StoredError, check_sum, length_at, number_at};
 use crate::limits::{MERGED_SHAPES, SHAPE_BYTES_MAX, SHAPES_PER_BLOCK, WORD_INDEX_BYTES_MAX};
@@ -14,13 +14,13 @@ const ENTRY_BYTES: usize = 12;
 #[derive(Debug)]
 pub(super) struct Layout {
     pub(super) count: u32,
-    pub(super) blocks: Vec<Place>,
-    pub(super) words: Option<Place>,
+    pub(super) blocks: Vec<PackedRange>,
+    pub(super) words: Option<PackedRange>,
 }
 
 /// Packed bytes within the stored form.
 #[derive(Debug, Clone)]
-pub(super) struct Place {
+pub(super) struct PackedRange {
     pub(super) offset: usize,
     packed_bytes: usize,
     pub(super) plain_bytes: usize,
@@ -29,7 +29,7 @@ pub(super) struct Place {
     pub(super) entries: usize,
 }
 
-impl Place {
+impl PackedRange {
     /// The packed bytes, if they are those that were written.
     pub(super) fn checked<'a>(&self, what: &'static str, bytes: &'a [u8]) -> Result<&'a [u8], StoredError> {
         let damaged = StoredError::Damaged { what, offset: self.offset };
@@ -39,9 +39,9 @@ impl Place {
     }
 }
 
-/// The lengths and the checksum of a piece, as they stand in the head.
-fn read_entry(bytes: &[u8], at: usize, offset: usize) -> Result<Place, StoredError> {
-    Ok(Place {
+/// The lengths and the checksum of a piece, from the head.
+fn read_entry(bytes: &[u8], at: usize, offset: usize) -> Result<PackedRange, StoredError> {
+    Ok(PackedRange {
         offset,
         packed_bytes: length_at(WHAT, bytes, at)?,
         plain_bytes: length_at(WHAT, bytes, at + 4)?,
@@ -142,7 +142,7 @@ impl Layout {
     }
 }
 
-/// Makes all checksums fit whose places the head tells, for fuzzing.
+/// For fuzzing: makes all checksums valid that the head locates.
 pub(super) fn mend_checksums(bytes: &mut [u8]) {
     let sum_of = |bytes: &[u8], offset: usize, length: usize| {
         bytes.get(offset..).and_then(|rest| rest.get(..length)).map(crc32c::crc32c)

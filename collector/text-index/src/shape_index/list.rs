@@ -5,7 +5,7 @@ use crate::shape_forms::ShapeForms;
 use crate::shape_matcher::ShapeMatcher;
 use crate::shape_text::ShapeText;
 
-/// Texts one behind the other.
+/// Concatenated texts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ShapeList {
     texts: String,
@@ -14,7 +14,7 @@ pub struct ShapeList {
 }
 
 impl ShapeList {
-    pub(super) fn with_room(bytes: usize) -> ShapeList {
+    pub(super) fn with_capacity(bytes: usize) -> ShapeList {
         ShapeList { texts: String::with_capacity(bytes), ends: Vec::new() }
     }
 

@@ -136,7 +136,7 @@ fn damage_says_where_and_what() {
     let mut bytes = ShapeIndex::encode(&["a", "b"], LEVEL);
     bytes[12] = 9;
     let error = ShapeIndex::open(bytes).unwrap_err().to_string();
-    assert_eq!(error, "shape index is of version 9, and 1 is the last that is known here");
+    assert_eq!(error, "shape index has version 9; this program reads versions up to 1");
 }
 
 proptest! {

@@ -2,13 +2,14 @@
 //!
 //! Why it holds: a folded text is its folded shape with folded variables put in ([`crate::Splitter`]). So an occurrence
 //! either lies between two variables, where the shape shows it whole, with the same borders, since a placeholder ends a
-//! word as a variable's neighbours do; or it overlaps at least one variable. What of a needle can lie in one variable is
-//! known from the needle ([`spans`]); the rest of the needle must stand in the shape before, between and behind
+//! word as a variable's neighbours do; or it overlaps at least one variable. The needle determines which of its pieces
+//! can be in one variable ([`spans`]); the rest of the needle must be in the shape before, between and after them
 //! ([`alignment`]).
 //!
-//! That is so of a text as it stands. What holds of its other readings is that their runs of ASCII letters and digits stand in
-//! the text ([`crate::any_reading`]), each whole in a variable or whole outside of them. So a shape with escapes is ruled out
-//! by a run that is in neither ([`Runs`]); its texts are looked at where the shape as it stands does not hold the needle.
+//! That is true of a text as written. For its other readings it is only known that their runs of ASCII letters and
+//! digits occur in the text ([`crate::any_reading`]), each whole in a variable or whole outside of them. So a shape
+//! with escapes is ruled out by a run that is in neither ([`Runs`]); its texts are checked when the shape as written
+//! does not hold the needle.
 
 mod alignment;
 mod runs;
@@ -38,7 +39,7 @@ pub(super) enum Occurs {
     Perhaps,
 }
 
-/// A needle made ready to be looked for in many shapes.
+/// A needle that is prepared for searching many shapes.
 #[derive(Debug, Clone)]
 pub struct ShapeNeedle {
     matcher: Matcher,
@@ -50,7 +51,7 @@ pub struct ShapeNeedle {
     /// The characters of each of its runs with a digit. No shape's text holds one, so each lies in one variable.
     runs_in_variables: Vec<CharacterSet>,
     may_lie_in_variable: bool,
-    /// Whenever it overlaps a variable, it lies in that whole.
+    /// Whenever it overlaps a variable, it is entirely inside it.
     is_in_one: bool,
     is_only_in_variables: bool,
     needs_variables: bool,
@@ -62,7 +63,7 @@ pub struct ShapeNeedle {
 }
 
 impl ShapeNeedle {
-    /// Readies a needle.
+    /// Prepares a needle.
     pub(super) fn new(needle: Needle<'_>, readings: Readings) -> ShapeNeedle {
         let text = collapse_white_space(&fold(needle.text)).into_owned();
         let spans = spans::of(&text, needle.open_ends());
@@ -71,7 +72,7 @@ impl ShapeNeedle {
         let is_in_one = !spans.is_empty() && spans.iter().all(|span| span.start == 0 && span.end == text.len());
         let characters = |span: Span| (span, CharacterSet::of(&text.as_bytes()[span.start..span.end]));
         let needs_variables = has_placeholder || text.bytes().any(|byte| byte.is_ascii_digit());
-        // Only of a single run of ASCII is it known that a variable holds it, whatever the reading.
+        // Only a single run of ASCII is known to be inside a variable in every reading.
         let is_run = readings == Readings::First || text.bytes().all(|byte| byte.is_ascii_alphanumeric());
         let mut matcher = ShapeNeedle {
             matcher: Matcher::new(needle),
@@ -96,7 +97,7 @@ impl ShapeNeedle {
     /// Sorts the needle's whole words by where they must be.
     fn take_words(&mut self, needle: Needle<'_>, is_in_one: bool) {
         let text = self.needle.text();
-        // What stands between escapes may be a variable in one reading, and none in another; words with digits always are.
+        // A word between escapes may be a variable in one reading and not in another; words with digits always are.
         let is_in_one = is_in_one && !(self.readings == Readings::All && self.needs_variables);
         let (mut keys, mut words) = (Vec::new(), Vec::new());
         for_each_required_word(text, needle.open_ends(), &mut |range| {
@@ -165,7 +166,7 @@ impl ShapeNeedle {
         forms.iter().any(|form| form.characters().may_fold_to(self.characters))
     }
 
-    /// Tells whether the needle occurs in a reading of the text itself, which decides what the shape leaves open.
+    /// Returns whether the needle occurs in a reading of the text itself, which decides what the shape leaves open.
     pub fn is_match(&self, text: &str) -> bool {
         self.matcher.is_match(text)
     }
@@ -187,12 +188,12 @@ impl ShapeNeedle {
         &self.variable_keys
     }
 
-    /// The same of letter trigrams, for [`crate::LetterTrigrams::may_hold_all`].
+    /// Like `variable_keys`, as letter trigrams for [`crate::LetterTrigrams::may_hold_all`].
     pub fn variable_trigrams(&self) -> &[u16] {
         &self.variable_trigrams
     }
 
-    /// Folded words that each shape holds of whose texts some hold the needle.
+    /// Folded words that a shape must hold if any of its texts holds the needle.
     pub(super) fn words(&self) -> &[String] {
         &self.words
     }

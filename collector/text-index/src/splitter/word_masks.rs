@@ -8,7 +8,7 @@ use std::ops::Range;
 pub(super) struct WordMasks {
     /// For each 64 bytes of the text, which of them are letters or digits.
     words: Vec<u64>,
-    /// The same of digits alone.
+    /// Likewise, which of them are digits.
     digits: Vec<u64>,
 }
 
@@ -69,7 +69,7 @@ impl WordMasks {
     }
 }
 
-/// The first bit that is set, from `at` on, in so many blocks.
+/// The first set bit from `at` on, within `blocks` blocks.
 #[inline]
 fn first_one(at: usize, blocks: usize, block: impl Fn(usize) -> u64) -> Option<usize> {
     let mut number = at / BITS;

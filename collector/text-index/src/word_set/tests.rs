@@ -78,6 +78,6 @@ fn a_later_version_is_named() {
     bytes[8] = 2;
     assert_eq!(
         WordSet::read(bytes).unwrap_err().to_string(),
-        "word set is of version 2, and 1 is the last that is known here"
+        "word set has version 2; this program reads versions up to 1"
     );
 }

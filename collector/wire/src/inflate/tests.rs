@@ -1,6 +1,6 @@
 #![allow(clippy::indexing_slicing, clippy::cast_possible_truncation)]
 
-use super::{Coding, Inflater, Step, snappy_bytes, unsnap};
+use super::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};
 use crate::WireError;
 use crate::limits::{GZIP_MEMBERS_MAX, INFLATE_STEP_BYTES};
 use basics::ErrorClass;
@@ -134,7 +134,7 @@ fn steps_are_small_enough_to_be_charged_one_by_one() {
         let mut out = Vec::new();
         let mut input = &*packed;
         let mut before = 0;
-        while inflater.step(&mut input, &mut out).unwrap() == Step::More {
+        while inflater.step(&mut input, &mut out).unwrap() == InflateStep::More {
             assert!(out.len() - before <= INFLATE_STEP_BYTES);
             before = out.len();
         }

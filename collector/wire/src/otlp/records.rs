@@ -1,10 +1,12 @@
-//! Requests with log records, spans or metrics: surveyed at admission, decoded behind the write-ahead log. All signals are packed
-//! alike; what differs is a record, which has a file for each. Of metrics a record is a point, one level further in.
+//! Requests with log records, spans or metrics: surveyed at admission, decoded after the write-ahead log. All signals
+//! are framed alike; only their records differ, and each kind has its own file. For metrics a record is a point, which
+//! is nested one level deeper.
 //!
 //! Always true:
-//! - a record is counted, and gets its ordinal, in the order in which it stands in the request;
-//! - a record that is broken or breaks a rule is rejected alone; a broken encoding around the records refuses the request;
-//! - an invalid trace or span id costs that id and not its record;
+//! - a record is counted, and gets its ordinal, in the order of the request;
+//! - a record that is broken or breaks a rule is rejected alone; a broken encoding around the records refuses the
+//!   request;
+//! - an invalid trace or span id is dropped, and its record is kept;
 //! - the verdict depends on the bytes, the limits and the time of receipt, and on nothing else.
 //!
 //! Start at [`survey`].
@@ -26,7 +28,7 @@ pub use survey::survey;
 use basics::Timestamp;
 use model::Telemetry;
 
-/// What a record must keep to. The ceilings of [`crate::limits`] hold besides.
+/// The limits of a record. The ceilings of [`crate::limits`] also apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordLimits {
     /// What the request holds.
@@ -55,7 +57,7 @@ pub struct Survey {
     /// Upper estimate of the memory of the accepted records, decoded and then in the head. Texts whose buffers grow
     /// while they are decoded take up to as much again until the buffers are cut to length.
     pub head_bytes: u64,
-    /// An accepted record has no time of its own, neither its own nor one of its observation.
+    /// Some accepted record has neither a time nor an observed time.
     pub has_untimed: bool,
     /// What is odd, but no reason to reject.
     pub notes: SurveyNotes,
@@ -76,16 +78,16 @@ pub struct SurveyNotes {
     pub invalid_span_ids: u32,
 }
 
-/// A record that is not taken.
+/// A rejected record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rejection {
     /// Which record of the request, from 0.
     pub ordinal: u32,
-    /// Why.
+    /// Why it is rejected.
     pub reason: RejectReason,
 }
 
-/// Why a record is not taken.
+/// Why a record is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RejectReason {
     /// More bytes than a record may have.
@@ -96,15 +98,15 @@ pub enum RejectReason {
     TooDeep,
     /// A time that does not fit 63 bits of nanoseconds (year 2262).
     TimeUnreadable,
-    /// Older than what is kept.
+    /// Older than the retention.
     TooOld,
     /// Further in the future than clocks may differ.
     ClockAhead,
-    /// Its own bytes are no protobuf message of its kind.
+    /// Its own bytes are not a protobuf message of its kind.
     Unreadable,
     /// The metric of a point has no name.
     Nameless,
-    /// The buckets of a histogram do not fit its bounds, or are too many, as quantiles can be.
+    /// The buckets of a histogram do not fit its bounds, or there are too many buckets or quantiles.
     BadBuckets,
     /// A series that Prometheus sends has a label twice, or one without a name.
     BadLabels,
@@ -128,7 +130,7 @@ impl RejectReason {
         RejectReason::NativeHistogram,
     ];
 
-    /// The reason as it stands in metric labels and in the ledger.
+    /// The reason as it appears in metric labels and in the ledger.
     pub fn name(self) -> &'static str {
         match self {
             RejectReason::RecordTooLarge => "record_too_large",
@@ -157,7 +159,7 @@ impl RejectReason {
             RejectReason::Unreadable => "record cannot be read as protobuf",
             RejectReason::Nameless => "metric has no name",
             RejectReason::BadBuckets => {
-                "histogram must have ascending bounds, one bucket more than bounds or none at all, and no point more than 1024 \
+                "histogram must have ascending bounds, one bucket more than bounds or none at all, and no point may have more than 1024 \
                  buckets or quantiles"
             }
             RejectReason::BadLabels => "series has a label twice or one without a name",

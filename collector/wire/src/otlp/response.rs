@@ -11,12 +11,12 @@ use model::Telemetry;
 use std::fmt::Write;
 use std::time::Duration;
 
-/// What a sender hears besides success.
+/// What a successful response tells the sender.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PartialSuccess {
-    /// Records that were not taken. The sender never sends them again.
+    /// Records that were rejected. The sender never sends them again.
     pub rejected: u64,
-    /// Why; with nothing rejected, a warning.
+    /// The reason; a warning when nothing was rejected.
     pub message: String,
 }
 
@@ -26,7 +26,7 @@ impl PartialSuccess {
         self.rejected == 0 && self.message.is_empty()
     }
 
-    /// Reads the response to an export of any signal, for those who send on. Empty for what is no such response.
+    /// Reads the response to an export of any signal, for forwarders. Empty when the bytes are not such a response.
     pub fn from_protobuf(response: &[u8]) -> PartialSuccess {
         read_partial(response).unwrap_or_default()
     }
@@ -68,7 +68,7 @@ pub fn success_protobuf(partial: &PartialSuccess) -> Vec<u8> {
     bytes
 }
 
-/// The same in JSON.
+/// The response of a signal in JSON.
 pub fn success_json(signal: Telemetry, partial: &PartialSuccess) -> String {
     if partial.is_empty() {
         return "{}".to_owned();
@@ -170,7 +170,7 @@ impl Status {
         json
     }
 
-    /// Reads what [`Status::to_protobuf`] writes. Details of other types are passed over.
+    /// Reads what [`Status::to_protobuf`] writes. Details of other types are skipped.
     pub fn from_protobuf(message: &[u8]) -> Result<Status, Malformed> {
         let mut status = Status::default();
         let mut fields = Fields::new(message);
@@ -302,7 +302,7 @@ fn read_bad_request(message: &[u8]) -> Result<Vec<FieldViolation>, Malformed> {
     Ok(violations)
 }
 
-/// The longest front of `text` that fits an answer and ends at a character.
+/// The longest prefix of `text` that fits an answer and ends at a character boundary.
 fn capped(text: &str) -> &str {
     let end = (0..=text.len().min(MESSAGE_BYTES_MAX)).rev().find(|end| text.is_char_boundary(*end));
     text.get(..end.unwrap_or(0)).unwrap_or("")

@@ -97,7 +97,7 @@ pub(crate) mod span_status {
 pub(crate) mod key_value {
     pub(crate) const KEY: u32 = 1;
     pub(crate) const VALUE: u32 = 2;
-    /// Only meant for profiles, where strings stand in a table of the request.
+    /// Only meant for profiles, where strings are in a table of the request.
     pub(crate) const KEY_STRINDEX: u32 = 3;
 }
 
@@ -109,7 +109,7 @@ pub(crate) mod any_value {
     pub(crate) const ARRAY: u32 = 5;
     pub(crate) const KVLIST: u32 = 6;
     pub(crate) const BYTES: u32 = 7;
-    /// Only meant for profiles, where strings stand in a table of the request.
+    /// Only meant for profiles, where strings are in a table of the request.
     pub(crate) const STRING_STRINDEX: u32 = 8;
 }
 

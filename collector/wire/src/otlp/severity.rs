@@ -8,8 +8,8 @@ const HIGHEST: u8 = 24;
 
 /// The severity of a record from what was sent as number and text.
 ///
-/// A number from 1 to 24 stands. Else the text counts, when it names a severity; else a number beyond 24 is the highest
-/// one, and anything below 1 is "not given".
+/// A number from 1 to 24 is kept. Otherwise the text is used if it names a severity; failing that, a number beyond 24
+/// is the highest one, and anything below 1 is "not given".
 #[inline]
 pub(crate) fn number(sent: i32, severity_text: &[u8]) -> u8 {
     let known = u8::try_from(sent).ok().filter(|number| (1..=HIGHEST).contains(number));

@@ -1,7 +1,7 @@
-//! OTLP's AnyValue: weighed in a survey, read in a decode.
+//! OTLP's AnyValue: sized in a survey, read in a decode.
 //!
-//! A message that occurs twice where one is expected is merged, as protobuf demands: lists grow, of scalars the last
-//! one stays. Reading therefore always merges into a value that is there already.
+//! A message that occurs twice where one is expected is merged, as protobuf demands: lists grow, and the last scalar
+//! wins. Reading therefore always merges into a value that is there already.
 
 use super::schema::{any_value, key_value, value_list};
 use crate::limits::VALUE_DEPTH_MAX;
@@ -56,7 +56,7 @@ impl Weight {
         length * REPLACEMENT_BYTES
     }
 
-    /// Weighs the value in `message`, which stands `depth` levels deep (1 = outermost).
+    /// Weighs the value in `message`, which is `depth` levels deep (1 = outermost).
     pub(super) fn add_value(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformed> {
         if depth > depth_max.min(VALUE_DEPTH_MAX) {
             self.is_too_deep = true;
@@ -120,7 +120,7 @@ impl Weight {
         Ok(())
     }
 
-    /// Weighs an entry of a map, whose value stands `depth` levels deep.
+    /// Weighs an entry of a map, whose value is `depth` levels deep.
     pub(super) fn add_entry(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformed> {
         self.nodes += 1;
         self.text_bytes += FRAME_TEXT_BYTES;
@@ -158,13 +158,13 @@ impl Weight {
     }
 }
 
-/// A KeyValue where it lies.
+/// A KeyValue, borrowed from its request.
 #[cfg_attr(test, derive(Debug, PartialEq))]
 pub(super) struct KeyValue<'a> {
     pub(super) key: &'a [u8],
     /// The message of the value, when there is one.
     pub(super) value: Option<&'a [u8]>,
-    /// The value stands in several pieces, and `value` is only the first of them.
+    /// The value was sent in several pieces, and `value` is only the first of them.
     pub(super) is_split: bool,
 }
 
@@ -192,8 +192,9 @@ impl<'a> KeyValue<'a> {
     }
 }
 
-/// Key and value of a KeyValue that is written as all senders write it: both, once, in this order, and nothing else. It
-/// says what walking its fields would say, and takes a third of the time, for two thirds of what a request is made of.
+/// The fast path for a KeyValue that is written as all senders write it: key and value, once each, in this order, and
+/// nothing else. The result equals that of walking its fields and takes a third of the time; such pairs are two thirds
+/// of a request.
 #[inline]
 fn common_key_value(message: &[u8]) -> Option<(&[u8], &[u8])> {
     let (key, rest) = take_bytes(message, key_value::KEY)?;
@@ -208,8 +209,8 @@ fn common_string(message: &[u8]) -> Option<&[u8]> {
     rest.is_empty().then_some(text)
 }
 
-/// The bytes of the field that `message` begins with, when it has this number, and what stands behind it; `None` also
-/// when its length takes more than two bytes.
+/// The bytes of the field that `message` begins with, when it has this number, and the bytes after it; `None` also when
+/// its length takes more than two bytes.
 #[inline]
 fn take_bytes(message: &[u8], number: u32) -> Option<(&[u8], &[u8])> {
     let ([key, length], rest) = message.split_first_chunk::<2>()?;
@@ -226,7 +227,7 @@ fn take_bytes(message: &[u8], number: u32) -> Option<(&[u8], &[u8])> {
 /// The wire type of strings and messages.
 const WIRE_BYTES: u32 = 2;
 
-/// A value without anything nested in it, where it lies.
+/// A value without anything nested in it, borrowed from its request.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Scalar<'a> {
     Empty,
@@ -261,7 +262,7 @@ fn walk_scalar(message: &[u8]) -> Result<Option<Scalar<'_>>, Malformed> {
     Ok(Some(found))
 }
 
-/// Reads the value in `message`, which stands `depth` levels deep (1 = outermost), into what was read before.
+/// Reads the value in `message`, which is `depth` levels deep (1 = outermost), into what was read before.
 pub(super) fn merge_value(value: &mut Value, message: &[u8], depth: u32) -> Result<(), Malformed> {
     if depth > VALUE_DEPTH_MAX {
         return Err(Malformed::ValuesTooDeep);
@@ -314,7 +315,7 @@ fn merge_entries(value: &mut Value, message: &[u8], depth: u32) -> Result<(), Ma
     Ok(())
 }
 
-/// Reads a KeyValue whose value stands `depth` levels deep.
+/// Reads a KeyValue whose value is `depth` levels deep.
 pub(super) fn read_key_value(message: &[u8], depth: u32) -> Result<(Box<str>, Value), Malformed> {
     let mut key: &[u8] = &[];
     let mut value = Value::Empty;

@@ -1,7 +1,7 @@
 //! What a sender probably meant by a field that OTLP/JSON does not have.
 //!
-//! Unknown fields must be ignored, so nothing here refuses anything: it finds the words that tell a sender why its
-//! records are not there.
+//! Unknown fields must be ignored, so nothing here refuses anything: it only words the warning that tells a sender why
+//! its records are missing.
 
 use model::Telemetry;
 
@@ -92,7 +92,7 @@ const NAMES: [&str; 83] = [
     "metadata",
 ];
 
-/// Fields that OTLP called otherwise before its version 1.
+/// Fields that had other names before OTLP version 1.
 const FORMER_NAMES: [(&str, &str); 4] = [
     ("instrumentationLibraryLogs", "scopeLogs"),
     ("instrumentationLibrarySpans", "scopeSpans"),
@@ -111,38 +111,36 @@ const SIGNALS: [(&str, &str, &str); 4] = [
 /// Longest unknown name in a warning.
 const SHOWN_BYTES_MAX: usize = 64;
 
-/// What to tell the sender of `key`, when it is close to a name of OTLP. `key` is unknown where it stands.
+/// What to tell the sender of `key`, when it is close to a name of OTLP. `key` is unknown in its object.
 pub(super) fn warning_about(key: &[u8], signal: Telemetry) -> Option<String> {
     let shown = shown(key);
     if let Some((_, name)) = FORMER_NAMES.iter().find(|(former, _)| former.as_bytes() == key) {
         return Some(format!(
-            "field {shown} was passed over with what it holds: OTLP calls it {name} today; update the sender"
+            "field {shown} was ignored with its contents: OTLP calls it {name} today; update the sender"
         ));
     }
     if let Some((_, held, path)) = SIGNALS.iter().find(|(field, ..)| field.as_bytes() == key) {
         let own = own_path(signal);
-        return Some(format!("field {shown} was passed over: it holds {held}, which go to {path}, not to {own}"));
+        return Some(format!("field {shown} was ignored: it holds {held}, which go to {path}, not to {own}"));
     }
     let name = NAMES.iter().find(|name| name.as_bytes() != key && is_same_word(name.as_bytes(), key))?;
-    Some(format!(
-        "field {shown} was passed over with what it holds: OTLP/JSON names are written in lowerCamelCase ({name})"
-    ))
+    Some(format!("field {shown} was ignored with its contents: OTLP/JSON names are written in lowerCamelCase ({name})"))
 }
 
-/// What to tell the sender of a request without any record, in which the field `key` was passed over.
+/// What to tell the sender of a request without any record, in which the field `key` was skipped.
 pub(super) fn nothing_understood(key: &[u8], signal: Telemetry) -> String {
     let shown = shown(key);
     match signal {
         Telemetry::Logs => format!(
-            "no log record was found: field {shown} is none of OTLP's; logs are sent as \
+            "no log record was found: field {shown} is not an OTLP field; logs are sent as \
              {{\"resourceLogs\":[{{\"scopeLogs\":[{{\"logRecords\":[{{\"body\":{{\"stringValue\":\"hello\"}}}}]}}]}}]}}"
         ),
         Telemetry::Spans => format!(
-            "no span was found: field {shown} is none of OTLP's; traces are sent as \
+            "no span was found: field {shown} is not an OTLP field; traces are sent as \
              {{\"resourceSpans\":[{{\"scopeSpans\":[{{\"spans\":[{{\"name\":\"hello\"}}]}}]}}]}}"
         ),
         Telemetry::Metrics => format!(
-            "no metric was found: field {shown} is none of OTLP's; metrics are sent as \
+            "no metric was found: field {shown} is not an OTLP field; metrics are sent as \
              {{\"resourceMetrics\":[{{\"scopeMetrics\":[{{\"metrics\":[{{\"name\":\"hello\",\"gauge\":{{\"dataPoints\":[{{\"asInt\":\"1\"}}]}}}}]}}]}}]}}"
         ),
     }

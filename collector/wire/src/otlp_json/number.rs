@@ -1,7 +1,7 @@
 //! JSON numbers as integers, exactly.
 
 /// The integer that a JSON number names, however it is written (`12`, `1.2e1`, `120e-1`); `None` when it is not whole,
-/// does not fit 127 bits, or is no JSON number at all.
+/// does not fit 127 bits, or is not a JSON number at all.
 pub(super) fn integer(text: &[u8]) -> Option<i128> {
     let token = Token::split(text)?;
     let mut exponent = token.exponent.checked_sub(i64::try_from(token.fraction.len()).ok()?)?;
@@ -23,7 +23,7 @@ pub(super) fn integer(text: &[u8]) -> Option<i128> {
     Some(if token.is_negative { -number } else { number })
 }
 
-/// The double that a JSON number names; `None` beyond the range of doubles, or when it is no JSON number.
+/// The double that a JSON number names; `None` beyond the range of doubles, or when it is not a JSON number.
 pub(super) fn double(text: &[u8]) -> Option<f64> {
     Token::split(text)?;
     let number: f64 = std::str::from_utf8(text).ok()?.parse().ok()?;
@@ -88,7 +88,7 @@ fn exponent(text: &[u8]) -> Option<i64> {
     Some(if is_negative { -size } else { size })
 }
 
-/// The digits that `text` begins with, and what stands behind them.
+/// The digits that `text` begins with, and the rest of the text.
 fn digits(text: &[u8]) -> (&[u8], &[u8]) {
     let length = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
     text.split_at_checked(length).unwrap_or((text, &[]))

@@ -1,8 +1,8 @@
 //! Pulls values out of JSON text, without a tree.
 //!
 //! The caller says what it expects next. Containers are walked as `begin_object`, `next_key`, a value, `next_key`, ...
-//! until `None`; every value has to be taken or passed over before the next key is asked for. Wherever a value may
-//! stand, `null` may stand for its default.
+//! until `None`; every value has to be read or skipped before the next key is asked for. `null` is accepted for any
+//! value and means its default.
 
 use super::{base64, number};
 use crate::WireError;
@@ -17,14 +17,14 @@ pub(super) enum Number {
     Double(f64),
 }
 
-/// A place in the text to which a reader can return, as long as it has not left the container that it stood in.
+/// A position in the text that a reader can return to, as long as it has not left that container.
 #[derive(Clone, Copy)]
-pub(super) struct Place {
+pub(super) struct ReaderPosition {
     at: usize,
     replaced_texts: u32,
 }
 
-pub(super) struct Reader<'a> {
+pub(super) struct JsonReader<'a> {
     text: &'a [u8],
     at: usize,
     depth: u32,
@@ -34,9 +34,9 @@ pub(super) struct Reader<'a> {
     replaced_texts: u32,
 }
 
-impl<'a> Reader<'a> {
-    pub(super) fn new(text: &'a [u8]) -> Reader<'a> {
-        Reader { text, at: 0, depth: 0, is_first: false, replaced_texts: 0 }
+impl<'a> JsonReader<'a> {
+    pub(super) fn new(text: &'a [u8]) -> JsonReader<'a> {
+        JsonReader { text, at: 0, depth: 0, is_first: false, replaced_texts: 0 }
     }
 
     /// Strings in which half a surrogate pair became U+FFFD.
@@ -45,12 +45,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Where the next value begins.
-    pub(super) fn place(&self) -> Place {
-        Place { at: self.at, replaced_texts: self.replaced_texts }
+    pub(super) fn place(&self) -> ReaderPosition {
+        ReaderPosition { at: self.at, replaced_texts: self.replaced_texts }
     }
 
-    /// Returns to a place, after a scalar that was not what was expected.
-    pub(super) fn go_back(&mut self, place: Place) {
+    /// Returns to a position, after a scalar of an unexpected type.
+    pub(super) fn go_back(&mut self, place: ReaderPosition) {
         (self.at, self.replaced_texts) = (place.at, place.replaced_texts);
     }
 
@@ -60,17 +60,17 @@ impl<'a> Reader<'a> {
         self.peek()
     }
 
-    /// Begins an object; `false` when `null` stands in its place.
+    /// Begins an object; `false` for `null`.
     pub(super) fn begin_object(&mut self) -> Result<bool, WireError> {
         self.begin(b'{', "expected an object")
     }
 
-    /// Begins an array; `false` when `null` stands in its place.
+    /// Begins an array; `false` for `null`.
     pub(super) fn begin_array(&mut self) -> Result<bool, WireError> {
         self.begin(b'[', "expected an array")
     }
 
-    /// The next key of the innermost object; `None` behind its end.
+    /// The next key of the innermost object; `None` after its end.
     pub(super) fn next_key(&mut self) -> Result<Option<Cow<'a, [u8]>>, WireError> {
         if self.is_at_end(b'}', "expected a comma or the end of the object")? {
             return Ok(None);
@@ -162,12 +162,12 @@ impl<'a> Reader<'a> {
 
     pub(super) fn u64(&mut self) -> Result<u64, WireError> {
         let (start, number) = self.integer()?;
-        u64::try_from(number).map_err(|_| self.error_at(start, "the number does not fit 64 bits without a sign"))
+        u64::try_from(number).map_err(|_| self.error_at(start, "the number is not an unsigned 64-bit integer"))
     }
 
     pub(super) fn u32(&mut self) -> Result<u32, WireError> {
         let (start, number) = self.integer()?;
-        u32::try_from(number).map_err(|_| self.error_at(start, "the number does not fit 32 bits without a sign"))
+        u32::try_from(number).map_err(|_| self.error_at(start, "the number is not an unsigned 32-bit integer"))
     }
 
     pub(super) fn i32(&mut self) -> Result<i32, WireError> {
@@ -175,7 +175,7 @@ impl<'a> Reader<'a> {
         i32::try_from(number).map_err(|_| self.error_at(start, "the number does not fit 32 bits"))
     }
 
-    /// A double; the words for what numbers cannot say are strings.
+    /// A double; NaN and the infinities are written as strings.
     pub(super) fn double(&mut self) -> Result<f64, WireError> {
         if self.take_null()? {
             return Ok(0.0);
@@ -191,7 +191,7 @@ impl<'a> Reader<'a> {
         number.ok_or_else(|| self.error_at(start, "expected a number within the range of doubles"))
     }
 
-    /// Passes over a value of any kind, without recursion: what nobody reads may be nested deeply.
+    /// Skips a value of any kind, without recursion: an unknown field may be nested deeply.
     pub(super) fn skip_value(&mut self) -> Result<(), WireError> {
         // The brackets that are still to come, innermost last.
         let mut open: Vec<u8> = Vec::new();
@@ -219,7 +219,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Behind a value that was passed over: passes the ends of containers and the next comma. True when nothing is open.
+    /// After a skipped value, skips the ends of containers and the next comma. True when no container is open.
     fn skip_ends(&mut self, open: &mut Vec<u8>) -> Result<bool, WireError> {
         while let Some(end) = open.last().copied() {
             match self.first_character() {
@@ -239,7 +239,7 @@ impl<'a> Reader<'a> {
         Ok(true)
     }
 
-    /// Passes a key and its colon, when the container that ends with `end` is an object.
+    /// Skips a key and its colon, when the container that ends with `end` is an object.
     fn skip_key(&mut self, end: u8) -> Result<(), WireError> {
         if end != b'}' {
             return Ok(());
@@ -262,7 +262,7 @@ impl<'a> Reader<'a> {
             Some(b'f') => self.literal(b"false"),
             Some(b'n') => self.literal(b"null"),
             Some(b'-' | b'0'..=b'9') => {
-                // Of any length: its value is not asked for.
+                // Any length is accepted, since its value is not needed.
                 let rest = self.text.get(self.at..).unwrap_or_default();
                 let token = rest.get(..number::length(rest)).unwrap_or_default();
                 if !number::is_well_formed(token) {
@@ -278,10 +278,10 @@ impl<'a> Reader<'a> {
     /// Checks that nothing but white space is left.
     pub(super) fn end(&mut self) -> Result<(), WireError> {
         self.pass_space();
-        if self.peek().is_none() { Ok(()) } else { Err(self.error("something stands behind the end of the object")) }
+        if self.peek().is_none() { Ok(()) } else { Err(self.error("unexpected text after the end of the object")) }
     }
 
-    /// An error at the place that was read last.
+    /// An error at the position that was read last.
     pub(super) fn error(&self, problem: &'static str) -> WireError {
         self.error_at(self.at, problem)
     }
@@ -306,7 +306,7 @@ impl<'a> Reader<'a> {
         Ok(true)
     }
 
-    /// Passes the bracket that ends the innermost container, or the comma before what comes next in it.
+    /// Consumes the bracket that ends the innermost container, or the comma before what comes next in it.
     fn is_at_end(&mut self, bracket: u8, problem: &'static str) -> Result<bool, WireError> {
         self.pass_space();
         let was_first = std::mem::replace(&mut self.is_first, false);
@@ -388,21 +388,21 @@ impl<'a> Reader<'a> {
         Ok(Cow::Owned(string))
     }
 
-    /// Passes characters that stand for themselves, up to a quote or backslash, which is returned.
+    /// Skips unescaped characters up to a quote or backslash, which is returned.
     fn pass_plain(&mut self) -> Result<u8, WireError> {
         let rest = self.text.get(self.at..).unwrap_or_default();
         let plain = rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | 0..=0x1f)).unwrap_or(rest.len());
         self.at += plain;
         match rest.get(plain) {
             Some(stop @ (b'"' | b'\\')) => Ok(*stop),
-            Some(_) => Err(self.error("a control character stands unescaped in a string")),
-            None => Err(self.error("a string is not ended")),
+            Some(_) => Err(self.error("unescaped control character in a string")),
+            None => Err(self.error("unterminated string")),
         }
     }
 
-    /// Appends what the escape means whose backslash was passed; tells whether it had to be replaced.
+    /// Appends the character of the escape whose backslash was just read; returns whether it had to be replaced.
     fn escape(&mut self, string: &mut Vec<u8>) -> Result<bool, WireError> {
-        let byte = self.peek().ok_or_else(|| self.error("a string is not ended"))?;
+        let byte = self.peek().ok_or_else(|| self.error("unterminated string"))?;
         self.at += 1;
         let plain = match byte {
             b'"' | b'\\' | b'/' => byte,
@@ -447,7 +447,7 @@ impl<'a> Reader<'a> {
     fn four_digits(&mut self) -> Result<u32, WireError> {
         let digits = self.text.get(self.at..).and_then(|rest| rest.first_chunk::<4>());
         let mut unit = 0;
-        for digit in digits.ok_or_else(|| self.error("a string is not ended"))? {
+        for digit in digits.ok_or_else(|| self.error("unterminated string"))? {
             let digit = char::from(*digit).to_digit(16);
             unit = unit << 4 | digit.ok_or_else(|| self.error("expected four hexadecimal digits"))?;
         }

@@ -69,7 +69,7 @@ fn check_mended(json: &str, want: Value, field: &str) {
     let body = request.resource_logs[0].scope_logs[0].log_records[0].body.clone().unwrap();
     assert_eq!(body.value, Some(want), "{json}");
     let what =
-        format!("values of another type than their field: 1 (first in field {field}); they are kept as they stand");
+        format!("values of another type than their field: 1 (first in field {field}); they are kept as they are");
     assert_eq!(notes.warnings, [what], "{json}");
 }
 
@@ -330,11 +330,11 @@ fn broken_text_is_refused() {
         ("", "expected an object"),
         ("null", "expected an object"),
         (r#"[{"log":"a line"}]"#, "expected an object: logs are sent as {\"resourceLogs\""),
-        ("{}{}", "behind the end"),
-        ("{} \u{0}", "behind the end"),
+        ("{}{}", "after the end"),
+        ("{} \u{0}", "after the end"),
         (r#"{"resourceLogs":[{}"#, "expected a comma"),
         (r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"flags":}]}]}]}"#, "expected a value"),
-        (r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"traceId":"a}]}]}]}"#, "not ended"),
+        (r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"traceId":"a}]}]}]}"#, "unterminated string"),
     ] {
         let error = transcode(json).expect_err(json);
         assert_eq!(error.class(), ErrorClass::Invalid);

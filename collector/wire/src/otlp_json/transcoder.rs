@@ -1,7 +1,7 @@
-//! The requests of all signals from JSON to protobuf.
+//! Transcodes the requests of all signals from JSON to protobuf.
 //!
-//! Text that is no JSON refuses the request. Sound JSON never does: a value that is not what its field asks for is passed
-//! over, counted and told, and everything around it stays.
+//! Invalid JSON refuses the request. Valid JSON never does: a value of the wrong type is skipped, counted and reported,
+//! and everything around it is kept.
 
 mod log_record;
 mod metric;
@@ -9,7 +9,7 @@ mod span;
 
 use super::growth_max;
 use super::names;
-use super::reader::{Number, Reader};
+use super::reader::{JsonReader, Number};
 use crate::WireError;
 use crate::limits::{JSON_MESSAGE_BYTES_MAX, RECORDS_MAX, VALUE_DEPTH_MAX};
 use crate::otlp::records::RecordLimits;
@@ -22,11 +22,11 @@ use model::Telemetry;
 /// What the translation of a request has found.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct JsonNotes {
-    /// Trace ids in a wrong form; their records stand in the output without them.
+    /// Trace ids that are malformed; their records are written without them.
     pub invalid_trace_ids: u32,
-    /// Span ids in a wrong form; their records stand in the output without them.
+    /// Span ids that are malformed; their records are written without them.
     pub invalid_span_ids: u32,
-    /// For the sender: what was lost or passed over, and what was probably meant.
+    /// For the sender: what was lost or skipped, and what was probably meant.
     pub warnings: Vec<String>,
     /// Strings in which half a surrogate pair became U+FFFD.
     pub replaced_texts: u32,
@@ -42,14 +42,14 @@ pub fn to_protobuf(json: &[u8], limits: &RecordLimits, out: &mut Vec<u8>) -> Res
     }
     let mut transcoder = Transcoder {
         signal: limits.signal,
-        reader: Reader::new(json),
+        reader: JsonReader::new(json),
         out: MessageWriter::new(out),
         records_max: limits.records_max.min(RECORDS_MAX),
         depth_max: limits.depth_max.min(VALUE_DEPTH_MAX),
         records: 0,
         notes: JsonNotes::default(),
-        lost: Counted::default(),
-        mended: Counted::default(),
+        lost: IssueCount::default(),
+        mended: IssueCount::default(),
         misspelt: None,
         strange: None,
     };
@@ -59,17 +59,17 @@ pub fn to_protobuf(json: &[u8], limits: &RecordLimits, out: &mut Vec<u8>) -> Res
 
 struct Transcoder<'a, 'o> {
     signal: Telemetry,
-    reader: Reader<'a>,
+    reader: JsonReader<'a>,
     out: MessageWriter<'o>,
     records_max: u32,
     depth_max: u32,
     records: u32,
     notes: JsonNotes,
     /// Values that could not be read.
-    lost: Counted,
+    lost: IssueCount,
     /// Values that were read although they are not written as their field asks.
-    mended: Counted,
-    /// What the first field probably means that is close to a name of OTLP.
+    mended: IssueCount,
+    /// The warning about the first unknown field that is close to a name of OTLP.
     misspelt: Option<String>,
     /// The first unknown field around the records.
     strange: Option<Vec<u8>>,
@@ -96,19 +96,19 @@ impl EnvelopeNames {
     }
 }
 
-/// How often something happened, and the field in which it did first.
+/// How often something happened, and the first field in which it did.
 #[derive(Default)]
-struct Counted {
+struct IssueCount {
     count: u32,
     field: Option<String>,
 }
 
-impl Counted {
+impl IssueCount {
     fn add(&mut self) {
         self.count = self.count.saturating_add(1);
     }
 
-    /// Names the field, when it happened in there and has no name yet.
+    /// Records `key` as that field, unless nothing happened or one is recorded already.
     fn name(&mut self, key: &[u8]) {
         if self.count > 0 && self.field.is_none() {
             self.field = Some(field_name(key));
@@ -129,7 +129,7 @@ impl<'a> Transcoder<'a, '_> {
         let strange = self.strange.filter(|_| self.records == 0);
         let unknown = self.misspelt.or_else(|| strange.as_deref().map(|key| names::nothing_understood(key, signal)));
         let lost = self.lost.warning("values that cannot be read", "they are left out, and all else is kept");
-        let mended = self.mended.warning("values of another type than their field", "they are kept as they stand");
+        let mended = self.mended.warning("values of another type than their field", "they are kept as they are");
         let warnings = [unknown, lost, mended].into_iter().flatten().collect();
         JsonNotes { warnings, replaced_texts: self.reader.replaced_texts(), ..self.notes }
     }
@@ -235,7 +235,7 @@ impl<'a> Transcoder<'a, '_> {
         })
     }
 
-    /// Translates the value of a body or an attribute. A text, number or bool without its type is taken for what it is.
+    /// Translates the value of a body or an attribute. A text, number or bool without its type is accepted as such.
     fn value(&mut self, number: u32, depth: u32) -> Outcome {
         self.message(number, |this| match this.reader.first_character() {
             Some(b'"') => {
@@ -254,7 +254,7 @@ impl<'a> Transcoder<'a, '_> {
         })
     }
 
-    /// Translates a value that stands `depth` levels deep (1 = outermost).
+    /// Translates a value that is `depth` levels deep (1 = outermost).
     ///
     /// One level more than allowed is written, empty, so that the survey finds the record too deep.
     fn any_value(&mut self, depth: u32) -> Outcome {
@@ -273,13 +273,13 @@ impl<'a> Transcoder<'a, '_> {
                 b"boolValue" => this.bool(),
                 b"intValue" => this.number(),
                 b"doubleValue" => {
-                    if let Some(number) = this.read(Reader::double)? {
+                    if let Some(number) = this.read(JsonReader::double)? {
                         this.out.fixed64(any_value::DOUBLE, number.to_bits());
                     }
                     Ok(())
                 }
                 b"bytesValue" => {
-                    if let Some(bytes) = this.read(Reader::base64)? {
+                    if let Some(bytes) = this.read(JsonReader::base64)? {
                         this.out.bytes(any_value::BYTES, &bytes);
                     }
                     Ok(())
@@ -302,15 +302,15 @@ impl<'a> Transcoder<'a, '_> {
     }
 
     fn bool(&mut self) -> Outcome {
-        if let Some(flag) = self.read(Reader::bool)? {
+        if let Some(flag) = self.read(JsonReader::bool)? {
             self.out.varint(any_value::BOOL, u64::from(flag));
         }
         Ok(())
     }
 
-    /// An integer of 64 bits, or a double when the number is none: exporters write whole doubles like integers.
+    /// An integer of 64 bits, or a double when the number is not one: exporters write whole doubles like integers.
     fn number(&mut self) -> Outcome {
-        match self.read(Reader::number)? {
+        match self.read(JsonReader::number)? {
             Some(Number::Int(number)) => self.out.varint(any_value::INT, number.cast_unsigned()),
             Some(Number::Double(number)) => {
                 if number.fract() != 0.0 {
@@ -338,7 +338,7 @@ impl<'a> Transcoder<'a, '_> {
     }
 
     fn time(&mut self, number: u32) -> Outcome {
-        if let Some(nanos) = self.read(Reader::u64)? {
+        if let Some(nanos) = self.read(JsonReader::u64)? {
             self.out.fixed64(number, nanos);
         }
         Ok(())
@@ -362,21 +362,21 @@ impl<'a> Transcoder<'a, '_> {
     }
 
     fn count(&mut self, number: u32) -> Outcome {
-        if let Some(count) = self.read(Reader::u32)? {
+        if let Some(count) = self.read(JsonReader::u32)? {
             self.out.varint(number, u64::from(count));
         }
         Ok(())
     }
 
     fn flags(&mut self, number: u32) -> Outcome {
-        if let Some(flags) = self.read(Reader::u32)? {
+        if let Some(flags) = self.read(JsonReader::u32)? {
             self.out.fixed32(number, flags);
         }
         Ok(())
     }
 
     fn string_index(&mut self, number: u32) -> Outcome {
-        if let Some(index) = self.read(Reader::i32)? {
+        if let Some(index) = self.read(JsonReader::i32)? {
             self.out.varint(number, i64::from(index).cast_unsigned());
         }
         Ok(())
@@ -398,20 +398,23 @@ impl<'a> Transcoder<'a, '_> {
     /// Writes a text; a number or bool in its place is kept as it is written.
     fn text(&mut self, number: u32) -> Outcome {
         if matches!(self.reader.first_character(), Some(b'-' | b'0'..=b'9' | b't' | b'f')) {
-            if let Some(text) = self.read(Reader::unquoted)? {
+            if let Some(text) = self.read(JsonReader::unquoted)? {
                 self.mended.add();
                 self.out.bytes(number, text);
             }
             return Ok(());
         }
-        if let Some(text) = self.read(Reader::string)? {
+        if let Some(text) = self.read(JsonReader::string)? {
             self.out.bytes(number, &text);
         }
         Ok(())
     }
 
-    /// Reads a scalar; one that is not what is asked for is lost, and nothing but it.
-    fn read<T>(&mut self, read: impl FnOnce(&mut Reader<'a>) -> Result<T, WireError>) -> Result<Option<T>, WireError> {
+    /// Reads a scalar. One of the wrong type is dropped, and nothing else is.
+    fn read<T>(
+        &mut self,
+        read: impl FnOnce(&mut JsonReader<'a>) -> Result<T, WireError>,
+    ) -> Result<Option<T>, WireError> {
         let place = self.reader.place();
         match read(&mut self.reader) {
             Ok(value) => Ok(Some(value)),
@@ -422,7 +425,7 @@ impl<'a> Transcoder<'a, '_> {
         }
     }
 
-    /// Passes over a value that is not what its field asks for. Fails when it is no JSON at all.
+    /// Skips a value of the wrong type. Fails when it is not valid JSON.
     fn lose_value(&mut self) -> Outcome {
         self.reader.skip_value()?;
         self.lost.add();
@@ -440,7 +443,7 @@ impl<'a> Transcoder<'a, '_> {
         Ok(())
     }
 
-    /// A list of messages; items that are no objects are lost.
+    /// A list of messages; items that are not objects are dropped.
     fn list(&mut self, number: u32, mut content: impl FnMut(&mut Self) -> Outcome) -> Outcome {
         self.array(|this| match this.reader.first_character() {
             Some(b'{' | b'n') => this.message(number, &mut content),
@@ -460,8 +463,8 @@ impl<'a> Transcoder<'a, '_> {
         Ok(())
     }
 
-    /// Calls `field` for each key of an object; `field` takes the value. An error is given the innermost key's name, and
-    /// so is what is lost.
+    /// Calls `field` for each key of an object; `field` takes the value. Errors and dropped values are labelled with
+    /// the innermost key.
     fn object(&mut self, mut field: impl FnMut(&mut Self, &[u8]) -> Outcome) -> Outcome {
         if !matches!(self.reader.first_character(), Some(b'{' | b'n')) {
             return self.lose_value();
@@ -476,7 +479,7 @@ impl<'a> Transcoder<'a, '_> {
         Ok(())
     }
 
-    /// Passes over a field that this version does not know.
+    /// Skips a field that this version does not know.
     fn pass_over(&mut self, key: &[u8]) -> Outcome {
         if self.misspelt.is_none() {
             self.misspelt = names::warning_about(key, self.signal);
@@ -484,7 +487,7 @@ impl<'a> Transcoder<'a, '_> {
         self.reader.skip_value()
     }
 
-    /// As [`Transcoder::pass_over`], for fields around the records: when there is no record, they may be why.
+    /// Like [`Transcoder::pass_over`], for fields around the records: when there is no record, they may be the reason.
     fn pass_over_envelope(&mut self, key: &[u8]) -> Outcome {
         self.strange.get_or_insert_with(|| key.to_vec());
         self.pass_over(key)

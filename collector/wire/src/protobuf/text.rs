@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-/// From this length on the vectorised check is ahead of the standard library's.
+/// From this length on the vectorised check is faster than the standard library's.
 const VECTORISED_FROM_BYTES: usize = 64;
 
 /// The bytes as text when they are UTF-8.
@@ -27,7 +27,7 @@ pub(crate) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
     }
 }
 
-/// The text that stays, on its own.
+/// Like `lossy`, as an owned string.
 pub(crate) fn owned(bytes: &[u8]) -> Box<str> {
     lossy(bytes).into()
 }

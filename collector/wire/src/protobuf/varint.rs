@@ -2,7 +2,7 @@
 
 use super::Malformed;
 
-/// The number that `bytes` begin with, and what stands behind it.
+/// The number that `bytes` begin with, and the bytes after it.
 #[inline]
 pub(super) fn split_varint(bytes: &[u8]) -> Result<(u64, &[u8]), Malformed> {
     match bytes.split_first() {
@@ -12,7 +12,7 @@ pub(super) fn split_varint(bytes: &[u8]) -> Result<(u64, &[u8]), Malformed> {
     }
 }
 
-/// Goes on after a first byte that announced more.
+/// Continues after a first byte that announced more.
 fn split_long_varint(first: u64, rest: &[u8]) -> Result<(u64, &[u8]), Malformed> {
     let mut number = first;
     let mut rest = rest;

@@ -10,11 +10,11 @@ pub enum Malformed {
     #[error("a value is cut off")]
     Truncated,
     /// A length points past the end of the message that holds it.
-    #[error("a length of {length} bytes stands where {left} are left")]
+    #[error("a length of {length} bytes exceeds the {left} that are left")]
     LyingLength {
         /// The length as written.
         length: u64,
-        /// Bytes behind it in its message.
+        /// Bytes left in its message.
         left: usize,
     },
     /// A number has more than 64 bits.
@@ -65,7 +65,7 @@ enum Raw<'a> {
     Fixed32(u32),
 }
 
-/// The fields of a message, in the order written. Groups are passed over as one field.
+/// The fields of a message, in the order written. Groups are skipped as one field.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Fields<'a> {
     rest: &'a [u8],
@@ -148,7 +148,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Passes over the group `number`, whose start was read, to behind its end.
+    /// Skips the group `number`, whose start was read, including its end.
     #[cold]
     fn pass_group(&mut self, number: u32) -> Result<(), Malformed> {
         let mut open = [0u32; GROUP_DEPTH_MAX];

@@ -31,7 +31,7 @@ impl<'a> MessageWriter<'a> {
     pub(crate) fn end(&mut self, open: OpenMessage) {
         let mut length = self.out.len().saturating_sub(open.body_start);
         let slot = open.body_start.checked_sub(LENGTH_BYTES).and_then(|start| self.out.get_mut(start..open.body_start));
-        let slot = slot.expect("begin left room for the length");
+        let slot = slot.expect("begin left space for the length");
         for (index, byte) in slot.iter_mut().enumerate() {
             let [low, ..] = length.to_le_bytes();
             *byte = if index + 1 < LENGTH_BYTES { low | 0x80 } else { low & 0x7f };
@@ -40,7 +40,7 @@ impl<'a> MessageWriter<'a> {
         assert!(length == 0, "nested messages are shorter than 256 MiB");
     }
 
-    /// As [`MessageWriter::end`], with the length in as few bytes as it needs: for short messages to strangers.
+    /// Like [`MessageWriter::end`], with the length in as few bytes as it needs: for short messages to other programs.
     pub(crate) fn end_short(&mut self, open: OpenMessage) {
         let mut length = Vec::new();
         put_varint(&mut length, self.out.len().saturating_sub(open.body_start) as u64);

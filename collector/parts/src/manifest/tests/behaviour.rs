@@ -82,7 +82,7 @@ fn watermarks_keep_ids_that_were_given_out_and_lost_from_being_given_out_again()
     manifest.commit(&[ids(10, &[7, 8])]).unwrap();
     refuses(&mut manifest, &[add(6)], "commit to a manifest refused: edit 0: part id 6 is not free");
     manifest.commit(&[add(7)]).unwrap();
-    let falls = "commit to a manifest refused: edit 0: the next part id would fall from 10 to 9";
+    let falls = "commit to a manifest refused: edit 0: the next part id would decrease from 10 to 9";
     refuses(&mut manifest, &[ids(9, &[])], falls);
     let taken = "commit to a manifest refused: edit 0: open part ids: one of them is not free";
     refuses(&mut manifest, &[ids(12, &[7])], taken);
@@ -97,9 +97,9 @@ fn numbers_that_never_fall_do_not() {
     let base = |stored| Edit::LedgerBase { tenant: TenantId(16), stored };
     manifest.commit(&[Edit::Sealed(10), base(100)]).unwrap();
     manifest.commit(&[Edit::Sealed(10), base(100)]).unwrap();
-    let sealed = "commit to a manifest refused: edit 0: the sealed position would fall from 10 to 9";
+    let sealed = "commit to a manifest refused: edit 0: the sealed position would decrease from 10 to 9";
     refuses(&mut manifest, &[Edit::Sealed(9)], sealed);
-    let ledger = "commit to a manifest refused: edit 0: the ledger's base would fall from 100 to 99";
+    let ledger = "commit to a manifest refused: edit 0: the ledger's base would decrease from 100 to 99";
     refuses(&mut manifest, &[base(99)], ledger);
     assert_eq!((manifest.state().ledger_base(TenantId(16)), manifest.state().ledger_base(TenantId(17))), (100, 0));
 }
@@ -109,7 +109,7 @@ fn records_are_counted_without_overflow() {
     let mut manifest = open(&FaultyDisk::new(0));
     let many = |id, records| Edit::AddPart(crate::manifest::PartEntry { records, ..part(id) });
     manifest.commit(&[many(1, u64::MAX)]).unwrap();
-    let want = "commit to a manifest refused: edit 0: part 2: more records than can be counted";
+    let want = "commit to a manifest refused: edit 0: part 2: the number of records overflows";
     refuses(&mut manifest, &[many(2, 1)], want);
     manifest.commit(&[Edit::RemovePart(PartId(1)), many(2, 5)]).unwrap();
     assert_eq!(manifest.state().records(), 5);
@@ -259,7 +259,7 @@ fn a_commit_in_doubt_is_settled_once_the_disk_works() {
     let error = manifest.commit(&edits).unwrap_err();
     assert!(matches!(error, ManifestError::InDoubt { .. }), "{error:?}");
     assert_eq!(error.class(), ErrorClass::Unavailable);
-    assert!(error.to_string().ends_with("manifest, and the outcome of the commit is open"), "{error}");
+    assert!(error.to_string().ends_with("manifest, and the outcome of the commit is unknown"), "{error}");
     assert!(matches!(manifest.commit(&edits).unwrap_err(), ManifestError::Disk { .. }));
     assert!(manifest.settle().is_err() && manifest.is_in_doubt());
     run.disk.fail_no_more();

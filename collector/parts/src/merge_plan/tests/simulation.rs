@@ -44,14 +44,14 @@ struct Outcome {
     above_log8_max: f64,
 }
 
-struct World {
+struct Simulation {
     parts: Vec<Part>,
     next_id: u64,
     chance: Chance,
     outcome: Outcome,
 }
 
-impl World {
+impl Simulation {
     fn add(&mut self, tenant: TenantId, day: i32, bytes: u64, now: Timestamp) {
         let records = (bytes / RECORD_BYTES).max(1);
         let raw_bytes = records * RECORD_BYTES;
@@ -143,7 +143,8 @@ impl World {
 
 /// So many days, with at most so many merges after each seal. Parts are counted after those.
 fn simulate(days: i64, merges_per_seal: usize) -> Outcome {
-    let mut world = World { parts: Vec::new(), next_id: 1, chance: Chance::new(7), outcome: Outcome::default() };
+    let mut simulation =
+        Simulation { parts: Vec::new(), next_id: 1, chance: Chance::new(7), outcome: Outcome::default() };
     for ten_minutes in 0..days * 144 {
         let now = Timestamp((i64::from(DAY) * 144 + ten_minutes + 1) * (NANOS_PER_HOUR / 6));
         let day = DAY + i32::try_from(ten_minutes / 144).unwrap();
@@ -153,18 +154,18 @@ fn simulate(days: i64, merges_per_seal: usize) -> Outcome {
         while bytes > 0 {
             let head = bytes.min(HEAD_BYTES);
             bytes -= head;
-            world.seal(head, day, now);
+            simulation.seal(head, day, now);
             let mut left = merges_per_seal;
-            while left > 0 && world.merge(now) {
+            while left > 0 && simulation.merge(now) {
                 left -= 1;
             }
-            world.count(now);
+            simulation.count(now);
         }
     }
     let end = Timestamp((i64::from(DAY) + days) * 24 * NANOS_PER_HOUR + NANOS_PER_HOUR);
-    while world.merge(end) {}
-    world.count(end);
-    world.finish()
+    while simulation.merge(end) {}
+    simulation.count(end);
+    simulation.finish()
 }
 
 fn told(outcome: &Outcome) -> String {

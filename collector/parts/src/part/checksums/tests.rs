@@ -1,5 +1,5 @@
 use super::mend_chunk_checksums;
-use crate::part::tests::{SETTINGS, keeper, layout};
+use crate::part::tests::{SETTINGS, cache, layout};
 use crate::part::{FileFacts, Part, PartFiles, RECORDS_FILE, write_part};
 use crate::tests::{Sample, batch, sample};
 use basics::{Disk, OpenMode};
@@ -21,7 +21,7 @@ fn mended_checksums_fit_whatever_the_chunks_hold() {
     disk.open(&path, OpenMode::Read).unwrap().read_exact_at(&mut records, 0).unwrap();
     records[40] ^= 1;
     disk.flip(&path, 40, 0);
-    let open = |files| Part::open(disk.clone(), dir.into(), layout(), files, keeper());
+    let open = |files| Part::open(disk.clone(), dir.into(), layout(), files, cache());
     assert!(open(files).verify().is_err());
 
     mend_chunk_checksums(&mut records);

@@ -1,4 +1,4 @@
-//! Texts out of plain pages and out of dictionaries, gathered page by page.
+//! Decodes texts from plain pages and dictionaries, page by page.
 
 use super::{Gather, Nulls, PageValues, Rows, place_of, spread};
 use crate::part::chunk_pages::Layout;
@@ -10,7 +10,7 @@ use arrow_buffer::{Buffer, NullBuffer, OffsetBuffer, ScalarBuffer};
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// Texts one behind the other.
+/// Concatenated texts.
 #[derive(Debug)]
 struct Joined {
     ends: Vec<i32>,
@@ -36,7 +36,7 @@ impl Joined {
 
     /// All texts of a plain page.
     fn push_plain(&mut self, page: &[u8], count: usize, nulls: Option<&NullBuffer>) -> Result<(), Unfamiliar> {
-        // Without empty values each text takes its length at least: a count that lies is refused before it takes memory.
+        // Without nulls each text takes at least its length prefix, so a false count is refused before it allocates.
         if nulls.is_none() && count > page.len() / LENGTH_BYTES {
             return Err(Unfamiliar);
         }
@@ -117,21 +117,21 @@ impl<T: ByteArrayType<Offset = i32>> Gather for Texts<T> {
     }
 }
 
-/// The distinct texts, and for each record its place among them.
+/// The distinct texts, and an index into them for each record.
 #[derive(Debug, Default)]
 pub(super) struct DistinctTexts {
-    /// All of them, where they have been read already.
+    /// The whole dictionary, if it was read already.
     known: Option<StringArray>,
-    /// Of a column that somebody wants little of those that are wanted.
+    /// Only the wanted texts, when few records are read.
     distinct: Option<Joined>,
-    /// By their number in the dictionary the place of these.
+    /// Maps dictionary indexes to indexes into those texts.
     picked: HashMap<i32, i32>,
     places: Vec<i32>,
     nulls: Nulls,
 }
 
 impl DistinctTexts {
-    /// `known` are the distinct ones, where they have been read already.
+    /// `known` is the dictionary, if it was read already.
     pub(super) fn new(known: Option<StringArray>) -> DistinctTexts {
         DistinctTexts { known, ..DistinctTexts::default() }
     }
@@ -183,16 +183,16 @@ impl Gather for DistinctTexts {
             None => self.distinct.unwrap_or_default().finish(None)?,
         };
         let places = PrimitiveArray::<Int32Type>::try_new(self.places.into(), self.nulls.finish());
-        // Refuses places that are none.
+        // Refuses indexes that are out of bounds.
         let array = DictionaryArray::try_new(places.map_err(|_| Unfamiliar)?, Arc::new(distinct));
         Ok(Arc::new(array.map_err(|_| Unfamiliar)?))
     }
 }
 
-/// What stands before a plain text.
+/// The length prefix of a plain text.
 pub(crate) const LENGTH_BYTES: usize = 4;
 
-/// The texts of a plain page: each behind its length in four bytes, and nothing behind them.
+/// The texts of a plain page: each has a length prefix of four bytes, and nothing follows the last.
 pub(crate) fn plain_texts<T: ByteArrayType<Offset = i32>>(
     page: &[u8],
     count: usize,
@@ -202,7 +202,7 @@ pub(crate) fn plain_texts<T: ByteArrayType<Offset = i32>>(
     texts.finish(None)
 }
 
-/// Takes the text that is next, behind its length in four bytes.
+/// Takes the next text, which has a length prefix of four bytes.
 fn next_text<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], Unfamiliar> {
     let (length, behind) = rest.split_first_chunk::<LENGTH_BYTES>().ok_or(Unfamiliar)?;
     let length = usize::try_from(u32::from_le_bytes(*length)).map_err(|_| Unfamiliar)?;

@@ -402,7 +402,7 @@ fn columns_that_are_not_what_their_fields_say_are_refused() {
     let usual = || properties(&columns(), &typed(), 3);
     assert_eq!(pack("few", batch.column_by_name("few").unwrap().clone(), usual()), Ok(()));
     let missing = pack("few", Arc::new(UInt8Array::from(vec![None])), usual()).unwrap_err();
-    assert!(missing.contains("values are missing"), "{missing}");
+    assert!(missing.contains("it has nulls"), "{missing}");
     let texts = Arc::new(StringArray::from(vec!["one"]));
     let beyond = DictionaryArray::<Int32Type>::try_new(vec![0].into(), Arc::new(StringArray::from(vec![None::<&str>])));
     let beyond = pack("scope", Arc::new(beyond.unwrap()), usual()).unwrap_err();

@@ -1,5 +1,5 @@
 use super::*;
-use crate::part::tests::{SETTINGS, keeper, layout, lines, message_batch, message_layout, read_groups, streams};
+use crate::part::tests::{SETTINGS, cache, layout, lines, message_batch, message_layout, read_groups, streams};
 use crate::part::write_part;
 use crate::tests::{Sample, attribute, batch, sample, samples, text};
 use model::{TimeRange, Value, ValueKind};
@@ -14,7 +14,7 @@ fn dir(number: usize) -> std::path::PathBuf {
 
 fn part_of(disk: &Arc<FaultyDisk>, number: usize, layout: &Arc<Layout>, batches: &[Arc<Batch>]) -> Part {
     let written = write_part(&**disk, &dir(number), layout, batches, TimeRange::ALL, &SETTINGS).unwrap().unwrap();
-    Part::open(disk.clone(), dir(number), layout.clone(), written.files, keeper())
+    Part::open(disk.clone(), dir(number), layout.clone(), written.files, cache())
 }
 
 fn merged(disk: &Arc<FaultyDisk>, number: usize, layout: &Arc<Layout>, inputs: &[&Part]) -> Part {
@@ -23,7 +23,7 @@ fn merged(disk: &Arc<FaultyDisk>, number: usize, layout: &Arc<Layout>, inputs: &
         .unwrap()
         .written
         .unwrap();
-    let part = Part::open(disk.clone(), dir(number), layout.clone(), written.files, keeper());
+    let part = Part::open(disk.clone(), dir(number), layout.clone(), written.files, cache());
     part.verify().unwrap();
     part
 }
@@ -103,7 +103,7 @@ fn spliced(sets: &[Vec<Sample>], hidden: &[u64]) -> (u64, u64) {
     let made = merge_parts(&*disk, &dir(99), &layout(), &inputs, &sequences, &SETTINGS, NEVER).unwrap();
     assert_eq!(made.left_out, hidden.len() as u64);
     let written = made.written.unwrap();
-    let merged = Part::open(disk.clone(), dir(99), layout(), written.files, keeper());
+    let merged = Part::open(disk.clone(), dir(99), layout(), written.files, cache());
     merged.verify().unwrap();
     let groups = read_groups(&merged);
     check_order(&groups);
@@ -254,7 +254,7 @@ fn shapes_beyond_the_limit_are_none() {
             .unwrap()
             .written
             .unwrap();
-    let merged = Part::open(disk, dir(2), layout, written.files, keeper());
+    let merged = Part::open(disk, dir(2), layout, written.files, cache());
     let (numbers, shapes) = shapes_of(&merged);
     assert_eq!(
         (numbers, shapes.len()),
@@ -278,7 +278,7 @@ fn a_column_that_the_disk_does_not_give_ends_the_merge() {
     let merge_into = |number: usize| {
         // Opened anew, so that everything is read.
         let open =
-            |(dir, files): &(std::path::PathBuf, _)| Part::open(disk.clone(), dir.clone(), layout(), *files, keeper());
+            |(dir, files): &(std::path::PathBuf, _)| Part::open(disk.clone(), dir.clone(), layout(), *files, cache());
         let parts: Vec<Part> = written.iter().map(open).collect();
         merge_parts(
             &*disk,
@@ -321,7 +321,7 @@ fn peak_bytes(groups: u64, is_overlapping: bool) -> u64 {
             let set: Vec<Sample> = (0..groups * GROUP).map(sample).collect();
             let dir = dir(usize::try_from(number).unwrap());
             let written = write_part(&*shared, &dir, &layout(), &[Arc::new(batch(&set))], TimeRange::ALL, &settings);
-            Part::open(shared.clone(), dir, layout(), written.unwrap().unwrap().files, keeper())
+            Part::open(shared.clone(), dir, layout(), written.unwrap().unwrap().files, cache())
         })
         .collect();
     let inputs: Vec<&Part> = parts.iter().collect();
@@ -361,14 +361,14 @@ fn nothing_of_a_hidden_record_stays_not_even_its_shape_its_words_or_its_keys() {
     let inputs = [&first, &second];
     let made = merge_parts(&*disk, &dir(2), &layout_with_message, &inputs, &hidden, &SETTINGS, NEVER).unwrap();
     assert_eq!(made.left_out, 2);
-    let merged = Part::open(disk.clone(), dir(2), layout_with_message, made.written.unwrap().files, keeper());
+    let merged = Part::open(disk.clone(), dir(2), layout_with_message, made.written.unwrap().files, cache());
     assert_eq!(shapes_of(&merged).1, ["disk full", "user \u{1a}"]);
     assert_eq!(["b17", "c18", "5"].map(|word| holds(&merged, word)), [false, false, true]);
 
     let with = |key: &str, sequence| Sample { attributes: vec![attribute(key, text("x"))], ..sample(1, sequence) };
     let part = part_of(&disk, 3, &layout(), &[Arc::new(batch(&[with("secret", 0), with("plain", 1)]))]);
     let made = merge_parts(&*disk, &dir(4), &layout(), &[&part], &hidden, &SETTINGS, NEVER).unwrap();
-    let merged = Part::open(disk.clone(), dir(4), layout(), made.written.unwrap().files, keeper());
+    let merged = Part::open(disk.clone(), dir(4), layout(), made.written.unwrap().files, cache());
     let group = merged.groups().unwrap().remove(0);
     let keys: Vec<String> = group.typed_keys().iter().map(|typed| typed.key.to_string()).collect();
     assert_eq!((keys, group.records()), (vec!["plain".to_owned()], 1));
@@ -430,14 +430,14 @@ fn of_a_shape_that_only_deleted_records_had_no_form_stays() {
     let second = part_of(&disk, 1, &layout, &[messages(&layout, 10, &["anna c18", "user 6"])]);
     let hidden = HiddenSequences::new(vec![0], crate::manifest::TombstoneId(1));
     let made = merge_parts(&*disk, &dir(2), &layout, &[&first, &second], &hidden, &SETTINGS, NEVER).unwrap();
-    let merged = Part::open(disk.clone(), dir(2), layout.clone(), made.written.unwrap().files, keeper());
+    let merged = Part::open(disk.clone(), dir(2), layout.clone(), made.written.unwrap().files, cache());
     let told = |forms: &[&str]| Some(forms.iter().map(|form| (*form).to_owned()).collect::<Vec<_>>());
     assert_eq!(forms_of(&merged, "5678bc"), [told(&["c18[]"]), told(&["[56]"])]);
     // Another record has the shape as well, and nobody remembers what belonged to whom.
     let hidden = HiddenSequences::new(vec![10], crate::manifest::TombstoneId(1));
     let both = part_of(&disk, 3, &layout, &[messages(&layout, 10, &["anna c18", "anna d19", "user 7"])]);
     let made = merge_parts(&*disk, &dir(4), &layout, &[&both], &hidden, &SETTINGS, NEVER).unwrap();
-    let merged = Part::open(disk.clone(), dir(4), layout, made.written.unwrap().files, keeper());
+    let merged = Part::open(disk.clone(), dir(4), layout, made.written.unwrap().files, cache());
     assert_eq!(forms_of(&merged, "5678bc"), [None, told(&["7[]"])]);
 }
 
@@ -454,7 +454,7 @@ fn characters_of_columns_go_with_their_columns() {
         let batches = [Arc::new(batch(set))];
         let written =
             write_part(&*disk, &dir(number), &layout(), &batches, TimeRange::ALL, &settings).unwrap().unwrap();
-        Part::open(disk.clone(), dir(number), layout(), written.files, keeper())
+        Part::open(disk.clone(), dir(number), layout(), written.files, cache())
     };
     let first: Vec<Sample> = (0..64).map(|at| with("zone", "eu", at)).collect();
     let second: Vec<Sample> = (64..192).map(|at| with("host", "n7", at)).collect();
@@ -462,7 +462,7 @@ fn characters_of_columns_go_with_their_columns() {
     let inputs = [&first, &second];
     let made = merge_parts(&*disk, &dir(2), &layout(), &inputs, &HiddenSequences::default(), &settings, NEVER).unwrap();
     assert!(made.spliced >= 2, "{made:?}");
-    let merged = Part::open(disk.clone(), dir(2), layout(), made.written.unwrap().files, keeper());
+    let merged = Part::open(disk.clone(), dir(2), layout(), made.written.unwrap().files, cache());
     let set = |text: &str| text_index::CharacterSet::of(text.as_bytes());
     for group in merged.groups().unwrap() {
         let batch = group.clone().open();

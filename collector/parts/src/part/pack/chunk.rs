@@ -1,5 +1,4 @@
-//! A column chunk that is being made: pages one behind the other, each a header in Thrift's compact protocol and a zstd
-//! frame.
+//! Builds a column chunk: a sequence of pages, each a header in Thrift's compact protocol and a zstd frame.
 
 use bytes::Bytes;
 use parquet::basic::{Compression, Encoding, ZstdLevel};
@@ -15,14 +14,14 @@ pub(crate) struct Chunk<'c> {
     bytes: Vec<u8>,
     /// A page once it is packed.
     packed: Vec<u8>,
-    /// As long as the chunk would be unpacked.
+    /// The unpacked length of the chunk.
     unpacked_bytes: usize,
     /// Where the pages with values begin.
     data_start: usize,
     encoding: Encoding,
 }
 
-/// A chunk, and what a file says of it.
+/// A chunk and its metadata.
 pub(crate) struct PackedBytes {
     pub(crate) bytes: Bytes,
     pub(crate) builder: ColumnChunkMetaDataBuilder,
@@ -31,7 +30,7 @@ pub(crate) struct PackedBytes {
 /// Values of `PageType` in parquet.thrift.
 const DATA_PAGE: i32 = 0;
 const DICTIONARY_PAGE: i32 = 2;
-/// What stands in front of a value: how far the field's number is from that of the field before, and its type.
+/// A field header: the difference from the previous field's number, and the type.
 const NEXT_INT: u8 = 1 << 4 | TYPE_I32;
 const TYPE_I32: u8 = 5;
 const TYPE_STRUCT: u8 = 12;
@@ -49,15 +48,15 @@ impl<'c> Chunk<'c> {
         }
     }
 
-    /// How long it is so far.
+    /// The bytes so far.
     pub(crate) fn bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    /// Puts the page with distinct values in, which comes before all others.
+    /// Adds the dictionary page, which comes before all others.
     pub(crate) fn put_dictionary(&mut self, count: usize, plain: &[u8]) -> Result<()> {
         self.put(DICTIONARY_PAGE, plain, |header| {
-            // `dictionary_page_header` is field 7, four behind the packed length.
+            // `dictionary_page_header` is field 7, four after the packed length.
             header.push(4 << 4 | TYPE_STRUCT);
             put_int(header, narrow(count)?);
             put_int(header, encoding_number(Encoding::PLAIN));
@@ -67,11 +66,11 @@ impl<'c> Chunk<'c> {
         Ok(())
     }
 
-    /// Puts a page with so many records in.
+    /// Adds a data page with this many records.
     pub(crate) fn put_data(&mut self, records: usize, encoding: Encoding, plain: &[u8]) -> Result<()> {
         self.encoding = encoding;
         self.put(DATA_PAGE, plain, |header| {
-            // `data_page_header` is field 5, two behind the packed length.
+            // `data_page_header` is field 5, two after the packed length.
             header.push(2 << 4 | TYPE_STRUCT);
             put_int(header, narrow(records)?);
             put_int(header, encoding_number(encoding));
@@ -82,13 +81,13 @@ impl<'c> Chunk<'c> {
         })
     }
 
-    /// Puts a page in that is there already, header included: nothing is packed twice.
+    /// Repeats an earlier page, header included, so that it is not packed twice.
     pub(crate) fn put_again(&mut self, page: Range<usize>, unpacked_bytes: usize) {
         self.bytes.extend_from_within(page);
         self.unpacked_bytes += unpacked_bytes;
     }
 
-    /// As long as all pages are unpacked, headers included.
+    /// The unpacked length of all pages, headers included.
     pub(crate) fn unpacked_bytes(&self) -> usize {
         self.unpacked_bytes
     }
@@ -108,10 +107,10 @@ impl<'c> Chunk<'c> {
         Ok(())
     }
 
-    /// The chunk as it is told of in a file that begins with it.
+    /// Returns the chunk, with metadata as if it began at offset 0 of a file.
     pub(crate) fn end(self, described: ColumnDescPtr, records: u64) -> Result<PackedBytes> {
         let has_dictionary = self.data_start > 0;
-        // RLE is that of levels.
+        // RLE is the encoding of levels.
         let mut encodings = vec![self.encoding, Encoding::RLE];
         if has_dictionary {
             encodings.push(Encoding::PLAIN);
@@ -129,7 +128,7 @@ impl<'c> Chunk<'c> {
     }
 }
 
-/// Puts the field behind the last one in, of 32 bits.
+/// Writes the next field, an integer of 32 bits.
 fn put_int(header: &mut Vec<u8>, number: i32) {
     header.push(NEXT_INT);
     let zigzag = (number << 1) ^ (number >> 31);

@@ -1,4 +1,4 @@
-//! The distinct values of a column, and for each value which one it is.
+//! Dictionary encoding: the distinct values of a column, and an index into them for each value.
 
 use super::values::{Kind, Values};
 use crate::part::text_numbers::TextNumbers;
@@ -8,9 +8,9 @@ use basics::TextHash;
 use parquet::errors::{ParquetError, Result};
 use std::collections::HashMap;
 
-/// Values as numbers of distinct ones.
+/// A column as dictionary indexes.
 pub(super) struct Numbered {
-    /// Of all values that are there.
+    /// One for each non-null value.
     pub(super) numbers: Vec<u32>,
     /// How many distinct values there are.
     pub(super) count: usize,
@@ -18,7 +18,8 @@ pub(super) struct Numbered {
     pub(super) bytes: Vec<u8>,
 }
 
-/// Numbers the values as they come; `None` when the distinct ones take more than `bytes_max`, unless they came as such.
+/// Numbers the values in order of appearance; `None` when the dictionary would exceed `bytes_max`, unless the column
+/// already has one.
 pub(super) fn numbered(values: &Values<'_>, bytes_max: usize) -> Result<Option<Numbered>> {
     Ok(match values.kind {
         Kind::Texts(texts) => by_text(values, bytes_max, |row| texts.value(row).as_bytes()),
@@ -87,11 +88,11 @@ fn by_number(values: &Values<'_>, bytes_max: usize) -> Option<Numbered> {
     (bytes.len() <= bytes_max).then_some(Numbered { numbers, count, bytes })
 }
 
-/// Numbers below this one are looked up at a place of their own.
+/// Numbers below this one are looked up in a direct-indexed table.
 const PLACES_MAX: usize = 1 << 16;
 const NO_NUMBER: u32 = u32::MAX;
 
-/// Distinct texts, numbered as they come.
+/// Distinct texts, numbered in order of appearance.
 #[derive(Default)]
 struct Table<'a> {
     known: TextNumbers<'a>,

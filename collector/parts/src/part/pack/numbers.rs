@@ -8,9 +8,9 @@
 use arrow_buffer::NullBuffer;
 use std::ops::Range;
 
-/// Bit-packed numbers come in groups of so many; a shorter run of one number is no run.
+/// Bit-packed numbers come in groups of this size; a shorter repetition is not encoded as a run.
 const GROUP: usize = 8;
-/// Differences come in blocks of so many, each in so many pieces of one width.
+/// Differences come in blocks of this size. Each block is divided into miniblocks of one width.
 const BLOCK: usize = 128;
 const MINIS: usize = 4;
 const MINI: usize = BLOCK / MINIS;
@@ -37,14 +37,14 @@ pub(crate) fn width_of(number: u64) -> u8 {
     u8::try_from(u64::BITS - number.leading_zeros()).expect("a number has 64 bits at most")
 }
 
-/// Numbers of `width` bits, 31 at most: runs of one number as such, all others side by side.
+/// Writes numbers of `width` bits, at most 31: repetitions as runs, all others bit-packed.
 pub(crate) fn put_hybrid(out: &mut Vec<u8>, width: u8, numbers: &[u32]) {
     if width == 0 && !numbers.is_empty() {
-        // However few: groups of no bytes are a form that readers seldom meet.
+        // Always a run, however short: readers seldom meet groups of zero bytes.
         return put_varint(out, (numbers.len() as u64) << 1);
     }
     let mut at = 0;
-    // From where on numbers stand side by side.
+    // The start of the numbers that are waiting to be bit-packed.
     let mut loose = 0;
     while at < numbers.len() {
         let run = numbers[at..].iter().take_while(|number| **number == numbers[at]).count();
@@ -72,7 +72,7 @@ fn put_groups(out: &mut Vec<u8>, width: u8, numbers: &[u32]) {
     out.resize(end, 0);
 }
 
-/// Numbers side by side, the first one in the lowest bits, up to the byte that the last one ends in.
+/// Bit-packs numbers, the first one in the lowest bits, padded to a whole byte.
 fn put_bits(out: &mut Vec<u8>, width: u8, numbers: impl Iterator<Item = u64>) {
     let (mut bits, mut count) = (0u128, 0);
     for number in numbers {
@@ -87,7 +87,7 @@ fn put_bits(out: &mut Vec<u8>, width: u8, numbers: impl Iterator<Item = u64>) {
     out.extend_from_slice(&bits.to_le_bytes()[..count.div_ceil(8) as usize]);
 }
 
-/// Which of some records have a value, behind the length of that.
+/// Writes which of these records have a value, with a length prefix.
 pub(super) fn put_levels(out: &mut Vec<u8>, nulls: Option<&NullBuffer>, rows: Range<usize>) {
     let start = out.len();
     out.extend([0; 4]);
@@ -129,7 +129,7 @@ pub(crate) fn put_deltas(out: &mut Vec<u8>, mut numbers: impl ExactSizeIterator<
             continue;
         }
         for (number, mini) in block[..count].chunks(MINI).enumerate() {
-            // What is behind the last number is nothing.
+            // Zeros pad the last miniblock.
             let mut above = [0u64; MINI];
             let mut all = 0;
             for (above, difference) in above.iter_mut().zip(mini) {
@@ -156,7 +156,7 @@ static PACK: [Pack; 65] = {
     )
 };
 
-/// Numbers of `WIDTH` bits side by side: eight of them take as many bytes.
+/// Bit-packs numbers of `WIDTH` bits: eight of them take `WIDTH` bytes.
 fn pack_groups<const WIDTH: usize>(numbers: &[u64; MINI], out: &mut Vec<u8>) {
     for group in numbers.as_chunks::<GROUP>().0 {
         let mut words = [0u64; GROUP];

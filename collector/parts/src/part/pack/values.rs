@@ -102,7 +102,7 @@ impl<'a> Values<'a> {
         self.nulls.is_some()
     }
 
-    /// How many of some records have a value.
+    /// How many of these records have a value.
     pub(super) fn count_there(&self, rows: Range<usize>) -> usize {
         match self.nulls {
             None => rows.len(),
@@ -110,13 +110,13 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// Those of some records that have a value.
+    /// Those of these records that have a value.
     pub(super) fn there(&self, rows: Range<usize>) -> impl Iterator<Item = usize> + use<'a> {
         let nulls = self.nulls;
         rows.filter(move |row| nulls.is_none_or(|nulls| nulls.is_valid(*row)))
     }
 
-    /// All numbers that are there, as bits; none where values are no numbers.
+    /// The bits of all non-null numbers; empty for a column of another type.
     pub(super) fn numbers(&self) -> Vec<u64> {
         match (self.kind, self.nulls) {
             (Kind::Numbers(Numbers::Signed(numbers)), None) => {
@@ -147,8 +147,7 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// The least and the largest of integers of 64 bits, as the bits of signed ones; `None` for other columns, and where a
-    /// record has none.
+    /// The minimum and maximum of 64-bit integers, as signed bits; `None` for other columns, and when there is a null.
     pub(super) fn bounds(&self) -> Option<(i64, i64)> {
         if self.has_nulls() {
             return None;
@@ -175,7 +174,8 @@ impl<'a> Values<'a> {
         out.extend_from_slice(&number.to_le_bytes()[..width]);
     }
 
-    /// Where a page of plain values that begins with a record has to end, so that it is not much longer than this.
+    /// Where a page of plain values that begins with these rows must end, so that it is not much longer than
+    /// `bytes_max`.
     pub(super) fn end_within(&self, rows: Range<usize>, bytes_max: usize) -> usize {
         let length: &dyn Fn(usize) -> usize = match &self.kind {
             Kind::Texts(texts) => &|row| texts.value(row).len(),
@@ -214,7 +214,7 @@ impl<'a> Values<'a> {
     }
 }
 
-/// A text behind its length.
+/// Writes a text with its length prefix.
 pub(super) fn put_text(text: &[u8], out: &mut Vec<u8>) {
     let length = u32::try_from(text.len()).expect("a text of a column is shorter than 2 GiB");
     out.extend_from_slice(&length.to_le_bytes());

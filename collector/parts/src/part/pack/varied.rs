@@ -3,22 +3,22 @@
 use super::values::{Kind, Values};
 use basics::TextHash;
 
-/// At most so many of a column's strings are looked at.
+/// Most strings of a column that are sampled.
 const SAMPLE: usize = 2_048;
-/// Of fewer strings a dictionary costs nothing that matters.
+/// For fewer strings the cost of a dictionary is negligible.
 const SAMPLE_MIN: usize = 256;
-/// Places for their hashes: so many that few of them meet by chance.
+/// Slots for their hashes: enough that few collide by chance.
 const SAMPLE_PLACES: usize = SAMPLE * 16;
 
-/// True when, in a sample, at least seven in eight strings of a column differ from all others. Of 16,384 records whose
-/// strings are drawn at random that begins where they are drawn from some 9,500.
+/// True when, in a sample, at least seven in eight strings of a column differ from all others. For 16,384 records with
+/// randomly drawn strings, that takes about 9,500 distinct values.
 pub(super) fn is_varied(values: &Values<'_>) -> bool {
     let Kind::Texts(texts) = values.kind else { return false };
     let count = values.count_there(0..values.len());
     are_varied(count, || values.there(0..values.len()).map(|row| texts.value(row)))
 }
 
-/// The same of so many strings.
+/// Like `is_varied`, for `count` strings.
 pub(crate) fn are_varied<'t, I: Iterator<Item = &'t str>>(count: usize, texts: impl FnOnce() -> I) -> bool {
     if count < SAMPLE_MIN {
         return false;

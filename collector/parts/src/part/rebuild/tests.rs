@@ -1,5 +1,5 @@
 use super::*;
-use crate::part::tests::{SETTINGS, keeper, layout, lines, message_batch, message_layout, read_groups, streams};
+use crate::part::tests::{SETTINGS, cache, layout, lines, message_batch, message_layout, read_groups, streams};
 use crate::part::write_part;
 use crate::tests::{Sample, batch, samples};
 use model::{TimeRange, ValueKind};
@@ -16,11 +16,11 @@ proptest! {
         let batches = [Arc::new(batch(&set))];
         let written = write_part(&*disk, from, &layout(), &batches, TimeRange::ALL, &SETTINGS).unwrap().unwrap();
         disk.remove_file(&from.join(INDEX_FILE)).unwrap();
-        let places = RebuildPlaces { from, scratch: "/data/parts/3".into(), to };
+        let places = RebuildDirs { from, scratch: "/data/parts/3".into(), to };
         let settings = PartSettings { group_records: SETTINGS.group_records, ..PartSettings::MERGED };
         let rebuilt = rebuild(&disk, &places, written.files.records, &layout(), &settings).unwrap();
         prop_assert_eq!((rebuilt.records, rebuilt.times, rebuilt.sequences.clone()), (written.records, written.times, written.sequences));
-        let part = Part::open(disk.clone(), to.to_owned(), layout(), rebuilt.files, keeper());
+        let part = Part::open(disk.clone(), to.to_owned(), layout(), rebuilt.files, cache());
         part.verify().unwrap();
         let read: Vec<Sample> = read_groups(&part).into_iter().flatten().collect();
         prop_assert_eq!(lines(read), lines(set));
@@ -42,7 +42,7 @@ fn an_index_that_is_made_anew_says_what_the_old_one_did() {
     let settings = PartSettings { group_records: 100, ..PartSettings::MERGED };
     let (from, to) = (Path::new("/data/parts/1"), Path::new("/data/parts/2"));
     let written = write_part(&*disk, from, &layout, &[batch], TimeRange::ALL, &settings).unwrap().unwrap();
-    let old = Part::open(disk.clone(), from.to_owned(), layout.clone(), written.files, keeper());
+    let old = Part::open(disk.clone(), from.to_owned(), layout.clone(), written.files, cache());
     let told = |part: &Part| {
         let mut shapes = Vec::new();
         part.for_each_shape(&mut |shape| shapes.push(shape.to_owned())).unwrap();
@@ -63,8 +63,8 @@ fn an_index_that_is_made_anew_says_what_the_old_one_did() {
     let before = told(&old);
     assert!(before.2.iter().all(|group| group.2 && group.3 && !group.1[2]), "{:?}", before.2);
     disk.remove_file(&from.join(INDEX_FILE)).unwrap();
-    let places = RebuildPlaces { from, scratch: "/data/parts/3".into(), to };
+    let places = RebuildDirs { from, scratch: "/data/parts/3".into(), to };
     let rebuilt = rebuild(&disk, &places, written.files.records, &layout, &settings).unwrap();
-    let part = Part::open(disk.clone(), to.to_owned(), layout, rebuilt.files, keeper());
+    let part = Part::open(disk.clone(), to.to_owned(), layout, rebuilt.files, cache());
     assert_eq!(told(&part), before);
 }

@@ -1,8 +1,7 @@
-//! Columns of a row group that say the same, of which one is stored.
+//! Twins: identical columns of a row group, of which only one is stored.
 //!
-//! Only columns of numbers that are packed by their differences are compared: times, which are the largest columns that another
-//! may be like. The library that writes a file knows no such columns, so it is given an empty chunk, and the places are put in
-//! behind it.
+//! Only delta-encoded columns of numbers are compared: times are the largest columns that may have a twin. The library
+//! that writes the file does not support this, so it gets an empty chunk, and the offsets are patched afterwards.
 
 use super::{Column, PackedChunk};
 use crate::part::open::Ranges;
@@ -19,19 +18,19 @@ use parquet::schema::types::ColumnDescPtr;
 /// The columns of a row group so far.
 #[derive(Default)]
 pub(super) struct Twins<'a> {
-    /// Those that another one may be like, each with its number among the leaves.
+    /// The columns that may have a twin, each with its number among the leaves.
     stored: Vec<(usize, &'a Column)>,
     found: Vec<Twin>,
 }
 
-/// A leaf that says what another one does.
+/// A leaf that equals another one.
 struct Twin {
     leaf: usize,
     like: usize,
 }
 
 impl<'a> Twins<'a> {
-    /// True when a column, whose only leaf has this number, says what one in front of it does.
+    /// True when a column, whose only leaf has this number, equals an earlier one.
     pub(super) fn is_one(
         &mut self,
         column: &'a Column,
@@ -50,7 +49,7 @@ impl<'a> Twins<'a> {
         like.is_some()
     }
 
-    /// What is told of the row group, with the places of all twins.
+    /// The metadata of the row group, with the offsets of all twins.
     pub(super) fn placed(&self, group: &RowGroupMetaData) -> Result<RowGroupMetaData> {
         let mut columns = group.columns().to_vec();
         for Twin { leaf, like } in &self.found {

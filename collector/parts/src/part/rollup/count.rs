@@ -1,11 +1,11 @@
 //! Counts the records of a part while it is written.
 //!
-//! A row group has few combinations of stream and counted columns, and of these with the values of one attribute. So they are
-//! numbered within the row group first, and each record then adds one at a place of a small table.
+//! A row group has few combinations of stream and counted columns, and of these with the values of one attribute. So
+//! they are numbered within the row group first, and each record then increments one cell of a small table.
 
 use super::NANOS_PER_SECOND;
 use super::keys::OtherKeys;
-use super::stored::{Piece, Row, Slot, Table};
+use super::stored::{Row, StoredPiece, StoredRollup, StoredSlot};
 use crate::attributes::{Strings, downcast};
 use crate::part::stream_numbers::StreamNumbers;
 use crate::part::text_numbers::TextNumbers;
@@ -18,7 +18,7 @@ use std::collections::HashMap;
 
 /// The columns of a row group that are counted.
 #[derive(Debug)]
-pub(crate) struct Counted {
+pub(crate) struct CountedColumns {
     /// The records' times.
     pub(crate) time: ArrayRef,
     /// The numbers of the records' streams in the part that is written.
@@ -33,7 +33,7 @@ pub(crate) struct Counted {
 
 /// What a part stores of its counts.
 pub(crate) struct StoredCounts {
-    /// By number: 0 by stream, n by the typed column before the n-th, as far as they were counted.
+    /// By number: 0 by stream, n by typed column n - 1. Only those that were counted.
     pub(crate) rollups: Vec<(u32, Vec<u8>)>,
     /// The keys of attributes without a column, unless there are too many.
     pub(crate) keys: Option<Vec<u8>>,
@@ -60,14 +60,14 @@ struct ByValue {
     counter: Counter,
 }
 
-/// Row groups that follow each other are counted together by attribute up to so many records. Attributes have more values than
-/// there are streams, and whoever asks about an hour of a day reads the row groups at its ends.
+/// Consecutive row groups are counted together by attribute up to this many records. Attributes have more values than
+/// there are streams, and a query for one hour of a day reads the row groups at both ends.
 const PIECE_RECORDS: u32 = 1 << 18;
-/// Seconds that the records of a row group are parted by where they are counted by stream: as finely as gives so many slots at most,
-/// so that bars of a chart need not be read of records.
+/// The widths, in seconds, of the time slots for counts by stream. The finest one that stays within the limit of slots
+/// is used, so that the bars of a chart need not be counted from records.
 const SLOT_SECONDS: [u32; 12] = [1, 10, 60, 300, 900, 1_800, 3_600, 7_200, 10_800, 21_600, 43_200, 86_400];
 const SLOTS_MAX: usize = 8;
-/// Combinations of counted columns in a row group, and of a part: a severity and its text have some six.
+/// Most combinations of counted columns in a row group, and in a part. A severity and its text have about six.
 const OWN_MAX: usize = 64;
 pub(super) const OWN_OF_PART_MAX: usize = 1_024;
 /// A text of a counted column may be as long as a record. With a longer one than this, a row group is not counted.
@@ -75,19 +75,19 @@ pub(super) const OWN_VALUE_BYTES_MAX: usize = 64;
 /// An attribute with more values in a row group, or in a part, is not counted.
 const GROUP_VALUES_MAX: usize = 2_048;
 const VALUES_MAX: usize = 8_192;
-/// Bytes of its values together.
+/// Most bytes of all its values.
 const VALUES_BYTES_MAX: usize = 256 << 10;
 /// Combinations that are counted of a part: by stream, and by attribute.
 pub(super) const ROWS_MAX: usize = 1 << 16;
 const ATTRIBUTE_ROWS_MAX: usize = 1 << 14;
-/// All that is kept of an attribute until the part is written: a merge makes parts of millions of records.
+/// Most entries kept for an attribute until the part is written: a merge makes parts of millions of records.
 const ATTRIBUTE_ENTRIES_MAX: usize = 1 << 17;
-/// The places for the combinations of a row group.
+/// Most cells in the table of a row group's combinations.
 const PLACES_MAX: usize = 1 << 18;
-/// Row groups whose records differ more than this are not counted: one combination for so many of them.
+/// A row group with fewer records than this for each combination is too varied to count.
 const RECORDS_PER_ENTRY_MIN: usize = 12;
 
-/// Values of a part, numbered as they come.
+/// The values of a part, numbered in order of appearance.
 #[derive(Debug)]
 struct Distinct<V> {
     numbers: HashMap<V, u32, TextHash>,
@@ -115,16 +115,16 @@ impl<V: Clone + Eq + std::hash::Hash> Distinct<V> {
 struct Counter {
     numbers: HashMap<Row, u32, TextHash>,
     rows: Vec<Row>,
-    /// Of the piece that is open, by row.
+    /// The counts of the open piece, by row.
     counts: Vec<u32>,
-    open: Piece,
+    open: StoredPiece,
     open_records: u32,
-    pieces: Vec<Piece>,
-    /// Of all pieces.
+    pieces: Vec<StoredPiece>,
+    /// The entries of all pieces.
     entries: usize,
 }
 
-/// What is known of a row group's records before any attribute.
+/// A row group's records, grouped without regard to attributes.
 struct Combined {
     /// For each record which of the combinations it has.
     places: Vec<u32>,
@@ -150,7 +150,7 @@ impl RollupCounter {
     }
 
     /// Counts the records of the next row group.
-    pub(crate) fn add(&mut self, group: &Counted, streams: &StreamNumbers) {
+    pub(crate) fn add(&mut self, group: &CountedColumns, streams: &StreamNumbers) {
         self.keys.add(&group.rest);
         let records = narrow(group.stream.len());
         let Some(combined) = self.combine(group) else {
@@ -171,7 +171,7 @@ impl RollupCounter {
         }
     }
 
-    /// Counts the records of a row group by stream, parted by time.
+    /// Counts the records of a row group by stream and time slot.
     fn add_streams(&mut self, combined: &Combined, times: &[i64]) {
         let (Some(first), Some(last)) = (times.iter().min(), times.iter().max()) else { return };
         if self.streams.rows.len() + combined.found.len() > ROWS_MAX {
@@ -204,14 +204,14 @@ impl RollupCounter {
             let there = rows.iter().zip(counts).filter(|(_, count)| **count > 0);
             let mut counts: Vec<(u32, u32)> = there.map(|(row, count)| (*row, *count)).collect();
             counts.sort_unstable();
-            Slot { number: narrow(number), counts }
+            StoredSlot { number: narrow(number), counts }
         };
         let slots = counts.chunks(kinds).enumerate().map(slot).filter(|slot| !slot.counts.is_empty()).collect();
-        self.streams.pieces.push(Piece { groups: 1, is_unknown: false, slot_seconds: seconds, slots });
+        self.streams.pieces.push(StoredPiece { groups: 1, is_unknown: false, slot_seconds: seconds, slots });
     }
 
     /// Numbers the combinations of stream and own columns; `None` when there are too many.
-    fn combine(&mut self, group: &Counted) -> Option<Combined> {
+    fn combine(&mut self, group: &CountedColumns) -> Option<Combined> {
         let own = self.own_numbers(group)?;
         let streams = downcast::<UInt32Array>(&*group.stream).values();
         let mut known: HashMap<[u32; 2], u32> = HashMap::new();
@@ -239,10 +239,10 @@ impl RollupCounter {
     }
 
     /// For each record the part's number of what its counted columns hold.
-    fn own_numbers(&mut self, group: &Counted) -> Option<Vec<u32>> {
+    fn own_numbers(&mut self, group: &CountedColumns) -> Option<Vec<u32>> {
         let records = group.stream.len();
         let mut numbers = vec![0; records];
-        // A record that stands for all that have the same.
+        // One representative record for each combination.
         let mut first_of = vec![0];
         for column in &group.own {
             let values: Vec<u32> = match column.as_any().downcast_ref::<UInt8Array>() {
@@ -282,7 +282,7 @@ impl RollupCounter {
         Some(numbers)
     }
 
-    /// The same with the streams of one service as one: attributes are counted by service.
+    /// Joins the combinations whose streams have the same service: attributes are counted by service.
     fn of_services(&mut self, combined: Combined, streams: &StreamNumbers) -> Combined {
         let Combined { mut places, found } = combined;
         let mut known: HashMap<[u32; 2], u32> = HashMap::new();
@@ -310,7 +310,7 @@ impl RollupCounter {
         self.same_service[stream as usize]
     }
 
-    /// What there is to be stored.
+    /// Returns the counts to store.
     pub(crate) fn finish(self, zstd_level: i32) -> StoredCounts {
         let RollupCounter { own, streams, typed, keys, .. } = self;
         let mut stored = Vec::new();
@@ -367,7 +367,7 @@ impl Counter {
         })
     }
 
-    /// Counts the next row group. A piece ends when it has so many records.
+    /// Counts the next row group. A piece ends when it reaches its limit of records.
     fn add(&mut self, records: u32, entries: impl Iterator<Item = (Row, u32)>, piece_records: u32) {
         for (row, count) in entries {
             let number = self.number(row) as usize;
@@ -379,7 +379,7 @@ impl Counter {
         self.end_group(records, piece_records);
     }
 
-    /// Notes that the next row group is not counted; nor is then the piece that it is in.
+    /// Marks the next row group, and with it its whole piece, as not counted.
     fn pass(&mut self, records: u32, piece_records: u32) {
         self.open.is_unknown = true;
         self.end_group(records, piece_records);
@@ -400,19 +400,19 @@ impl Counter {
         piece.is_unknown |= counts.len() * RECORDS_PER_ENTRY_MIN > (self.open_records as usize).max(GROUP_VALUES_MAX);
         if !piece.is_unknown {
             self.entries += counts.len();
-            piece.slots = vec![Slot { number: 0, counts }];
+            piece.slots = vec![StoredSlot { number: 0, counts }];
         }
         self.open_records = 0;
         self.pieces.push(piece);
     }
 
     /// `None` when nothing is known.
-    fn finish(mut self, own: &[Vec<Box<[u8]>>], values: Vec<Box<[u8]>>) -> Option<Table> {
+    fn finish(mut self, own: &[Vec<Box<[u8]>>], values: Vec<Box<[u8]>>) -> Option<StoredRollup> {
         if self.open.groups > 0 {
             self.end_piece();
         }
         let is_known = self.pieces.iter().any(|piece| !piece.is_unknown) && self.rows.len() <= ROWS_MAX;
-        is_known.then(|| Table { own: own.to_vec(), values, rows: self.rows, pieces: self.pieces })
+        is_known.then(|| StoredRollup { own: own.to_vec(), values, rows: self.rows, pieces: self.pieces })
     }
 }
 

@@ -1,27 +1,27 @@
-//! The keys of attributes that stand in no column of a part: with them it is known of a key that no record has it.
+//! The attribute keys of a part that have no column. They allow a query to prove that no record has a key.
 
-use super::stored::Reader;
+use super::stored::RollupReader;
 use crate::attributes::downcast;
 use crate::part::pack::numbers::put_varint;
 use arrow_array::{ArrayRef, ListArray, StringArray, StructArray, UInt8Array};
 use model::{ValueKind, path};
 use std::collections::BTreeMap;
 
-/// Keys, and for each whether some value of it is a map or a list, into which paths lead.
+/// Keys, and for each whether some value is a map or a list, which a path can descend into.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct OtherKeys {
     keys: BTreeMap<Box<str>, bool>,
     has_too_many: bool,
 }
 
-/// With more keys, or more bytes of them, nothing is known: senders may make keys of ids.
+/// With more keys, or more bytes of keys, none are stored: senders may use ids as keys.
 const KEYS_MAX: usize = 4_096;
 const KEYS_BYTES_MAX: usize = 128 << 10;
 /// What a key takes in memory beside its text.
 const KEY_BYTES: usize = 48;
 
 impl OtherKeys {
-    /// Takes in those of a row group.
+    /// Adds the keys of a row group.
     pub(super) fn add(&mut self, rest: &ArrayRef) {
         if self.has_too_many {
             return;
@@ -68,10 +68,10 @@ impl OtherKeys {
         Some(super::stored::packed(&plain, zstd_level))
     }
 
-    /// Reads it back; `None` for bytes that are none.
+    /// Decodes the keys; `None` for invalid bytes.
     pub(crate) fn decode(bytes: &[u8]) -> Option<OtherKeys> {
         let plain = super::stored::unpacked(bytes)?;
-        let mut reader = Reader(&plain);
+        let mut reader = RollupReader(&plain);
         let mut keys = BTreeMap::new();
         for _ in 0..reader.count().filter(|count| *count <= KEYS_MAX)? {
             let head = reader.number()?;

@@ -16,42 +16,42 @@ pub(super) struct Row {
     pub(super) value: u32,
 }
 
-/// Row groups that follow each other and are counted together.
+/// Consecutive row groups that are counted together.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Piece {
+pub(super) struct StoredPiece {
     pub(super) groups: u32,
     pub(super) is_unknown: bool,
-    /// Seconds of a slot, which begins at a whole number of them since 1970; 0 where the piece is one slot, whatever its times.
+    /// The width of a slot in seconds; slots begin at multiples of it since 1970. 0 when the whole piece is one slot.
     pub(super) slot_seconds: u32,
-    /// Rising.
-    pub(super) slots: Vec<Slot>,
+    /// Ascending.
+    pub(super) slots: Vec<StoredSlot>,
 }
 
-/// What is counted of a piece within a stretch of time.
+/// The counts of a piece within one time slot.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Slot {
-    /// Counted from the one that the piece's oldest record is in.
+pub(super) struct StoredSlot {
+    /// Counted from the slot of the piece's oldest record.
     pub(super) number: u32,
-    /// Number of a row, rising, and how many records have it.
+    /// The number of a row, ascending, and how many records have it.
     pub(super) counts: Vec<(u32, u32)>,
 }
 
 /// A rollup.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Table {
+pub(super) struct StoredRollup {
     /// For each combination the values of the counted columns, as bytes.
     pub(super) own: Vec<Vec<Box<[u8]>>>,
     /// The attribute's values, as bytes.
     pub(super) values: Vec<Box<[u8]>>,
     pub(super) rows: Vec<Row>,
-    pub(super) pieces: Vec<Piece>,
+    pub(super) pieces: Vec<StoredPiece>,
 }
 
 /// Unpacked, a rollup is no longer than this: some ten times what a writer makes.
 const BYTES_MAX: u32 = 64 << 20;
 
-impl Table {
-    /// `None` when it is longer than any reader takes.
+impl StoredRollup {
+    /// `None` when it is longer than readers accept.
     pub(super) fn encode(&self, zstd_level: i32) -> Option<Vec<u8>> {
         let mut out = Vec::new();
         let put_bytes = |out: &mut Vec<u8>, bytes: &[u8]| {
@@ -86,12 +86,12 @@ impl Table {
         (out.len() as u64 <= u64::from(BYTES_MAX)).then(|| packed(&out, zstd_level))
     }
 
-    /// Reads it back; `None` for bytes that no writer makes.
-    pub(super) fn decode(bytes: &[u8]) -> Option<Table> {
+    /// Decodes a rollup; `None` for invalid bytes.
+    pub(super) fn decode(bytes: &[u8]) -> Option<StoredRollup> {
         let plain = unpacked(bytes)?;
-        let mut reader = Reader(&plain);
+        let mut reader = RollupReader(&plain);
         let (combinations, columns) = (reader.count()?, reader.count()?);
-        // What takes no bytes would be as many as the file says.
+        // Combinations without columns take no bytes, so the file's length does not bound their count.
         if combinations > if columns == 0 { 1 } else { OWN_OF_PART_MAX } {
             return None;
         }
@@ -117,22 +117,22 @@ impl Table {
         for _ in 0..reader.count()? {
             let head = reader.number()?;
             let slot_seconds = reader.narrow()?;
-            let slots = (0..reader.count()?).map(|_| reader.slot(rows.len())).collect::<Option<Vec<Slot>>>()?;
+            let slots = (0..reader.count()?).map(|_| reader.slot(rows.len())).collect::<Option<Vec<StoredSlot>>>()?;
             if !slots.is_sorted_by(|one, next| one.number < next.number) {
                 return None;
             }
-            pieces.push(Piece {
+            pieces.push(StoredPiece {
                 groups: u32::try_from(head >> 1).ok()?,
                 is_unknown: head & 1 == 1,
                 slot_seconds,
                 slots,
             });
         }
-        reader.0.is_empty().then_some(Table { own, values, rows, pieces })
+        reader.0.is_empty().then_some(StoredRollup { own, values, rows, pieces })
     }
 }
 
-/// Behind the length unpacked, packed.
+/// The unpacked length, then the compressed bytes.
 pub(super) fn packed(plain: &[u8], zstd_level: i32) -> Vec<u8> {
     let length = u32::try_from(plain.len()).expect("limits keep a rollup short");
     let mut out = length.to_le_bytes().to_vec();
@@ -147,10 +147,10 @@ pub(super) fn unpacked(bytes: &[u8]) -> Option<Vec<u8>> {
     zstd::bulk::decompress(packed, length).ok().filter(|plain| plain.len() == length)
 }
 
-/// Reads numbers and texts that lie one behind the other, and nothing beyond their end.
-pub(super) struct Reader<'a>(pub(super) &'a [u8]);
+/// Reads consecutive numbers and texts, with bounds checks.
+pub(super) struct RollupReader<'a>(pub(super) &'a [u8]);
 
-impl<'a> Reader<'a> {
+impl<'a> RollupReader<'a> {
     pub(super) fn number(&mut self) -> Option<u64> {
         let (number, rest) = read_varint(self.0).ok()?;
         self.0 = rest;
@@ -161,7 +161,7 @@ impl<'a> Reader<'a> {
         u32::try_from(self.number()?).ok()
     }
 
-    /// How many of something follow, each of which takes a byte at least.
+    /// A count of items that follow, each of which takes at least a byte.
     pub(super) fn count(&mut self) -> Option<usize> {
         usize::try_from(self.number()?).ok().filter(|count| *count <= self.0.len())
     }
@@ -172,7 +172,7 @@ impl<'a> Reader<'a> {
         Some(bytes)
     }
 
-    fn slot(&mut self, rows: usize) -> Option<Slot> {
+    fn slot(&mut self, rows: usize) -> Option<StoredSlot> {
         let number = self.narrow()?;
         let mut counts = vec![(0, 0); self.count()?];
         let mut next = 0_u32;
@@ -183,7 +183,7 @@ impl<'a> Reader<'a> {
         for (_, count) in &mut counts {
             *count = self.narrow()?;
         }
-        Some(Slot { number, counts })
+        Some(StoredSlot { number, counts })
     }
 
     fn text(&mut self) -> Option<Box<[u8]>> {

@@ -1,8 +1,8 @@
-use super::stored::{Piece, Row, Slot, Table};
+use super::stored::{Row, StoredPiece, StoredRollup, StoredSlot};
 use super::*;
 use crate::hidden::HiddenSequences;
 use crate::manifest::TombstoneId;
-use crate::part::tests::keeper;
+use crate::part::tests::cache;
 use crate::part::{Part, PartSettings, merge_parts, write_part};
 use crate::tests::{attributes, entries_of};
 use crate::{Message, NewBatch, OwnColumn, Storage};
@@ -148,7 +148,7 @@ proptest! {
             let dir = Path::new("/data/parts").join(number.to_string());
             let batch = built(&layout, &streams, first, sent);
             let written = write_part(&*disk, &dir, &layout, &[batch], TimeRange::ALL, &settings).unwrap().unwrap();
-            parts.push(Part::open(disk.clone(), dir, layout.clone(), written.files, keeper()));
+            parts.push(Part::open(disk.clone(), dir, layout.clone(), written.files, cache()));
             first += i64::try_from(sent.len()).unwrap();
             prop_assert!(check(parts.last().unwrap()) > 0);
         }
@@ -157,7 +157,7 @@ proptest! {
         let dir = Path::new("/data/parts/9");
         let merged = merge_parts(&*disk, dir, &layout, &inputs, &hidden, &settings, &|| false).unwrap();
         if let Some(written) = merged.written {
-            prop_assert!(check(&Part::open(disk.clone(), dir.into(), layout.clone(), written.files, keeper())) > 0);
+            prop_assert!(check(&Part::open(disk.clone(), dir.into(), layout.clone(), written.files, cache())) > 0);
         }
     }
 }
@@ -173,7 +173,7 @@ fn an_attribute_that_always_differs_is_not_counted() {
     let dir = Path::new("/data/parts/1");
     let batch = built(&layout, &streams, 0, &sent);
     let written = write_part(&*disk, dir, &layout, &[batch], TimeRange::ALL, &PartSettings::SEALED).unwrap().unwrap();
-    let part = Part::open(disk, dir.into(), layout, written.files, keeper());
+    let part = Part::open(disk, dir.into(), layout, written.files, cache());
     let of = |key: &str| match part.key_place(key).unwrap() {
         KeyPlace::Column(number) => {
             part.rollup(Some(number)).unwrap().as_ref().as_ref().map(|rollup| rollup.batch().len())
@@ -185,31 +185,31 @@ fn an_attribute_that_always_differs_is_not_counted() {
 
 #[test]
 fn bytes_that_are_no_rollup_are_none() {
-    let table = Table {
+    let table = StoredRollup {
         own: vec![vec![[9].into(), (*b"INFO").into()], vec![[17].into(), (*b"").into()]],
         values: vec![(*b"GET").into()],
         rows: vec![Row { stream: 3, own: 0, value: 1 }, Row { stream: 0, own: 1, value: 0 }],
         pieces: vec![
-            Piece {
+            StoredPiece {
                 groups: 2,
                 is_unknown: false,
                 slot_seconds: 60,
                 slots: vec![
-                    Slot { number: 0, counts: vec![(0, 300), (1, 5)] },
-                    Slot { number: 2, counts: vec![(1, 1)] },
+                    StoredSlot { number: 0, counts: vec![(0, 300), (1, 5)] },
+                    StoredSlot { number: 2, counts: vec![(1, 1)] },
                 ],
             },
-            Piece { groups: 1, is_unknown: true, ..Piece::default() },
+            StoredPiece { groups: 1, is_unknown: true, ..StoredPiece::default() },
         ],
     };
     let bytes = table.encode(1).unwrap();
-    assert_eq!(Table::decode(&bytes), Some(table.clone()));
+    assert_eq!(StoredRollup::decode(&bytes), Some(table.clone()));
     for length in 0..bytes.len() {
-        assert_eq!(Table::decode(&bytes[..length]), None);
+        assert_eq!(StoredRollup::decode(&bytes[..length]), None);
     }
-    let of_no_value = Table { rows: vec![Row { stream: 0, own: 0, value: 2 }], pieces: vec![], ..table.clone() };
-    assert_eq!(Table::decode(&of_no_value.encode(1).unwrap()), None, "a row has a value that is not there");
-    let slots = vec![Slot { number: 0, counts: vec![(2, 1)] }];
-    let of_no_row = Table { pieces: vec![Piece { groups: 1, slots, ..Piece::default() }], ..table };
-    assert_eq!(Table::decode(&of_no_row.encode(1).unwrap()), None, "a row is counted that is not there");
+    let of_no_value = StoredRollup { rows: vec![Row { stream: 0, own: 0, value: 2 }], pieces: vec![], ..table.clone() };
+    assert_eq!(StoredRollup::decode(&of_no_value.encode(1).unwrap()), None, "a row has a value that is not there");
+    let slots = vec![StoredSlot { number: 0, counts: vec![(2, 1)] }];
+    let of_no_row = StoredRollup { pieces: vec![StoredPiece { groups: 1, slots, ..StoredPiece::default() }], ..table };
+    assert_eq!(StoredRollup::decode(&of_no_row.encode(1).unwrap()), None, "a row is counted that is not there");
 }

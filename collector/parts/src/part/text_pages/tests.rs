@@ -1,5 +1,5 @@
 use super::{MESSAGE_PAGE_RECORDS, PassedPage, countable};
-use crate::part::tests::keeper;
+use crate::part::tests::cache;
 use crate::part::{Part, PartSettings, write_part};
 use crate::tests::stream;
 use crate::{AttributeEntries, Batch, Layout, Message, NewBatch, OwnColumn, Storage};
@@ -40,7 +40,7 @@ fn part(texts: &[String]) -> Part {
     let (dir, range) = (Path::new("/part"), TimeRange { start: Timestamp::MIN, end: Timestamp::MAX });
     let written =
         write_part(&*disk, dir, &layout(), &[Arc::new(batch)], range, &PartSettings::SEALED).unwrap().unwrap();
-    Part::open(disk, dir.to_owned(), layout(), written.files, keeper())
+    Part::open(disk, dir.to_owned(), layout(), written.files, cache())
 }
 
 /// A record's sequence tells which text it was given.

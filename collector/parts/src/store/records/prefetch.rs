@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 impl PartStore {
-    /// Loads the indexes of the newest parts, as far as the cache has room. Calls `is_stopped` before each part.
+    /// Loads the indexes of the newest parts, as many as fit the cache. Calls `is_stopped` before each part.
     pub(super) fn prefetch(&self, is_stopped: &dyn Fn() -> bool) {
         let mut parts: Vec<Arc<LivePart>> = self.view().all_parts().cloned().collect();
         parts.sort_by_key(|part| Reverse(part.time_range().end));

@@ -6,7 +6,7 @@
 use super::Records;
 use crate::layout::Layout;
 use crate::manifest::{Edit, Manifest, PartEntry, PartId};
-use crate::part::{PartSettings, RebuildFailure, RebuildPlaces, rebuild};
+use crate::part::{PartSettings, RebuildDirs, RebuildFailure, rebuild};
 use crate::store::{Durable, LivePart, PartKind, PartStore, StoreError};
 use basics::{Disk, error_chain};
 use std::path::Path;
@@ -64,7 +64,7 @@ impl PartStore {
         let (scratch_id, id) = (durable.new_part_id(), durable.new_part_id());
         let dir = durable.dir.clone();
         let (from, to, scratch) = (dir.part_dir(entry.id), dir.part_dir(id), dir.part_dir(scratch_id));
-        let places = RebuildPlaces { from: &from, scratch, to: &to };
+        let places = RebuildDirs { from: &from, scratch, to: &to };
         let settings = PartSettings { group_records: self.kind.settings.group_records, ..PartSettings::MERGED };
         let written =
             rebuild(&dir.disk, &places, Records::FORMAT.files_of(entry).records, &self.kind.layout, &settings);

@@ -14,7 +14,8 @@ const FORMAT: StateFormat = StateFormat {
     layout: StateLayout::Single,
 };
 
-/// Writes the file durably. `sequences` rise. Returns their checksum, by which the manifest knows the file.
+/// Writes the file durably. `sequences` are ascending. Returns their checksum, by which the manifest identifies the
+/// file.
 pub(super) fn write(disk: &dyn Disk, path: &Path, sequences: &[u64]) -> Result<u32, StoreError> {
     assert!(!sequences.is_empty() && is_rising(sequences), "a tombstone's sequences rise");
     let bytes: Vec<u8> = sequences.iter().flat_map(|sequence| sequence.to_le_bytes()).collect();
@@ -22,7 +23,7 @@ pub(super) fn write(disk: &dyn Disk, path: &Path, sequences: &[u64]) -> Result<u
     Ok(crc32c(&bytes))
 }
 
-/// Reads the sequences of a tombstone, which rise.
+/// Reads the sequences of a tombstone, in ascending order.
 pub(super) fn read(disk: &dyn Disk, path: &Path, tombstone: &Tombstone) -> Result<Vec<u64>, StoreError> {
     let unusable = |what: &str| StoreError::Tombstone { path: path.to_path_buf(), what: what.to_owned() };
     let bytes = match FORMAT.read(disk, path) {
@@ -32,7 +33,11 @@ pub(super) fn read(disk: &dyn Disk, path: &Path, tombstone: &Tombstone) -> Resul
     let sequences: Vec<u64> = bytes.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect();
     let found = (crc32c(&bytes), sequences.len() as u64, sequences.first(), sequences.last());
     let expected = (tombstone.crc, tombstone.records, Some(&tombstone.sequence_min), Some(&tombstone.sequence_max));
-    if found == expected && is_rising(&sequences) { Ok(sequences) } else { Err(unusable("it is of another tombstone")) }
+    if found == expected && is_rising(&sequences) {
+        Ok(sequences)
+    } else {
+        Err(unusable("it belongs to another tombstone"))
+    }
 }
 
 fn is_rising(sequences: &[u64]) -> bool {

@@ -1,9 +1,9 @@
-//! Lays a needle over a shape so that it overlaps at least one placeholder.
+//! Aligns a needle with a shape so that it overlaps at least one placeholder.
 //!
-//! One pass over the shape's placeholders. At each it is known from where in the needle an overlap may begin: where the
-//! needle's part before stands in the shape right before, or where an overlap with the placeholder before, and all text
-//! between the two, have brought it. Time is bounded by placeholders times spans times the length of what is compared,
-//! whatever the needle repeats.
+//! One pass over the shape's placeholders. At each, it tracks the offsets in the needle at which an overlap may begin:
+//! those whose prefix directly precedes the placeholder, and those reached through an overlap with the previous
+//! placeholder and all text between the two. Time is bounded by placeholders times spans times the length of what is
+//! compared, whatever the needle repeats.
 
 use super::spans::Span;
 use crate::character::{CharacterKind, character_kind};
@@ -76,14 +76,14 @@ impl Aligned {
         false
     }
 
-    /// True when the needle's first `length` bytes stand at the end of `before`, with no word going on before them.
+    /// True when `before` ends with the needle's first `length` bytes, and no word continues before them.
     fn stands_before(&self, length: usize, before: &str) -> bool {
         before.strip_suffix(&self.text[..length]).is_some_and(|rest| {
             length == 0 || !self.must_end_at_start || !rest.chars().next_back().is_some_and(is_word_character)
         })
     }
 
-    /// True when `fixed` begins with what is left of the needle, with no word going on behind it.
+    /// True when `fixed` begins with the rest of the needle, and no word continues after it.
     fn ends_in(&self, rest: &str, fixed: &str) -> bool {
         fixed.strip_prefix(rest).is_some_and(|behind| {
             rest.is_empty() || !self.must_end_at_end || !behind.chars().next().is_some_and(is_word_character)

@@ -1,4 +1,4 @@
-//! The runs of ASCII letters and digits of a needle: what of it stands in every text that holds it, however that is read.
+//! The runs of ASCII letters and digits of a needle. They occur in every text that holds the needle in any reading.
 
 use crate::fold::fold;
 use crate::shape_text::ShapeText;
@@ -19,7 +19,7 @@ struct Run {
 }
 
 impl Runs {
-    /// Those of a folded needle.
+    /// The runs of a folded needle.
     pub(super) fn of(needle: &str) -> Runs {
         let runs = needle.as_bytes().split(|byte| !byte.is_ascii_alphanumeric()).filter(|run| !run.is_empty());
         let run = |run: &[u8]| Run {

@@ -1,9 +1,9 @@
-//! Which pieces of a needle may be what it shares with one variable.
+//! Which pieces of a needle may overlap one variable.
 //!
 //! A variable is one of three: a longest run of word characters with an ASCII digit in it; a UUID with no word
-//! character beside it; the placeholder itself. An occurrence shares a piece with it that is the variable whole, but
-//! for the needle's ends: the first piece may be a variable's end, the last its beginning, and a needle that is one
-//! piece may be cut out of its middle. Where an end is closed, a piece of word characters there must not be cut.
+//! character beside it; the placeholder itself. The piece that an occurrence shares with it is the whole variable,
+//! except at the needle's ends: the first piece may be a variable's end, the last its beginning, and a needle that is
+//! one piece may be cut out of its middle. Where an end is closed, a piece of word characters there must not be cut.
 
 use crate::character::{CharacterKind, character_kind};
 use crate::splitter::{PLACEHOLDER, UUID_BYTES, UUID_GROUP_ENDS, is_of_uuid};
@@ -66,9 +66,9 @@ fn in_uuid(needle: &str, start: usize, offset: usize, open: OpenEnds) -> Option<
     let piece = needle.as_bytes().get(start..end).filter(|piece| !piece.is_empty() && is_of_uuid(piece, offset))?;
     let end_in_uuid = offset + piece.len();
     let is_whole_behind = match end_in_uuid == UUID_BYTES {
-        // No word character stands behind a UUID.
+        // No word character follows a UUID.
         true => needle[end..].chars().next().is_none_or(|behind| character_kind(behind) != CharacterKind::Run),
-        // The needle ends within the UUID: behind a hyphen, or where a group ends, unless its last word may go on.
+        // The needle ends within the UUID: after a hyphen, or where a group ends, unless its last word may continue.
         false => open.at_end || UUID_GROUP_ENDS.contains(&end_in_uuid) || UUID_GROUP_ENDS.contains(&(end_in_uuid - 1)),
     };
     is_whole_behind.then_some(Span { start, end })

@@ -2,7 +2,7 @@
 
 use super::keys::KeyTable;
 use super::ordinals::Ordinals;
-use super::streams::{Place, each_record};
+use super::streams::{RecordOrigin, each_record};
 use crate::WireError;
 use crate::limits::RECORDS_MAX;
 use crate::otlp::schema::{export_request, resource_records, scope_records};
@@ -10,11 +10,11 @@ use crate::otlp::value::{KeyValue, Scalar, find_scalar, merge_value};
 use crate::protobuf::{Fields, Malformed, text};
 use model::{AttributeRows, DecodedRecords, Signal, SpanColumns, TextColumn, Value, ValueKind};
 
-/// Decodes all records but those whose ordinals stand, ascending, in `rejected`.
+/// Decodes all records except those whose ordinals are in the sorted list `rejected`.
 ///
 /// Never fails on a request that [`super::survey`] accepted, when `rejected` holds at least what it rejected.
 pub fn decode(signal: Signal, body: &[u8], rejected: &[u32]) -> Result<DecodedRecords, WireError> {
-    // Rejected records take nothing: a request may consist of them.
+    // No space is allocated for rejected records: a request may consist of nothing else.
     let records = count_records(body)?.saturating_sub(rejected.len());
     let mut decoder = Decoder {
         signal,
@@ -103,7 +103,7 @@ fn empty_records(records: usize) -> DecodedRecords {
 }
 
 impl<'a> Decoder<'a> {
-    fn take(&mut self, record: &'a [u8], place: &mut Place<'a, '_>) -> Result<(), WireError> {
+    fn take(&mut self, record: &'a [u8], place: &mut RecordOrigin<'a, '_>) -> Result<(), WireError> {
         if self.ordinals.is_next_rejected() {
             return Ok(());
         }

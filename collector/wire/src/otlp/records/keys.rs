@@ -12,7 +12,7 @@ pub(super) struct KeyTable {
     numbers: BTreeMap<Box<str>, u32>,
     /// The key that followed each key last time, by number of that key plus one; at 0 the first of a record.
     followers: Vec<u32>,
-    /// The place in `followers` of the key that came last.
+    /// The index in `followers` of the previous key.
     last_place: usize,
 }
 
@@ -26,7 +26,7 @@ impl KeyTable {
         self.last_place = 0;
     }
 
-    /// The number of `key` in `keys`, which gets it at its end when it is new.
+    /// The number of `key` in `keys`. A new key is appended.
     #[inline]
     pub(super) fn number_of(&mut self, key: &[u8], keys: &mut Vec<Box<str>>) -> u32 {
         let guess = self.followers.get(self.last_place).copied().unwrap_or(UNKNOWN);

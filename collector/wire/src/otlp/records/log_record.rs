@@ -38,7 +38,7 @@ impl<'a> Surveyor<'a> {
     }
 }
 
-/// The fields that stand in a log record once. Attributes go to their columns while the record is walked.
+/// The fields that occur once in a log record. Attributes go to their columns while the record is walked.
 #[derive(Default)]
 struct LogRecordFields<'a> {
     time_unix_nano: u64,
@@ -46,7 +46,7 @@ struct LogRecordFields<'a> {
     severity: u32,
     severity_text: &'a [u8],
     body: Option<&'a [u8]>,
-    /// The body in pieces, when there are several.
+    /// The merged body, when it was sent in several pieces.
     merged_body: Option<Value>,
     dropped_attributes: u32,
     flags: u32,
@@ -63,7 +63,7 @@ impl<'a> Decoder<'a> {
         batch.observed_time_unix_nano.push(record.observed_time_unix_nano);
         batch.severity.push(severity::number(record.severity.cast_signed(), record.severity_text));
         batch.severity_text.push(&text::lossy(record.severity_text));
-        // An id of another length is no id, as the survey has told the sender.
+        // An id of another length is dropped, as the survey has told the sender.
         batch.trace_id.push(record.trace_id.try_into().unwrap_or_default());
         batch.span_id.push(record.span_id.try_into().unwrap_or_default());
         batch.flags.push(record.flags);

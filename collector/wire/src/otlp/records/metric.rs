@@ -1,12 +1,12 @@
 //! Metrics: a name and a unit, and points of one kind.
 //!
-//! A point is what a record is elsewhere: it is counted, judged alone and has an ordinal. A metric whose own bytes are broken
-//! counts as one point, which is rejected.
+//! A point is treated like a record: it is counted, validated on its own and has an ordinal. A metric whose own bytes
+//! are broken counts as one point, which is rejected.
 
 use super::keys::KeyTable;
 use super::ordinals::Ordinals;
 use super::point::{PointKind, read_value};
-use super::streams::{Place, each_record};
+use super::streams::{RecordOrigin, each_record};
 use super::survey::{RecordFindings, RecordForm, Surveyor};
 use super::{RejectReason, decode::column_end};
 use crate::WireError;
@@ -14,7 +14,7 @@ use crate::otlp::schema::{metric, metric_data};
 use crate::protobuf::{Fields, Malformed, text};
 use model::{DecodedMetrics, MetricHead, MetricKind, Temporality};
 
-/// A metric where it lies, without its points.
+/// A metric without its points, borrowed from its request.
 struct Metric<'a> {
     name: &'a [u8],
     unit: &'a [u8],
@@ -48,7 +48,7 @@ impl<'a> Metric<'a> {
     }
 }
 
-/// What the points in `data`, which is field `number` of a metric, are.
+/// The kind of the points in `data`, which is field `number` of a metric.
 fn kind_of(number: u32, data: &[u8]) -> Result<(PointKind, MetricKind), Malformed> {
     let (mut temporality, mut is_monotonic) = (Temporality::Cumulative, false);
     let mut fields = Fields::new(data);
@@ -107,7 +107,7 @@ impl<'a> Surveyor<'a> {
     }
 }
 
-/// Decodes all points but those whose ordinals stand, ascending, in `rejected`.
+/// Decodes all points except those whose ordinals are in the sorted list `rejected`.
 ///
 /// Never fails on a request that [`super::survey`] accepted, when `rejected` holds at least what it rejected.
 pub fn decode_metrics(body: &[u8], rejected: &[u32]) -> Result<DecodedMetrics, WireError> {
@@ -124,7 +124,7 @@ struct Decoder<'a> {
 }
 
 impl Decoder<'_> {
-    fn metric<'a>(&mut self, message: &'a [u8], place: &mut Place<'a, '_>) -> Result<(), WireError> {
+    fn metric<'a>(&mut self, message: &'a [u8], place: &mut RecordOrigin<'a, '_>) -> Result<(), WireError> {
         let metric = match Metric::read(message) {
             Ok(metric) => metric,
             // Counted by the survey as one point, which it has rejected.

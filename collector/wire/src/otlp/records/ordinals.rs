@@ -1,8 +1,8 @@
 //! Counts the records of a request while it is decoded, and knows which are left out.
 
-/// The ordinals that a survey has rejected, against those that a decoder comes to.
+/// Tracks a decoder's current ordinal against those that the survey rejected.
 pub(super) struct Ordinals<'a> {
-    /// Of the next record.
+    /// The ordinal of the next record.
     next: u32,
     /// Still to be left out, ascending.
     rejected: &'a [u32],

@@ -25,7 +25,7 @@ pub(super) enum PointKind {
     Summary,
 }
 
-/// Numbers of the fields that all kinds have, each at a place of its own.
+/// The numbers of the fields that all kinds have, but number differently.
 struct SharedFields {
     attributes: u32,
     flags: u32,
@@ -88,7 +88,7 @@ impl<'a> Surveyor<'a> {
 /// What a survey counts of the lists of a point.
 #[derive(Default)]
 struct Items {
-    /// All of them.
+    /// The items of all lists.
     count: u64,
     buckets: u64,
     bounds: u64,
@@ -279,7 +279,7 @@ fn read_quantile(message: &[u8]) -> Result<(f64, f64), Malformed> {
     Ok((quantile, value))
 }
 
-/// Reads an exemplar; an id of another length is no id.
+/// Reads an exemplar; an id of another length is dropped.
 fn read_exemplar(message: &[u8]) -> Result<PointExemplar, Malformed> {
     let mut found = PointExemplar { time_unix_nano: 0, value: 0.0, trace_id: [0; 16], span_id: [0; 8] };
     let mut fields = Fields::new(message);

@@ -1,7 +1,7 @@
 //! The fields of a span.
 //!
-//! What most spans lack (status message, trace state, events, links) becomes attributes behind those that were sent, which
-//! [`AddedAttribute`] lists.
+//! What most spans lack (status message, trace state, events, links) becomes attributes after those that were sent,
+//! which [`AddedAttribute`] lists.
 
 use super::decode::{Decoder, push_value};
 use super::survey::{RecordFindings, Surveyor};
@@ -11,7 +11,7 @@ use crate::protobuf::{Fields, Malformed, text};
 use basics::Timestamp;
 use model::{AddedAttribute, AddedAttributes, SpanId, TraceId, Value};
 
-/// How deep the value of an event's attribute stands: in a map of attributes, in a map, in the list of events.
+/// The depth of the value of an event's attribute: in a map of attributes, in a map, in the list of events.
 const NESTED_DEPTH: u32 = 4;
 /// What an event or a link takes as text besides its name, its trace state and its attributes.
 const NESTED_FRAME_BYTES: u64 = 224;
@@ -114,7 +114,7 @@ fn weigh_link(weight: &mut Weight, message: &[u8], depth_max: u32) -> Result<(),
     Ok(())
 }
 
-/// The fields that stand in a span once. Attributes go to their columns while the span is walked.
+/// The fields that occur once in a span. Attributes go to their columns while the span is walked.
 #[derive(Default)]
 struct SpanFields<'a> {
     trace_id: &'a [u8],
@@ -142,13 +142,13 @@ impl<'a> Decoder<'a> {
         let batch = &mut self.batch;
         batch.time_unix_nano.push(if start == 0 { end } else { start });
         batch.body.push(&text::lossy(span.name));
-        // An id of another length is no id, as the survey has told the sender.
+        // An id of another length is dropped, as the survey has told the sender.
         batch.trace_id.push(span.trace_id.try_into().unwrap_or_default());
         batch.span_id.push(span.span_id.try_into().unwrap_or_default());
         batch.flags.push(span.flags);
         batch.dropped_attributes.push(span.dropped_attributes);
         let spans = &mut batch.spans;
-        // Both fit 63 bits, which the survey has seen to.
+        // The survey has checked that both fit 63 bits.
         spans.duration.push(if start == 0 || end == 0 {
             0
         } else {

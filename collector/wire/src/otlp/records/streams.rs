@@ -12,8 +12,8 @@ use crate::protobuf::{Fields, Malformed, text};
 use model::{EntityRef, Stream};
 use std::collections::BTreeMap;
 
-/// Where a record stands in its request.
-pub(super) struct Place<'a, 'w> {
+/// The resource and scope of a record in its request.
+pub(super) struct RecordOrigin<'a, 'w> {
     table: &'w mut StreamTable<'a>,
     resource: u32,
     /// The resource without a scope.
@@ -23,8 +23,8 @@ pub(super) struct Place<'a, 'w> {
     number: u32,
 }
 
-impl Place<'_, '_> {
-    /// The number of its stream in `streams`. A stream of which nobody asks this does not exist.
+impl RecordOrigin<'_, '_> {
+    /// The number of its stream in `streams`. The stream is created by the first call.
     #[inline]
     pub(super) fn stream(&mut self, streams: &mut Vec<Stream>) -> Result<u32, WireError> {
         if let Some(scope) = self.scope.take() {
@@ -37,7 +37,7 @@ impl Place<'_, '_> {
 /// Calls `take` with the bytes of each record, or metric, in the order sent.
 pub(super) fn each_record<'a>(
     request: &'a [u8],
-    mut take: impl FnMut(&'a [u8], &mut Place<'a, '_>) -> Result<(), WireError>,
+    mut take: impl FnMut(&'a [u8], &mut RecordOrigin<'a, '_>) -> Result<(), WireError>,
 ) -> Result<(), WireError> {
     let mut table = StreamTable::default();
     let mut fields = Fields::new(request);
@@ -52,9 +52,9 @@ pub(super) fn each_record<'a>(
 fn each_of_resource<'a>(
     message: &'a [u8],
     table: &mut StreamTable<'a>,
-    take: &mut impl FnMut(&'a [u8], &mut Place<'a, '_>) -> Result<(), WireError>,
+    take: &mut impl FnMut(&'a [u8], &mut RecordOrigin<'a, '_>) -> Result<(), WireError>,
 ) -> Result<(), WireError> {
-    // The resource may stand behind the records that it belongs to, so it is looked for first.
+    // The resource may come after the records that it belongs to, so it is looked for first.
     let mut description = Description::default();
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
@@ -73,7 +73,8 @@ fn each_of_resource<'a>(
         }
         let message = field.bytes()?;
         let scope = Some(scope_of(message)?);
-        let mut place = Place { table: &mut *table, resource, resource_stream: &resource_stream, scope, number: 0 };
+        let mut place =
+            RecordOrigin { table: &mut *table, resource, resource_stream: &resource_stream, scope, number: 0 };
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
             if field.number == scope_records::RECORDS {
@@ -119,7 +120,7 @@ impl<'a> StreamTable<'a> {
         *self.resources.entry(description).or_insert(next)
     }
 
-    /// The number of a stream in `streams`, which gets it at its end when it is new.
+    /// The number of a stream in `streams`. A new stream is appended.
     ///
     /// `resource_stream` holds the resource of number `resource` and no scope.
     fn stream(

@@ -1,7 +1,7 @@
-//! One walk over a request that validates, counts and prices it.
+//! One walk over a request that validates it, counts its records and estimates their memory.
 //!
-//! Nothing is allocated for a record; only a rejection is noted, at eight bytes. The order of fields does not
-//! matter here, so one pass is enough. A record whose own bytes are broken is rejected alone, since its length is known;
+//! Nothing is allocated for a record; only a rejection is noted, at eight bytes. The order of fields does not matter
+//! here, so one pass is enough. A record whose own bytes are broken is rejected alone, since its length is known;
 //! broken bytes around the records refuse the request.
 
 use super::point::PointKind;
@@ -17,7 +17,7 @@ use crate::protobuf::{Fields, Malformed};
 use basics::Timestamp;
 use model::Telemetry;
 
-/// Validates, counts and prices a request.
+/// Validates a request, counts its records and estimates their memory.
 ///
 /// Refuses the whole request when its encoding is broken around the records or in all of them, or when it holds more
 /// records, envelopes or memory than any request may. `received` stands in for the time of records that have none.
@@ -49,16 +49,16 @@ pub(super) struct Surveyor<'a> {
     envelopes: u32,
     /// How many records are broken, and what is wrong with the first.
     unreadable: Option<(u32, Malformed)>,
-    /// Keys seen lately, each at the place that its bytes hash to.
+    /// Recently seen keys, each in the slot that its bytes hash to.
     known_keys: [&'a [u8]; KEYS_REMEMBERED],
 }
 
 /// What a survey remembers of one record while it walks it.
 #[derive(Default)]
 pub(super) struct RecordFindings {
-    /// Its own time; of a span its start.
+    /// Its own time; for a span, its start.
     pub(super) time_unix_nano: u64,
-    /// What stands in for it; of a span its end.
+    /// Its observed time; for a span, its end.
     pub(super) other_time_unix_nano: u64,
     pub(super) trace_id_bytes: usize,
     pub(super) span_id_bytes: usize,
@@ -69,7 +69,7 @@ pub(super) struct RecordFindings {
     pub(super) new_key_bytes: u64,
     pub(super) weight: Weight,
     pub(super) unknown_severity: bool,
-    /// What is wrong with it beside what all records have to keep to.
+    /// A fault that is specific to its kind of record.
     pub(super) own_fault: Option<RejectReason>,
 }
 
@@ -94,7 +94,7 @@ impl<'a> Surveyor<'a> {
 
     fn resource_records(&mut self, message: &'a [u8]) -> Result<(), WireError> {
         self.count_envelope()?;
-        // The resource is copied into every stream, and may stand behind the scopes that it belongs to.
+        // The resource is copied into every stream, and may come after the scopes that it belongs to.
         let mut resource_bytes = 0u64;
         let mut streams = 0u64;
         let mut fields = Fields::new(message);
@@ -154,7 +154,8 @@ impl<'a> Surveyor<'a> {
             return Err(WireError::TooManyRecords { limit });
         }
         self.survey.received += 1;
-        // Even when the record is rejected: its keys are remembered, and whoever repeats them is not charged.
+        // Even when the record is rejected: its keys are remembered, and later records that repeat them are not
+        // charged.
         self.survey.head_bytes = self.survey.head_bytes.saturating_add(findings.new_key_bytes);
         if let Err(malformed) = read {
             let (count, first) = self.unreadable.unwrap_or((0, malformed));
@@ -328,7 +329,7 @@ fn survey_entity_ref(message: &[u8], weight: &mut Weight) -> Result<(), Malforme
 
 /// What `key` costs the batch's dictionary of keys: nothing when it was seen lately.
 ///
-/// A key that was pushed out in between is charged again, so the estimate errs upwards only.
+/// A key that was evicted in between is charged again, so the estimate errs upwards only.
 #[inline]
 fn remember_key<'a>(known_keys: &mut [&'a [u8]; KEYS_REMEMBERED], key: &'a [u8], weight: &mut Weight) -> u64 {
     let place = key_place(key);
@@ -343,7 +344,7 @@ fn remember_key<'a>(known_keys: &mut [&'a [u8]; KEYS_REMEMBERED], key: &'a [u8],
     (weight.text_bytes - before).saturating_add(KEY_CHARGE_BYTES)
 }
 
-/// Where a key is remembered: mixes its length, its first and its last eight bytes, which tells real keys apart.
+/// The cache slot of a key. Mixes its length, its first and its last eight bytes, which tells real keys apart.
 #[inline]
 fn key_place(key: &[u8]) -> usize {
     let word = |bytes: Option<&[u8; 8]>| bytes.map_or(0, |bytes| u64::from_le_bytes(*bytes));

@@ -1,11 +1,11 @@
-use super::Reader;
+use super::JsonReader;
 use crate::WireError;
 use crate::limits::JSON_SKIPPED_DEPTH_MAX;
 
 /// The string that is the whole text, or what is wrong with it.
 fn string(json: &[u8]) -> Result<(Vec<u8>, u32), String> {
-    let mut reader = Reader::new(json);
-    let read = |reader: &mut Reader<'_>| -> Result<Vec<u8>, WireError> {
+    let mut reader = JsonReader::new(json);
+    let read = |reader: &mut JsonReader<'_>| -> Result<Vec<u8>, WireError> {
         let text = reader.string()?.into_owned();
         reader.end()?;
         Ok(text)
@@ -21,7 +21,7 @@ fn check_string(json: &str, want: &str, replaced_texts: u32) {
 
 #[track_caller]
 fn check_refused(json: &str, want: &str) {
-    let mut reader = Reader::new(json.as_bytes());
+    let mut reader = JsonReader::new(json.as_bytes());
     let result = reader.skip_value().and_then(|()| reader.end());
     let message = result.expect_err(json).to_string();
     assert!(message.contains(want), "{json}: {message}");
@@ -52,10 +52,10 @@ fn bytes_that_are_not_utf_8_are_handed_on() {
 
 #[test]
 fn broken_strings_are_refused() {
-    check_refused("\"abc", "not ended");
-    check_refused("\"abc\\", "not ended");
-    check_refused("\"\\u12", "not ended");
-    check_refused("\"\\ud83d\\u12", "not ended");
+    check_refused("\"abc", "unterminated string");
+    check_refused("\"abc\\", "unterminated string");
+    check_refused("\"\\u12", "unterminated string");
+    check_refused("\"\\ud83d\\u12", "unterminated string");
     check_refused("\"\\u12x4\"", "hexadecimal");
     check_refused("\"\\x\"", "unknown escape");
     check_refused("\"a\nb\"", "control character");
@@ -66,7 +66,7 @@ fn any_sound_value_is_passed_over() {
     let long = "1".repeat(10_000);
     let nested = " [ 1 , [ ] , { \"a\" : [ { } ] , \"b\" : 2 } , 3 ] ";
     for json in ["1", "-1.5e+7", "1e999", "true", "false", "null", "\"\"", "[]", "{}", nested, &*long] {
-        let mut reader = Reader::new(json.as_bytes());
+        let mut reader = JsonReader::new(json.as_bytes());
         reader.skip_value().and_then(|()| reader.end()).expect(json);
     }
 }
@@ -74,7 +74,7 @@ fn any_sound_value_is_passed_over() {
 #[test]
 fn broken_structure_is_refused_with_its_place() {
     check_refused("", "at byte 0");
-    check_refused("{} x", "behind the end of the object at byte 3");
+    check_refused("{} x", "after the end of the object at byte 3");
     check_refused("[1,]", "expected a value at byte 3");
     check_refused("[,1]", "expected a value");
     check_refused("[1 2]", "expected a comma");
@@ -97,10 +97,10 @@ fn broken_structure_is_refused_with_its_place() {
 fn nesting_ends_at_the_limit() {
     let nested = |depth: usize| format!("{}{}", "[".repeat(depth), "]".repeat(depth));
     let limit = JSON_SKIPPED_DEPTH_MAX;
-    let mut reader = Reader::new(b"");
+    let mut reader = JsonReader::new(b"");
     assert!(reader.skip_value().is_err());
     let text = nested(limit);
-    let mut reader = Reader::new(text.as_bytes());
+    let mut reader = JsonReader::new(text.as_bytes());
     reader.skip_value().and_then(|()| reader.end()).unwrap();
     check_refused(&nested(limit + 1), "nested too deeply");
 }

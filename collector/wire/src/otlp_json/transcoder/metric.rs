@@ -5,7 +5,7 @@ use crate::otlp::schema::{
     exemplar, exponential_buckets, exponential_point, histogram_point, metric, metric_data, number_point, point,
     quantile_value, summary_point,
 };
-use crate::otlp_json::reader::{Number, Reader};
+use crate::otlp_json::reader::{JsonReader, Number};
 
 impl Transcoder<'_, '_> {
     pub(super) fn metric(&mut self) -> Outcome {
@@ -33,7 +33,7 @@ impl Transcoder<'_, '_> {
                 "expected the number of an aggregation temporality",
             ),
             b"isMonotonic" => {
-                if let Some(flag) = this.read(Reader::bool)? {
+                if let Some(flag) = this.read(JsonReader::bool)? {
                     this.out.varint(metric_data::IS_MONOTONIC, u64::from(flag));
                 }
                 Ok(())
@@ -61,14 +61,14 @@ impl Transcoder<'_, '_> {
             b"max" => this.double(histogram_point::MAX),
             b"bucketCounts" => this.message(histogram_point::BUCKET_COUNTS, |this| {
                 this.array(|this| {
-                    let count = this.read(Reader::u64)?;
+                    let count = this.read(JsonReader::u64)?;
                     count.into_iter().for_each(|count| this.out.packed_fixed64(count));
                     Ok(())
                 })
             }),
             b"explicitBounds" => this.message(histogram_point::EXPLICIT_BOUNDS, |this| {
                 this.array(|this| {
-                    let bound = this.read(Reader::double)?;
+                    let bound = this.read(JsonReader::double)?;
                     bound.into_iter().for_each(|bound| this.out.packed_fixed64(bound.to_bits()));
                     Ok(())
                 })
@@ -103,7 +103,7 @@ impl Transcoder<'_, '_> {
             b"offset" => this.signed(exponential_buckets::OFFSET),
             b"bucketCounts" => this.message(exponential_buckets::BUCKET_COUNTS, |this| {
                 this.array(|this| {
-                    let count = this.read(Reader::u64)?;
+                    let count = this.read(JsonReader::u64)?;
                     count.into_iter().for_each(|count| this.out.packed_varint(count));
                     Ok(())
                 })
@@ -145,18 +145,18 @@ impl Transcoder<'_, '_> {
             b"asInt" => this.measured_int(exemplar::AS_INT, exemplar::AS_DOUBLE),
             b"traceId" => this.trace_id(exemplar::TRACE_ID),
             b"spanId" => this.span_id(exemplar::SPAN_ID),
-            // What the sender has left out of the attributes of the point is not kept.
+            // The attributes that the sender filtered out of the point are not kept.
             b"filteredAttributes" => this.reader.skip_value(),
             _ => this.pass_over(key),
         })
     }
 
-    /// A double. Senders write `null` for what JSON has no word for, and then there is no value.
+    /// A double. Senders write `null` for numbers that JSON cannot express, and then there is no value.
     fn double(&mut self, number: u32) -> Outcome {
         if self.reader.take_null()? {
             return Ok(());
         }
-        if let Some(double) = self.read(Reader::double)? {
+        if let Some(double) = self.read(JsonReader::double)? {
             self.out.fixed64(number, double.to_bits());
         }
         Ok(())
@@ -167,7 +167,7 @@ impl Transcoder<'_, '_> {
         if self.reader.take_null()? {
             return Ok(());
         }
-        match self.read(Reader::number)? {
+        match self.read(JsonReader::number)? {
             Some(Number::Int(number)) => self.out.fixed64(int, number.cast_unsigned()),
             Some(Number::Double(number)) => self.out.fixed64(double, number.to_bits()),
             None => {}
@@ -177,7 +177,7 @@ impl Transcoder<'_, '_> {
 
     /// A `sint32`.
     fn signed(&mut self, number: u32) -> Outcome {
-        if let Some(signed) = self.read(Reader::i32)? {
+        if let Some(signed) = self.read(JsonReader::i32)? {
             self.out.varint(number, u64::from((signed << 1 ^ signed >> 31).cast_unsigned()));
         }
         Ok(())

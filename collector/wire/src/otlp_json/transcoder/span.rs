@@ -4,7 +4,7 @@ use super::{Outcome, Transcoder};
 use crate::otlp::schema::{span, span_event, span_link, span_status};
 use model::{SpanKind, SpanStatus};
 
-/// How deep the value of an event's attribute stands, once the events are a list of maps.
+/// The depth of the value of an event's attribute, once the events are a list of maps.
 const NESTED_DEPTH: u32 = 4;
 
 impl Transcoder<'_, '_> {

@@ -1,5 +1,5 @@
 use crate::hidden::HiddenSequences;
-use crate::part::tests::keeper;
+use crate::part::tests::cache;
 use crate::part::{Part, merge_parts, write_part};
 use crate::{AttributeEntries, Batch, Layout, NewBatch, OwnColumn, PartSettings, Storage};
 use arrow_array::cast::AsArray;
@@ -45,7 +45,7 @@ fn part(disk: &Arc<FaultyDisk>, number: i64, delay: i64) -> (Part, u64) {
     let settings = PartSettings::SEALED;
     let written = write_part(&**disk, &dir(number), &layout(), &batches, TimeRange::ALL, &settings).unwrap().unwrap();
     let bytes = written.files.records.bytes;
-    (Part::open(disk.clone(), dir(number), layout(), written.files, keeper()), bytes)
+    (Part::open(disk.clone(), dir(number), layout(), written.files, cache()), bytes)
 }
 
 fn dir(number: i64) -> PathBuf {
@@ -94,6 +94,6 @@ fn records_that_were_observed_at_their_own_time_store_it_once_and_merges_keep_th
     let files = made.written.unwrap().files;
     let bytes = files.records.bytes;
     assert!(bytes <= first_bytes + second_bytes, "{bytes} bytes of {first_bytes} and {second_bytes}");
-    let merged = Part::open(disk.clone(), dir(3), layout(), files, keeper());
+    let merged = Part::open(disk.clone(), dir(3), layout(), files, cache());
     check(&disk, 3, &merged, &[times(RECORDS), times(2 * RECORDS)].concat(), 0);
 }

@@ -283,7 +283,7 @@ fn too_many_are_refused_before_anything_is_written() {
     let most = HIDDEN_PER_DELETE_MAX as u64;
     let error = delete(&store, TENANTS[0], (0..=most).collect()).unwrap_err();
     assert_eq!(error.class(), basics::ErrorClass::TooLarge);
-    assert!(error.to_string().contains("in steps"), "{error}");
+    assert!(error.to_string().contains("shorter time ranges"), "{error}");
     assert_eq!(disk.call_count(), calls);
     for step in 0..4 {
         delete(&store, TENANTS[0], (step * most..(step + 1) * most).collect()).unwrap();

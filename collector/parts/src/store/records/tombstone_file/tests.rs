@@ -27,7 +27,7 @@ fn a_tombstone_reads_its_own_file_and_no_damaged_foreign_or_missing_one() {
     disk.flip(path, 40, 1);
     check("the checksum is");
     write(&disk, path, &[0, 5, 7, u64::MAX]).unwrap();
-    check("it is of another tombstone");
+    check("it belongs to another tombstone");
     disk.take_away(path);
     check("it is missing");
 }

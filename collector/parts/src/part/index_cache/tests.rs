@@ -1,16 +1,16 @@
 use super::*;
 use std::cell::Cell;
 
-struct Reader {
-    keeper: Keeper,
-    things: Vec<Kept<usize>>,
+struct CountingReader {
+    cache: IndexCache,
+    entries: Vec<Cached<usize>>,
     reads: Cell<usize>,
 }
 
-impl Reader {
-    fn new(bytes_max: u64, things: usize) -> Reader {
-        let things = (0..things).map(|_| Kept::default()).collect();
-        Reader { keeper: Keeper::new(bytes_max), things, reads: Cell::new(0) }
+impl CountingReader {
+    fn new(bytes_max: u64, entries: usize) -> CountingReader {
+        let entries = (0..entries).map(|_| Cached::default()).collect();
+        CountingReader { cache: IndexCache::new(bytes_max), entries, reads: Cell::new(0) }
     }
 
     fn get(&self, number: usize) -> Arc<usize> {
@@ -18,13 +18,13 @@ impl Reader {
             self.reads.set(self.reads.get() + 1);
             Ok((number, 10))
         };
-        self.things[number].get(&self.keeper, read).unwrap()
+        self.entries[number].get(&self.cache, read).unwrap()
     }
 }
 
 #[test]
 fn what_is_held_is_not_read_again() {
-    let reader = Reader::new(20, 2);
+    let reader = CountingReader::new(20, 2);
     for number in [0, 1, 0, 1] {
         assert_eq!(*reader.get(number), number);
     }
@@ -32,8 +32,8 @@ fn what_is_held_is_not_read_again() {
 }
 
 #[test]
-fn the_oldest_goes_when_there_is_no_room() {
-    let reader = Reader::new(20, 3);
+fn the_oldest_is_evicted_when_the_cache_is_full() {
+    let reader = CountingReader::new(20, 3);
     for number in [0, 1, 2, 1, 2] {
         reader.get(number);
     }
@@ -43,8 +43,8 @@ fn the_oldest_goes_when_there_is_no_room() {
 }
 
 #[test]
-fn what_was_asked_for_since_room_was_wanted_last_stays() {
-    let reader = Reader::new(20, 4);
+fn an_entry_used_since_the_last_eviction_stays() {
+    let reader = CountingReader::new(20, 4);
     for number in [0, 1, 2] {
         reader.get(number);
     }
@@ -59,11 +59,11 @@ fn what_was_asked_for_since_room_was_wanted_last_stays() {
 
 #[test]
 fn what_nobody_can_ask_for_any_more_goes_first() {
-    let mut reader = Reader::new(20, 3);
+    let mut reader = CountingReader::new(20, 3);
     reader.get(0);
     // A part is merged with others, and is gone.
     reader.get(1);
-    reader.things[1] = Kept::default();
+    reader.entries[1] = Cached::default();
     reader.get(2);
     assert_eq!(reader.reads.get(), 3);
     reader.get(0);
@@ -74,12 +74,12 @@ fn what_nobody_can_ask_for_any_more_goes_first() {
 /// Two who ask at once both read; of the two copies only one can be found.
 #[test]
 fn a_copy_that_nobody_can_find_goes_first() {
-    let reader = Reader::new(20, 2);
+    let reader = CountingReader::new(20, 2);
     let read_meanwhile = || -> Result<(usize, u64), ()> {
         reader.get(0);
         Ok((0, 10))
     };
-    reader.things[0].get(&reader.keeper, read_meanwhile).unwrap();
+    reader.entries[0].get(&reader.cache, read_meanwhile).unwrap();
     reader.get(1);
     assert_eq!(reader.reads.get(), 2);
     reader.get(0);
@@ -89,7 +89,7 @@ fn a_copy_that_nobody_can_find_goes_first() {
 
 #[test]
 fn what_is_in_use_stays() {
-    let reader = Reader::new(10, 2);
+    let reader = CountingReader::new(10, 2);
     let used = reader.get(0);
     reader.get(1);
     reader.get(0);
@@ -97,8 +97,8 @@ fn what_is_in_use_stays() {
 }
 
 #[test]
-fn what_is_larger_than_all_room_is_read_each_time() {
-    let reader = Reader::new(5, 1);
+fn a_value_larger_than_the_cache_is_read_each_time() {
+    let reader = CountingReader::new(5, 1);
     reader.get(0);
     reader.get(0);
     assert_eq!(reader.reads.get(), 2);
@@ -106,7 +106,7 @@ fn what_is_larger_than_all_room_is_read_each_time() {
 
 #[test]
 fn an_error_is_handed_on_and_not_kept() {
-    let (keeper, kept) = (Keeper::new(10), Kept::<usize>::default());
-    assert_eq!(kept.get(&keeper, || Err("no")), Err("no"));
-    assert_eq!(kept.get(&keeper, || Ok::<_, &str>((5, 1))).as_deref(), Ok(&5));
+    let (cache, kept) = (IndexCache::new(10), Cached::<usize>::default());
+    assert_eq!(kept.get(&cache, || Err("no")), Err("no"));
+    assert_eq!(kept.get(&cache, || Ok::<_, &str>((5, 1))).as_deref(), Ok(&5));
 }
