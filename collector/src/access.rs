@@ -1,31 +1,32 @@
-//! What each path asks of its caller, and how a request that may not pass is answered.
+//! The access rule of each path, and the response to a request that is denied.
 //!
-//! Always true: a path that no table names is closed. Whoever is known hears 404 for it, whoever is not hears why.
+//! Always true: a path that no table names is closed. An authenticated caller gets 404 for it; any other caller gets
+//! the reason why authentication failed.
 
 use crate::openapi::OPERATIONS;
 use basics::ErrorClass;
 use http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
 use http::{HeaderValue, Method, Response, StatusCode};
-use receivers::OtlpFace;
+use receivers::OtlpReceiver;
 use serde_json::json;
 use service::openapi::access_of;
 use service::{Access, Refusal, ResponseBody, Scope, full};
 
-/// Where load balancers and sidecars ask a gRPC server whether it serves.
+/// The gRPC health check that load balancers and sidecars call.
 const GRPC_HEALTH: &str = "/grpc.health.v1.Health/Check";
 
-/// Names the ports for OTLP, in words that exporters print. The ports are the usual ones: whoever has chosen others finds
-/// them on the page.
+/// Names the OTLP ports in a message that exporters print. These are the default ports; the page shows the configured
+/// ones.
 const OTLP_IS_ELSEWHERE: &str = "this port takes no OTLP; send it to port 4317 (gRPC) or 4318 (HTTP)";
 
-/// The listeners for OTLP: telemetry in, and nothing else.
+/// Access rules of the OTLP listeners, which only accept telemetry.
 pub(crate) fn otlp(_method: &Method, path: &str) -> Access {
-    // Every other path is answered by the face in its protocol's words, with the path to use instead.
+    // The receiver answers every other path in its protocol's format, naming the path to use instead.
     if path == GRPC_HEALTH { Access::Open } else { Access::Needs(Scope::Ingest) }
 }
 
-/// The listener for people and programs that ask.
+/// Access rules of the web listener, which serves the page and the API.
 pub(crate) fn web(method: &Method, path: &str) -> Access {
     match path {
         // These show no stored data, and health probes carry no token.
@@ -39,10 +40,11 @@ pub(crate) fn web(method: &Method, path: &str) -> Access {
     }
 }
 
-/// Refuses, and notes telemetry that was sent here by mistake: people look for its sender among those that were refused.
-pub(crate) fn refuse_and_note(face: &OtlpFace, refusal: &Refusal, request: &Parts) -> Response<ResponseBody> {
+/// Refuses a request. Telemetry sent here by mistake is recorded, because operators look for its sender among the
+/// refused requests.
+pub(crate) fn refuse_and_note(receiver: &OtlpReceiver, refusal: &Refusal, request: &Parts) -> Response<ResponseBody> {
     if matches!(refusal, Refusal::Closed) && request.method == Method::POST && is_otlp(request) {
-        face.note_wrong_port(request, OTLP_IS_ELSEWHERE);
+        receiver.note_wrong_port(request, OTLP_IS_ELSEWHERE);
     }
     refuse_on_web(refusal, request)
 }
@@ -52,7 +54,7 @@ fn refuse_on_web(refusal: &Refusal, request: &Parts) -> Response<ResponseBody> {
     let (status, class, message) = match refusal {
         Refusal::Closed if is_otlp(request) => return otlp_is_elsewhere(request),
         Refusal::Closed => {
-            let message = "there is no such page; /api/v1/openapi.json lists what there is".to_owned();
+            let message = "there is no such page; /api/v1/openapi.json lists all paths".to_owned();
             (StatusCode::NOT_FOUND, ErrorClass::NotFound, message)
         }
         Refusal::Path
@@ -84,7 +86,7 @@ fn error_page(status: StatusCode, class: ErrorClass, message: &str) -> Response<
     response
 }
 
-/// True for what an OTLP exporter sends that was given the port of the API.
+/// True for a request from an OTLP exporter that was pointed at the API's port.
 fn is_otlp(request: &Parts) -> bool {
     let path = request.uri.path();
     is_grpc(request)
@@ -96,7 +98,7 @@ fn is_grpc(request: &Parts) -> bool {
     value.is_some_and(|value| value.starts_with(b"application/grpc"))
 }
 
-/// Says where OTLP goes, in the form that its sender reads.
+/// Tells the sender which ports take OTLP, in the format of its protocol.
 fn otlp_is_elsewhere(request: &Parts) -> Response<ResponseBody> {
     const UNIMPLEMENTED: &str = "12";
     if !is_grpc(request) {

@@ -1,10 +1,10 @@
-//! The faces as the process kit serves them.
+//! Adapts the receiver and the API to the HTTP server of `service`.
 
 use crate::readiness::Readiness;
 use api::{Api, Bridges};
 use forwarder::{FORWARD_PATH, ForwardApi};
 use http::{Request, Response};
-use receivers::{OtlpFace, ReplyBody};
+use receivers::{OtlpReceiver, ReplyBody};
 use service::{Body, Caller, Health, Registry, RequestMetrics, ResponseBody};
 use std::convert::Infallible;
 use std::future::Future;
@@ -12,14 +12,14 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Instant;
 use tower_service::Service;
-use ui::Doors;
+use ui::Endpoints;
 
 type Answer<B> = Pin<Box<dyn Future<Output = Result<Response<B>, Infallible>> + Send>>;
 
 /// OTLP, gRPC and HTTP alike.
 #[derive(Clone)]
 pub(crate) struct OtlpApp {
-    pub(crate) face: OtlpFace,
+    pub(crate) receiver: OtlpReceiver,
     pub(crate) metrics: RequestMetrics,
 }
 
@@ -33,11 +33,11 @@ impl Service<Request<Body>> for OtlpApp {
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let (face, metrics) = (self.face.clone(), self.metrics.clone());
+        let (receiver, metrics) = (self.receiver.clone(), self.metrics.clone());
         Box::pin(async move {
             let is_own = is_own(&request);
             let begun = Instant::now();
-            let response = face.handle(request).await;
+            let response = receiver.handle(request).await;
             if !is_own {
                 metrics.note(response.status(), response.headers(), begun.elapsed());
             }
@@ -52,9 +52,9 @@ pub(crate) struct WebApp {
     pub(crate) api: Api,
     pub(crate) bridges: Bridges,
     pub(crate) forward: ForwardApi,
-    /// Takes remote write, whose senders are given the address of the API.
-    pub(crate) face: OtlpFace,
-    pub(crate) doors: Doors,
+    /// Handles remote write, whose senders use the address of the API.
+    pub(crate) receiver: OtlpReceiver,
+    pub(crate) endpoints: Endpoints,
     pub(crate) health: Health,
     pub(crate) readiness: Readiness,
     pub(crate) registry: Registry,
@@ -67,12 +67,12 @@ impl WebApp {
         let page = match parts.uri.path() {
             "/readyz" => Some(self.readiness.answer()),
             "/metrics" => Some(self.registry.answer()),
-            path => self.health.answer(path).or_else(|| ui::answer(&parts, self.doors)),
+            path => self.health.answer(path).or_else(|| ui::answer(&parts, self.endpoints)),
         };
         match page {
             Some(page) => page,
             None if [receivers::REMOTE_WRITE_PATH, receivers::MARKS_PATH].contains(&parts.uri.path()) => {
-                self.face.handle_on_web(Request::from_parts(parts, body)).await
+                self.receiver.handle_on_web(Request::from_parts(parts, body)).await
             }
             None if parts.uri.path().starts_with(FORWARD_PATH) => {
                 self.forward.answer(&Request::from_parts(parts, body))
@@ -109,7 +109,7 @@ impl Service<Request<Body>> for WebApp {
     }
 }
 
-/// Tells whether a request brings the process's own telemetry, which is not reported on.
+/// True when a request carries the process's own telemetry, which is left out of the request metrics.
 fn is_own(request: &Request<Body>) -> bool {
     request.extensions().get::<Caller>().is_some_and(Caller::is_own)
 }

@@ -5,14 +5,14 @@ mod forward;
 mod quotas;
 mod rules;
 
-pub use bridges::{Beside, BridgeConfig, BridgesConfig};
+pub use bridges::{BridgeConfig, BridgesConfig, LocalBridges};
 pub(crate) use forward::ForwardSettings;
 pub use forward::{ForwardConfig, ForwardSignal};
 pub use quotas::{QuotaConfig, QuotasConfig};
 pub use rules::RulesConfig;
 
+use crate::components::{ComponentSettings, StorageSettings};
 use crate::maintenance::Sealing;
-use crate::rooms::{KeepingSettings, RoomSettings};
 use api::ApiSettings;
 use basics::KIB;
 use fleet_metrics::FleetSettings;
@@ -38,25 +38,26 @@ const SEGMENT_STEP_BYTES: u64 = 4 * KIB;
 pub struct CollectorConfig {
     /// The cache-proxies and queue-bridges that the pages Caches and Queues show. Those that run in this process need no entry.
     pub bridges: BridgesConfig,
-    /// Other OTLP endpoints that get what comes in here: a central Outrigger, a Collector, a store for more than one machine.
+    /// Other OTLP endpoints that get a copy of incoming telemetry: a central Outrigger, a Collector, or a distributed
+    /// store.
     pub forward: Vec<ForwardConfig>,
-    /// Where OTLP is taken, and how much of it.
+    /// The OTLP listeners and the request size limit.
     pub otlp: OtlpConfig,
     /// The search API and the pages for operators.
     pub http: HttpConfig,
     /// The write-ahead log, which all signals share.
     pub wal: WalConfig,
     /// How logs are kept.
-    pub logs: KeepingConfig,
+    pub logs: StorageConfig,
     /// How traces are kept.
-    pub traces: KeepingConfig,
+    pub traces: StorageConfig,
     /// How metrics are kept.
     pub metrics: MetricsConfig,
     /// Searches.
     pub query: QueryConfig,
-    /// What is asked of metrics again and again, and who is alarmed.
+    /// Recording and alerting rules, and where alerts are sent.
     pub rules: RulesConfig,
-    /// How much tenants may send. Without it as much as they like; beyond it they are refused with a retry hint.
+    /// How much tenants may send; unlimited by default. Requests over a quota are refused with a retry hint.
     pub quotas: QuotasConfig,
 }
 
@@ -101,7 +102,7 @@ pub struct HttpConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct WalConfig {
-    /// Length of a segment, the smallest thing the log can forget.
+    /// Size of a segment, the unit in which the log frees disk space.
     #[schemars(extend("x-least" = "1MiB", "x-most" = "1GiB"))]
     pub segment_size: ConfigSize,
     /// Space on disk. When it is used up, senders are refused with a retry hint.
@@ -112,23 +113,23 @@ pub struct WalConfig {
 /// How the records of a signal are kept.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-pub struct KeepingConfig {
+pub struct StorageConfig {
     /// How long records are kept. Older ones are rejected when they arrive.
     #[schemars(extend("x-least" = "1h"))]
     pub retention: ConfigDuration,
-    /// How many bytes on disk they may take, over all tenants. Beyond that the oldest go, even those of today. As many as
-    /// the disk has when it is left out.
+    /// Most disk space for records, over all tenants. Above this limit the oldest data is deleted, even today's. By
+    /// default only the disk limits it.
     #[schemars(extend("x-least" = "64MiB"))]
     pub retention_bytes: Option<ConfigSize>,
     /// How much memory recent records may take before they are written to parts on disk. At most an eighth of the memory
     /// budget.
     #[schemars(extend("x-least" = "1MiB"))]
     pub head_size: ConfigSize,
-    /// How long the oldest of them waits in memory at most. An eighth of head_size that nothing is added to for half a minute
-    /// is written to parts at once.
+    /// Longest time that a record waits in memory. Records that fill an eighth of head_size are written to parts after
+    /// half a minute without new ones.
     #[schemars(extend("x-least" = "1s"))]
     pub head_age: ConfigDuration,
-    /// False holds all records in memory and in the write-ahead log until either is full. For measurements.
+    /// If false, all records stay in memory and in the write-ahead log until either is full. For benchmarks.
     pub seal: bool,
 }
 
@@ -136,19 +137,20 @@ pub struct KeepingConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct MetricsConfig {
-    /// Most series of a tenant; each takes about half a KiB of memory, and a histogram more. Further ones are left out, and the
-    /// metric and label that have most of them are named.
+    /// Most series per tenant; each takes about half a KiB of memory, a histogram more. Further series are left out,
+    /// and the metric and label with the most series are reported.
     #[schemars(range(min = 1, max = 10_000_000))]
     pub series: u32,
     /// How long their history is kept. Older samples are rejected when they arrive.
     #[schemars(extend("x-least" = "1h"))]
     pub retention: ConfigDuration,
-    /// How many bytes on disk it may take, over all tenants. Beyond that the oldest goes. As many as the disk has when it is left out.
+    /// Most disk space for the history, over all tenants. Above this limit the oldest data is deleted. By default only
+    /// the disk limits it.
     #[schemars(extend("x-least" = "64MiB"))]
     pub retention_bytes: Option<ConfigSize>,
 }
 
-/// Searches. They run on threads of their own, so that they never stop what comes in.
+/// Searches. They run on their own threads, so they never block ingestion.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct QueryConfig {
@@ -158,7 +160,7 @@ pub struct QueryConfig {
     /// Most memory of all searches together. Set aside from the memory budget, and at most a quarter of it.
     #[schemars(extend("x-least" = "8MiB"))]
     pub memory: ConfigSize,
-    /// Searches that work at the same time; the others take turns with them.
+    /// Searches that run at the same time; further ones take turns with them.
     #[schemars(range(min = 1, max = 64))]
     pub concurrency: u16,
 }
@@ -194,10 +196,10 @@ impl Default for WalConfig {
     }
 }
 
-impl Default for KeepingConfig {
+impl Default for StorageConfig {
     fn default() -> Self {
         let Sealing { head_bytes, head_age, is_on, .. } = Sealing::default();
-        KeepingConfig {
+        StorageConfig {
             retention: ConfigDuration(IngestSettings::default().retention),
             retention_bytes: None,
             head_size: ConfigSize(head_bytes),
@@ -229,7 +231,7 @@ impl Default for QueryConfig {
 }
 
 impl CollectorConfig {
-    /// Notes pairs that do not go together.
+    /// Reports keys whose values conflict.
     pub fn check(&self, check: &mut Check<'_>) {
         let (segment, budget) = (self.wal.segment_size.0, self.wal.budget.0);
         if budget < 4 * segment {
@@ -249,14 +251,14 @@ impl CollectorConfig {
         forward::check(&self.forward, check);
     }
 
-    /// Where it listens, with the key that says so.
+    /// The listen addresses, each with its configuration key.
     pub fn listeners(&self) -> [(&'static str, &ListenAddress); 3] {
         [(OTLP_GRPC_KEY, &self.otlp.grpc.listen), (OTLP_HTTP_KEY, &self.otlp.http.listen), (WEB_KEY, &self.http.listen)]
     }
 
-    /// The settings of the rooms.
-    pub(crate) fn room_settings(&self, data_dir: PathBuf) -> RoomSettings {
-        RoomSettings {
+    /// The settings of the components.
+    pub(crate) fn component_settings(&self, data_dir: PathBuf) -> ComponentSettings {
+        ComponentSettings {
             data_dir,
             segment_bytes: self.wal.segment_size.0,
             wal_budget_bytes: self.wal.budget.0,
@@ -283,9 +285,9 @@ impl CollectorConfig {
     }
 }
 
-impl KeepingConfig {
-    fn settings(&self) -> KeepingSettings {
-        KeepingSettings {
+impl StorageConfig {
+    fn settings(&self) -> StorageSettings {
+        StorageSettings {
             sealing: Sealing {
                 is_on: self.seal,
                 head_bytes: self.head_size.0,

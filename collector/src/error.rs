@@ -30,15 +30,15 @@ pub enum CollectorError {
     /// The store of a signal cannot be opened.
     #[error("cannot open the store of {}", signal.name())]
     Store {
-        /// Whose.
+        /// The signal of the store.
         signal: Telemetry,
-        /// Why.
+        /// The cause.
         source: signals::StoreError,
     },
     /// The history of metrics cannot be opened.
     #[error("cannot open the store of metrics")]
     Metrics(#[from] metric_store::MetricStoreError),
-    /// The newest metrics of an earlier life are whole, and not understood.
+    /// The newest metric values of the previous run have a valid checksum, but cannot be decoded.
     #[error("the newest values in the store of metrics cannot be read: {0}; was it written by a newer program?")]
     NewestMetrics(&'static str),
     /// The write-ahead log is not the one that the store was filled from.
@@ -48,34 +48,34 @@ pub enum CollectorError {
         signal.name()
     )]
     LogBehindStore {
-        /// Whose.
+        /// The signal of the store.
         signal: Telemetry,
         /// The log's next position.
         log_next: u64,
-        /// Where the store would go on.
+        /// The position from which the store would continue.
         sealed: u64,
     },
-    /// What is needed to reach a destination of `collector.forward` cannot be read.
+    /// The token or TLS files of a destination in `collector.forward` cannot be read.
     #[error(transparent)]
     Forward(#[from] forwarder::DestinationError),
-    /// A listener cannot be had.
+    /// A listener cannot be bound.
     #[error(transparent)]
     Listen(#[from] service::BindError),
-    /// A thread cannot be had.
+    /// A thread cannot be started.
     #[error("cannot start the thread {name:?}")]
     Thread {
-        /// What it would do.
+        /// The name of the thread.
         name: &'static str,
-        /// What the system said.
+        /// The error of the operating system.
         source: std::io::Error,
     },
-    /// What was acknowledged before the start cannot be read back. The next start tries again.
-    #[error("cannot read back what the write-ahead log holds")]
+    /// The write-ahead log cannot be replayed. The next start tries again.
+    #[error("cannot replay the write-ahead log")]
     Replay(#[source] wal::WalError),
 }
 
 impl CollectorError {
-    /// Who must act.
+    /// The class of the error, which says who must act.
     pub fn class(&self) -> ErrorClass {
         match self {
             CollectorError::Log(source) | CollectorError::Replay(source) => source.class(),

@@ -1,42 +1,42 @@
-//! The front door of the telemetry house: configuration, start, stop. It does no work of its own.
+//! The collector service: configuration, start and stop. It wires up other crates and does no work of its own.
 //!
 //! Always true:
-//! - requests are taken as soon as the end of the log is found, while what an earlier life acknowledged is read back;
-//! - stopping follows the way of the data: listeners, admission, write-ahead log, store; each is joined;
-//! - a thread that owns data does not limp: its panic ends the process, and the next start replays.
+//! - requests are accepted as soon as the end of the log is found, while the entries of the previous run are replayed;
+//! - stopping follows the flow of data: listeners, admission, write-ahead log, store; each is joined;
+//! - a panic in a thread that owns data ends the process, and the next start replays.
 //!
-//! Start at [`Collector::prepare`]. `rooms` connects the rooms, `threads` and `listeners` set them in motion.
+//! Start at [`Collector::prepare`]. `components` builds and connects the components; `threads` and `listeners` run
+//! them.
 
 mod access;
 mod apps;
+mod components;
 mod config;
 mod error;
-mod front_door;
+mod lifecycle;
 mod listeners;
 mod log_watch;
 mod maintenance;
 mod metrics;
-mod metrics_rooms;
 mod openapi;
 mod own_metrics;
 mod readiness;
-mod rooms;
 mod rules_file;
-mod rules_rooms;
+mod rules_runner;
 mod threads;
 
+pub use components::{check_data, rebuild_indexes};
 pub use config::{
-    Beside, BridgeConfig, BridgesConfig, CollectorConfig, ForwardConfig, ForwardSignal, HttpConfig, KeepingConfig,
+    BridgeConfig, BridgesConfig, CollectorConfig, ForwardConfig, ForwardSignal, HttpConfig, LocalBridges,
     MetricsConfig, OtlpConfig, OtlpGrpcConfig, OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig, RulesConfig,
-    WalConfig,
+    StorageConfig, WalConfig,
 };
 pub use error::CollectorError;
-pub use front_door::{Collector, Prepared};
 pub use ingest::{Signal, Telemetry};
+pub use lifecycle::{Collector, Prepared};
 pub use listeners::Addresses;
 pub use metrics::Metric;
 pub use openapi::openapi_document;
-pub use rooms::{check_data, rebuild_indexes};
 pub use signals::{PartId, RebuildReport, StoreCheck};
 
 #[cfg(test)]

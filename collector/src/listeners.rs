@@ -1,15 +1,17 @@
-//! The three ports: bound first, so that a taken one is known before any file is touched, and served last.
+//! The three ports. They are bound first, so a port in use is noticed before any file is touched, and served last.
 
 use crate::access;
 use crate::apps::{OtlpApp, WebApp};
 use crate::config::{CollectorConfig, OTLP_GRPC_KEY, OTLP_HTTP_KEY, WEB_KEY};
 use service::config::ListenAddress;
-use service::{BindError, BindRequest, Front, Listener, ListenerGroup, RequestMetrics, Surroundings, bind, reachable};
+use service::{
+    AccessControl, BindError, BindRequest, Environment, Listener, ListenerGroup, RequestMetrics, bind, reachable,
+};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The key in messages about the listener that no key sets.
+/// The configuration key that errors name for the internal listener, which has no key of its own.
 const OWN_KEY: &str = "tls";
 
 /// Where the collector listens.
@@ -23,12 +25,13 @@ pub struct Addresses {
     pub web: SocketAddr,
 }
 
-/// The ports, bound and not served yet: whoever connects waits in the kernel.
+/// The ports, bound but not yet served: connections wait in the kernel's backlog.
 pub(crate) struct Bound {
     otlp_grpc: Listener,
     otlp_http: Listener,
     web: Listener,
-    /// Beside a port with TLS: the process cannot know by which name its own certificate goes, nor has it one to show.
+    /// A plain listener for self-telemetry when the ports use TLS: the process knows neither the name in its
+    /// certificate, nor has it a client certificate.
     own: Option<Listener>,
 }
 
@@ -38,14 +41,14 @@ pub(crate) struct Listeners {
     web: ListenerGroup,
 }
 
-/// The faces behind the ports.
-pub(crate) struct Faces {
-    pub(crate) otlp: receivers::OtlpFace,
+/// The request handlers behind the ports.
+pub(crate) struct Handlers {
+    pub(crate) otlp: receivers::OtlpReceiver,
     pub(crate) web: WebApp,
 }
 
 impl Bound {
-    pub(crate) fn bind(config: &CollectorConfig, surroundings: &Surroundings) -> Result<Bound, BindError> {
+    pub(crate) fn bind(config: &CollectorConfig, surroundings: &Environment) -> Result<Bound, BindError> {
         let tls = &surroundings.tls;
         let one = |key, address| {
             let has_credentials = surroundings.auth.is_configured();
@@ -75,38 +78,40 @@ impl Bound {
         format!("http://{}", reachable(address))
     }
 
-    /// Begins to answer.
-    pub(crate) fn serve(self, faces: Faces, surroundings: &Surroundings) -> Listeners {
+    /// Starts serving requests.
+    pub(crate) fn serve(self, handlers: Handlers, surroundings: &Environment) -> Listeners {
         let listeners = Listeners { otlp: ListenerGroup::new(), web: ListenerGroup::new() };
         let server = &surroundings.server;
-        let front = |table| Front::new(surroundings.guard.clone(), surroundings.auth.clone(), table);
-        let otlp_face = faces.otlp.clone();
-        let refuse = Arc::new(move |refusal: &_, request: &_| otlp_face.refuse(refusal, request));
+        let front = |table| AccessControl::new(surroundings.guard.clone(), surroundings.auth.clone(), table);
+        let otlp_receiver = handlers.otlp.clone();
+        let refuse = Arc::new(move |refusal: &_, request: &_| otlp_receiver.refuse(refusal, request));
         let otlp_front = Arc::new(front(Arc::new(access::otlp)).refusing_with(refuse));
-        let otlp_face = faces.otlp.clone();
-        let refuse = Arc::new(move |refusal: &_, request: &_| access::refuse_and_note(&otlp_face, refusal, request));
+        let otlp_receiver = handlers.otlp.clone();
+        let refuse =
+            Arc::new(move |refusal: &_, request: &_| access::refuse_and_note(&otlp_receiver, refusal, request));
         let web_front = Arc::new(front(Arc::new(access::web)).refusing_with(refuse));
         let otlp = |listener, name, task| {
-            let app = OtlpApp { face: faces.otlp.clone(), metrics: RequestMetrics::new(&surroundings.registry, name) };
+            let app =
+                OtlpApp { receiver: handlers.otlp.clone(), metrics: RequestMetrics::new(&surroundings.registry, name) };
             listeners.otlp.serve(task, listener, server.clone(), otlp_front.clone(), app);
         };
-        otlp(self.otlp_grpc, "otlp_grpc", "listener of OTLP gRPC");
-        otlp(self.otlp_http, "otlp_http", "listener of OTLP HTTP");
+        otlp(self.otlp_grpc, "otlp_grpc", "OTLP gRPC listener");
+        otlp(self.otlp_http, "otlp_http", "OTLP HTTP listener");
         if let Some(own) = self.own {
-            otlp(own, "otlp_grpc", "listener of own telemetry");
+            otlp(own, "otlp_grpc", "self-telemetry listener");
         }
-        listeners.web.serve("listener of the API", self.web, server.for_page(), web_front, faces.web);
+        listeners.web.serve("API listener", self.web, server.for_page(), web_front, handlers.web);
         listeners
     }
 }
 
 impl Listeners {
-    /// Takes no more telemetry and lets running requests end.
+    /// Stops accepting telemetry and lets in-flight requests finish.
     pub(crate) async fn stop_otlp(&self, within: Duration) -> Vec<&'static str> {
         self.otlp.stop(within).await
     }
 
-    /// Answers no more questions.
+    /// Stops serving the API and the page.
     pub(crate) async fn stop_web(&self, within: Duration) -> Vec<&'static str> {
         self.web.stop(within).await
     }

@@ -1,7 +1,7 @@
-//! Tells operators when the house stops taking requests, before it has to, and when it goes on.
+//! Logs when the collector is close to refusing requests, when it refuses them, and when it recovers.
 //!
-//! The rooms below report by answers and figures; somebody has to look at the figures while nobody asks. Decided in
-//! [`Watched::look`], said in [`run`].
+//! The crates below only return errors and keep statistics, so this task polls the statistics. [`LogWatch::poll`]
+//! decides what to report, and [`run`] logs it.
 
 use basics::MemoryBudget;
 use ingest::{LogView, TelemetryLog};
@@ -9,19 +9,19 @@ use service::Shutdown;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often the figures are looked at.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// Above this share of its limit a thing is called nearly full.
+/// How often the statistics are polled.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A resource is nearly full above this share of its limit.
 const NEARLY_FULL_PERCENT: u64 = 80;
-/// Below this share it is no longer; apart from the other, so that it is not said again and again.
+/// It stops being nearly full below this share. The gap keeps the warning from repeating.
 const RELAXED_PERCENT: u64 = 70;
 
-/// What is to be said.
+/// A change to report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Notice {
     /// Requests are refused from here on.
     LogRefuses { condition: &'static str },
-    /// Requests are taken again.
+    /// Requests are accepted again.
     LogTakes,
     /// The limit of the log is near.
     NearlyFull { used_bytes: u64, limit_bytes: u64 },
@@ -29,17 +29,17 @@ pub(crate) enum Notice {
     EntriesLost { lost_entries: u64 },
 }
 
-/// What has been said so far.
+/// What has been reported so far.
 #[derive(Debug, Default)]
-pub(crate) struct Watched {
+pub(crate) struct LogWatch {
     refuses: Option<&'static str>,
     is_log_near: bool,
     lost_entries: u64,
 }
 
-impl Watched {
-    /// Compares with what was said before. Decides only; the caller says it.
-    pub(crate) fn look(&mut self, log: &LogView) -> Vec<Notice> {
+impl LogWatch {
+    /// Returns the changes since the last report. Decides only; the caller logs them.
+    pub(crate) fn poll(&mut self, log: &LogView) -> Vec<Notice> {
         let mut notices = Vec::new();
         let refuses = (!log.is_ok()).then_some(log.condition);
         if refuses != self.refuses {
@@ -57,7 +57,7 @@ impl Watched {
     }
 }
 
-/// True when the limit came near since the last look.
+/// True when usage has come near the limit since the last poll.
 fn is_newly_near(is_near: &mut bool, used_bytes: u64, limit_bytes: u64) -> bool {
     let percent_of = |percent: u64| limit_bytes / 100 * percent;
     if !*is_near && used_bytes > percent_of(NEARLY_FULL_PERCENT) {
@@ -70,18 +70,18 @@ fn is_newly_near(is_near: &mut bool, used_bytes: u64, limit_bytes: u64) -> bool 
     false
 }
 
-/// Looks until the process stops: at the log and at the memory budget.
+/// Polls the log and the memory budget until the process stops.
 pub(crate) async fn run(log: Arc<TelemetryLog>, budget: MemoryBudget, shutdown: Shutdown) {
-    let mut watched = Watched::default();
+    let mut watch = LogWatch::default();
     let mut is_memory_near = false;
-    let mut interval = tokio::time::interval(LOOK_INTERVAL);
+    let mut interval = tokio::time::interval(POLL_INTERVAL);
     interval.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             _ = interval.tick() => {}
             () = shutdown.requested() => return,
         }
-        watched.look(&log.view()).iter().for_each(say);
+        watch.poll(&log.view()).iter().for_each(log_notice);
         let (used_bytes, limit_bytes) = (budget.used_bytes(), budget.limit_bytes());
         if is_newly_near(&mut is_memory_near, used_bytes, limit_bytes) {
             tracing::warn!(
@@ -93,7 +93,7 @@ pub(crate) async fn run(log: Arc<TelemetryLog>, budget: MemoryBudget, shutdown: 
     }
 }
 
-fn say(notice: &Notice) {
+fn log_notice(notice: &Notice) {
     match notice {
         Notice::LogRefuses { condition } => {
             tracing::error!(condition, "requests are refused, because the write-ahead log takes no entries");

@@ -188,7 +188,7 @@ impl StoreSchedule {
             Ok(None) => {}
             Ok(Some(SealReport { records, parts, file_bytes, sealed, is_only_own })) => {
                 let took_ms = millis_since(&*self.clock, begun);
-                // A line about our own lines would be sealed in its turn, and so on for ever.
+                // Logging a seal of our own log records would cause another such seal, and so on for ever.
                 if is_only_own {
                     tracing::debug!(
                         signal,

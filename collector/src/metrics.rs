@@ -1,10 +1,9 @@
-//! What the collector shows at `/metrics`, in one list. docs/operations/metrics.md is written from it.
+//! The metrics that the collector exposes at `/metrics`. docs/operations/metrics.md is generated from this list.
 //!
-//! Ledger, log, head and parts are counted anyway; they are read when somebody asks. Requests, connections and memory are
-//! shown by the process kit (`service::request_metrics`).
+//! Ledger, log, head and parts keep their own counters, which are read at each scrape. Metrics of requests, connections
+//! and memory come from `service::request_metrics`.
 
-use crate::metrics_rooms::OpenMetrics;
-use crate::rooms::OpenSignal;
+use crate::components::{MetricComponents, RecordComponents};
 use api::AlertReceivers;
 use basics::Clock;
 use forwarder::ForwardRoute;
@@ -22,17 +21,17 @@ pub enum Metric {
     ReceivedRecords,
     /// Ledger: records that can be searched.
     StoredRecords,
-    /// Ledger: records that senders were told are not taken.
+    /// Ledger: records that were reported to their senders as rejected.
     RejectedRecords,
-    /// Ledger: records lost after a yes.
+    /// Ledger: records lost after they were acknowledged.
     DroppedRecords,
     /// Ledger: records on their way to the store.
     InFlightRecords,
-    /// Requests turned away whole.
+    /// Requests refused as a whole.
     RefusedRequests,
     /// Their bytes.
     RefusedBytes,
-    /// Requests that had come before.
+    /// Requests recognised as retries.
     Retries,
     /// Acknowledged requests that wait for the writer of the store.
     QueuedRequests,
@@ -50,7 +49,7 @@ pub enum Metric {
     WalLostEntries,
     /// Log: damaged files kept for the operator.
     WalQuarantinedBytes,
-    /// Log: how it is doing.
+    /// Log: its condition.
     WalConditionInfo,
     /// Replay: entries left to read.
     ReplayLeftEntries,
@@ -74,30 +73,30 @@ pub enum Metric {
     DamagedIndexes,
     /// Records deleted and not removed yet.
     HiddenRecords,
-    /// Parts: how long there is room for more.
-    RoomLeftDays,
+    /// Parts: days until their space is used up.
+    StorageLeftDays,
     /// Fleet: series in memory.
     FleetSeries,
     /// Fleet: their memory.
     FleetMemoryBytes,
     /// Fleet: points that are not shown.
     FleetLeftOutPoints,
-    /// Requests on their way to other places, by what became of them.
+    /// Forwarded requests, by outcome.
     ForwardedRequests,
-    /// Those that wait.
+    /// Requests waiting to be forwarded.
     ForwardWaitingRequests,
     /// Refused requests that are kept for a destination.
     ForwardKeptRequests,
-    /// Alerts for a receiver, by what became of them.
+    /// Alerts for a receiver, by outcome.
     NotifiedAlerts,
-    /// Those that wait.
+    /// Alerts waiting to be sent.
     WaitingAlerts,
     /// Refused alerts that are kept.
     KeptAlerts,
 }
 
 impl Metric {
-    /// All of them, in the order of the page.
+    /// All metrics, in the order of the documentation page.
     pub const ALL: [Metric; 38] = [
         Metric::ReceivedRecords,
         Metric::StoredRecords,
@@ -127,7 +126,7 @@ impl Metric {
         Metric::QuarantinedParts,
         Metric::DamagedIndexes,
         Metric::HiddenRecords,
-        Metric::RoomLeftDays,
+        Metric::StorageLeftDays,
         Metric::FleetSeries,
         Metric::FleetMemoryBytes,
         Metric::FleetLeftOutPoints,
@@ -155,7 +154,7 @@ impl Metric {
             }
             Metric::RejectedRecords => MetricDef::counter(
                 "outrigger_rejected_records_total",
-                "Records that their sender was told are not taken.",
+                "Records that were reported to their sender as rejected.",
                 ACCOUNT_REASON,
             ),
             Metric::DroppedRecords => MetricDef::counter(
@@ -170,12 +169,12 @@ impl Metric {
             ),
             Metric::RefusedRequests => MetricDef::counter(
                 "outrigger_refused_requests_total",
-                "Requests turned away whole; their senders still have them.",
+                "Requests refused as a whole; their senders still have them.",
                 ACCOUNT_REASON,
             ),
             Metric::RefusedBytes => MetricDef::counter(
                 "outrigger_refused_bytes_total",
-                "Bytes of requests turned away whole, as far as they were read.",
+                "Bytes of refused requests, as far as they were read.",
                 ACCOUNT_REASON,
             ),
             Metric::Retries => MetricDef::counter(
@@ -195,15 +194,15 @@ impl Metric {
             ),
             Metric::WalLimitBytes => MetricDef::gauge(
                 "outrigger_wal_limit_bytes",
-                "The most that they may take; then senders are refused.",
+                "Most disk space for the write-ahead log; beyond it senders are refused.",
                 &[],
             ),
             Metric::WalEntries => {
-                MetricDef::counter("outrigger_wal_entries_total", "Entries made durable; one is one request.", &[])
+                MetricDef::counter("outrigger_wal_entries_total", "Entries made durable; each is one request.", &[])
             }
             Metric::WalSyncs => MetricDef::counter(
                 "outrigger_wal_syncs_total",
-                "Syncs; one makes all entries durable that waited for it.",
+                "Syncs of the write-ahead log; each makes all waiting entries durable.",
                 &[],
             ),
             Metric::WalFailures => MetricDef::counter(
@@ -223,22 +222,24 @@ impl Metric {
             ),
             Metric::WalConditionInfo => MetricDef::gauge(
                 "outrigger_wal_condition_info",
-                "1 for what holds: ok, disk_full, log_full or read_only.",
+                "1 for the current condition: ok, disk_full, log_full or read_only.",
                 &["condition"],
             ),
             Metric::ReplayLeftEntries => MetricDef::gauge(
                 "outrigger_replay_left_entries",
-                "Entries that the replay after a restart has still to read.",
+                "Entries that the replay after a restart still has to read.",
                 &[],
             ),
             Metric::HeadRecords => MetricDef::gauge("outrigger_head_records", "Records held in memory.", SIGNAL),
-            Metric::HeadBatches => MetricDef::gauge("outrigger_head_batches", "Batches that they are in.", SIGNAL),
+            Metric::HeadBatches => {
+                MetricDef::gauge("outrigger_head_batches", "Batches of records held in memory.", SIGNAL)
+            }
             Metric::HeadMemoryBytes => {
                 MetricDef::gauge("outrigger_head_memory_bytes", "Memory of the records held in memory.", SIGNAL)
             }
             Metric::HeadUnchargedBytes => MetricDef::gauge(
                 "outrigger_head_uncharged_bytes",
-                "The part of it that the memory budget had no room for.",
+                "Memory of those records that exceeds the memory budget.",
                 SIGNAL,
             ),
             Metric::Parts => {
@@ -261,9 +262,9 @@ impl Metric {
                 "Deleted records that no answer shows and that are still to be removed from disk.",
                 SIGNAL,
             ),
-            Metric::RoomLeftDays => MetricDef::gauge(
-                "outrigger_room_left_days",
-                "Days until there is no room for more parts, at the present rate; absent when old parts go by age before.",
+            Metric::StorageLeftDays => MetricDef::gauge(
+                "outrigger_storage_left_days",
+                "Days until there is no space for more parts, at the current rate; absent when old parts expire by age first.",
                 SIGNAL,
             ),
             Metric::FleetSeries => MetricDef::gauge(
@@ -271,9 +272,11 @@ impl Metric {
                 "Series whose newest value is served at /metrics/fleet.",
                 &[],
             ),
-            Metric::FleetMemoryBytes => {
-                MetricDef::gauge("outrigger_fleet_memory_bytes", "Memory that they take, estimated.", &[])
-            }
+            Metric::FleetMemoryBytes => MetricDef::gauge(
+                "outrigger_fleet_memory_bytes",
+                "Estimated memory of the series served at /metrics/fleet.",
+                &[],
+            ),
             Metric::FleetLeftOutPoints => MetricDef::counter(
                 "outrigger_fleet_left_out_points_total",
                 "Points not served: of new series beyond collector.metrics.series (limit), or of a metric whose name another \
@@ -282,32 +285,34 @@ impl Metric {
             ),
             Metric::ForwardedRequests => MetricDef::counter(
                 "outrigger_forwarded_requests_total",
-                "Requests for a destination of collector.forward: `sent`; `refused` there for good, and kept; `skipped` because the log could \
+                "Requests for a destination of collector.forward: `sent`; `refused` permanently, and kept; `skipped` because the log could \
                  not be kept for it any longer; refused and `expired` before they were sent again.",
                 &["destination", "signal", "outcome"],
             ),
             Metric::ForwardWaitingRequests => MetricDef::gauge(
                 "outrigger_forward_waiting_requests",
-                "Requests that a destination of collector.forward has not got yet.",
+                "Requests that a destination of collector.forward has not received yet.",
                 &["destination", "signal"],
             ),
             Metric::ForwardKeptRequests => MetricDef::gauge(
                 "outrigger_forward_kept_requests",
-                "Requests that a destination refused for good and that are kept to be sent again; /api/v1/forward names them.",
+                "Requests that a destination refused permanently and that are kept to be sent again; /api/v1/forward names them.",
                 &["destination", "signal"],
             ),
             Metric::NotifiedAlerts => MetricDef::counter(
                 "outrigger_notified_alerts_total",
-                "Alerts for an Alertmanager or webhook: `sent`; `refused` for good, and kept; `dropped` because too many waited; \
+                "Alerts for an Alertmanager or webhook: `sent`; `refused` permanently, and kept; `dropped` because too many waited; \
                  refused and `expired`.",
                 &["receiver", "outcome"],
             ),
-            Metric::WaitingAlerts => {
-                MetricDef::gauge("outrigger_waiting_alerts", "Alerts that a receiver has not got yet.", &["receiver"])
-            }
+            Metric::WaitingAlerts => MetricDef::gauge(
+                "outrigger_waiting_alerts",
+                "Alerts that a receiver has not received yet.",
+                &["receiver"],
+            ),
             Metric::KeptAlerts => MetricDef::gauge(
                 "outrigger_kept_alerts",
-                "Alerts that a receiver refused for good; /api/v1/alerts/receivers names them.",
+                "Alerts that a receiver refused permanently; /api/v1/alerts/receivers names them.",
                 &["receiver"],
             ),
         }
@@ -315,16 +320,16 @@ impl Metric {
 }
 
 /// What the figures are read from.
-pub(crate) struct Sources {
-    pub(crate) signals: Vec<OpenSignal>,
-    pub(crate) metrics: OpenMetrics,
+pub(crate) struct MetricSources {
+    pub(crate) signals: Vec<RecordComponents>,
+    pub(crate) metrics: MetricComponents,
     pub(crate) forwarded: Vec<Arc<ForwardRoute>>,
     pub(crate) alert_receivers: AlertReceivers,
     pub(crate) clock: Arc<dyn Clock>,
 }
 
-/// Shows everything that is counted anyway.
-pub(crate) fn show(registry: &Registry, sources: Sources) {
+/// Registers the metrics that are read from existing counters.
+pub(crate) fn show(registry: &Registry, sources: MetricSources) {
     registry.source(move |samples| {
         // The signals share one ledger.
         if let Some(first) = sources.signals.first() {
@@ -338,11 +343,11 @@ pub(crate) fn show(registry: &Registry, sources: Sources) {
         read_fleet(samples, &sources.metrics);
         read_forwarded(samples, &sources.forwarded);
         read_alerts(samples, &sources.alert_receivers);
-        read_room(samples, &sources);
+        read_storage_left(samples, &sources);
     });
 }
 
-// Exact up to 2^53; no figure of ours gets there in a century.
+// Exact up to 2^53, which none of our counters reaches in a century.
 #[allow(clippy::cast_precision_loss)]
 fn set(samples: &mut Samples, metric: Metric, labels: &[&str], value: u64) {
     samples.set(&metric.def(), labels, value as f64);
@@ -424,7 +429,7 @@ fn read_parts(samples: &mut Samples, store: &RecordStore) {
     }
 }
 
-fn read_fleet(samples: &mut Samples, metrics: &OpenMetrics) {
+fn read_fleet(samples: &mut Samples, metrics: &MetricComponents) {
     let stats = metrics.fleet.stats();
     set(samples, Metric::FleetSeries, &[], stats.series);
     set(samples, Metric::FleetMemoryBytes, &[], stats.memory_bytes);
@@ -466,11 +471,11 @@ fn read_alerts(samples: &mut Samples, receivers: &AlertReceivers) {
     }
 }
 
-fn read_room(samples: &mut Samples, Sources { signals, clock, .. }: &Sources) {
+fn read_storage_left(samples: &mut Samples, MetricSources { signals, clock, .. }: &MetricSources) {
     let left = signals::days_left(signals.iter().map(|of| (&*of.store, of.retention)), clock.now());
     for (of, left) in signals.iter().zip(left) {
         if let Some(days) = left.and_then(|left| left.days) {
-            samples.set(&Metric::RoomLeftDays.def(), &[of.signal().name()], days);
+            samples.set(&Metric::StorageLeftDays.def(), &[of.signal().name()], days);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The process's own metrics, kept like those of its senders: under the tenant `_self`, as its own log records are.
+//! Stores the process's own metrics like those of any sender, under the tenant `_self`, like its own log records.
 
 use basics::{Clock, TenantId, carry_on};
 use bytes::Bytes;
@@ -13,23 +13,23 @@ use std::sync::Arc;
 use std::time::Duration;
 use wire::inflate::Coding;
 
-/// How often they are written down: as often as a Prometheus would look.
+/// How often they are sampled: a typical Prometheus scrape interval.
 const INTERVAL: Duration = Duration::from_secs(15);
 
-/// What they are read from, and where they go.
+/// The registry they are read from, and the stores they are written to.
 pub(crate) struct OwnMetrics {
     pub(crate) registry: Registry,
     pub(crate) fleet: Arc<FleetMetrics>,
     pub(crate) history: Arc<MetricStore>,
-    /// The way in of metrics.
+    /// The admission of metrics.
     pub(crate) ingest: Arc<Ingest>,
     pub(crate) clock: Arc<dyn Clock>,
-    /// Tells this process from others.
+    /// Distinguishes this process from others.
     pub(crate) instance: String,
 }
 
 impl OwnMetrics {
-    /// Writes them until the house stops.
+    /// Writes them until the collector stops.
     pub(crate) async fn run(self, shutdown: Shutdown) {
         let mut places = HashMap::new();
         loop {
@@ -44,8 +44,9 @@ impl OwnMetrics {
         }
     }
 
-    /// Sends a point by the log when nobody has since the last seal. Samples are sealed at a position of the log: where no service sends
-    /// metrics, those of this process, of rules and of spans would stay in memory for ever, and be lost with it.
+    /// Sends one point through the log if none was sent since the last seal. Samples are sealed at a position of the
+    /// log, so if no service sends metrics, those of this process, of rules and of spans would stay in memory and be
+    /// lost when it ends.
     pub(crate) fn move_log(&self) {
         let sealed = self.history.sealed();
         if self.ingest.is_replaying() || self.fleet.next() > sealed {
@@ -82,7 +83,7 @@ impl OwnMetrics {
     }
 }
 
-/// A line of the text format: the series as it is written, and its value.
+/// Splits a line of the text format into its series and its value.
 fn sample(line: &str) -> Option<(&str, f64)> {
     let (series, value) = line.rsplit_once(' ').filter(|_| !line.starts_with('#'))?;
     Some((series, value.parse().ok()?))

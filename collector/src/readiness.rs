@@ -1,25 +1,25 @@
-//! `/readyz`: whether requests are taken, why not, and what else is not as it should be.
+//! `/readyz`: whether requests are accepted, why not, and what else is wrong.
 //!
 //! | status | answer | meaning |
 //! |---|---|---|
-//! | `ready` | 200 | requests are taken, and answers are whole |
-//! | `degraded` | 200 | requests are taken; `degraded` says what is missing: a replay still runs, the disk is nearly full |
+//! | `ready` | 200 | requests are accepted, and answers are complete |
+//! | `degraded` | 200 | requests are accepted; `degraded` names the problem: a replay is running, the disk is nearly full |
 //! | `waiting` | 503 | requests are refused; `waiting_for` says why |
 //!
-//! A replay is no reason for 503: Kubernetes takes a pod that is not ready out of its Service, and senders would find nobody
-//! although their telemetry could be taken.
+//! A replay does not cause a 503: Kubernetes removes a pod that is not ready from its Service, so senders could not
+//! reach a collector that can accept their telemetry.
 
 use basics::{Disk, MIB, carry_on};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};
 use ingest::{LogView, ReplayProgress, TelemetryLog};
 use serde_json::{Map, Value, json};
-use service::{Health, ResponseBody, Surroundings, full};
+use service::{Environment, Health, ResponseBody, full};
 use std::path::PathBuf;
 use std::sync::Arc;
 use wal::limits::RESERVE_BYTES;
 
-/// Answers for the collector; the process notes in its [`Health`] what else is waited for.
+/// Reports the collector's readiness; the process records anything else it waits for in its [`Health`].
 #[derive(Clone)]
 pub(crate) struct Readiness {
     health: Health,
@@ -28,11 +28,11 @@ pub(crate) struct Readiness {
     data_dir: PathBuf,
 }
 
-/// What the answer is made of.
-struct Facts {
-    /// What is waited for, by the part that is not ready.
+/// The inputs of the answer.
+struct ReadinessFacts {
+    /// Each component that is not ready, and what it waits for.
     waiting: Vec<(String, String)>,
-    /// Room on the disk of the data directory; `None` when nobody knows.
+    /// Free space on the disk of the data directory; `None` when unknown.
     free_bytes: Option<u64>,
     is_replaying: bool,
     replayed_entries: u64,
@@ -40,27 +40,27 @@ struct Facts {
 }
 
 impl Readiness {
-    pub(crate) fn new(surroundings: &Surroundings, log: Arc<TelemetryLog>) -> Readiness {
-        let Surroundings { health, disk, data_dir, .. } = surroundings.clone();
+    pub(crate) fn new(surroundings: &Environment, log: Arc<TelemetryLog>) -> Readiness {
+        let Environment { health, disk, data_dir, .. } = surroundings.clone();
         Readiness { health, log, disk, data_dir }
     }
 
     pub(crate) fn answer(&self) -> Response<ResponseBody> {
         let waiting = self.health.reasons().into_iter().map(|(part, reason)| (part.to_owned(), reason));
-        let free_bytes = carry_on(self.disk.free_bytes(&self.data_dir), "refused writes tell of a disk that is gone");
+        let free_bytes = carry_on(self.disk.free_bytes(&self.data_dir), "failed writes will reveal a missing disk");
         let refusal = wal_reason(&self.log.view()).map(|reason| ("wal".to_owned(), reason.to_owned()));
         let ReplayProgress { is_replaying, replayed_entries, entries } = self.log.replay_progress();
         let waiting = waiting.chain(refusal).collect();
-        answer(&Facts { waiting, free_bytes, is_replaying, replayed_entries, replay_entries: entries })
+        answer(&ReadinessFacts { waiting, free_bytes, is_replaying, replayed_entries, replay_entries: entries })
     }
 }
 
-/// Why the log takes nothing.
+/// Why the log refuses entries.
 pub(crate) fn wal_reason(log: &LogView) -> Option<&'static str> {
     match log.condition {
         "ok" => None,
         "disk_full" => {
-            Some("disk_full: the disk has no room for the write-ahead log; make room, and it goes on by itself")
+            Some("disk_full: the disk has no space for the write-ahead log; free some, and it resumes by itself")
         }
         "log_full" => Some("log_full: the write-ahead log is at its budget (collector.wal.budget)"),
         "read_only" => {
@@ -70,11 +70,11 @@ pub(crate) fn wal_reason(log: &LogView) -> Option<&'static str> {
     }
 }
 
-/// What is missing although requests are taken, by the part that misses it.
-fn degraded(facts: &Facts) -> Map<String, Value> {
+/// Problems that do not stop requests from being accepted, by component.
+fn degraded(facts: &ReadinessFacts) -> Map<String, Value> {
     let mut degraded = Map::new();
     if facts.is_replaying {
-        let reason = "what an earlier run acknowledged is still read back; until then searches are cut short";
+        let reason = "the write-ahead log is still being replayed; until that is done searches are cut short";
         degraded.insert("replay".to_owned(), reason.into());
     }
     if let Some(free_bytes) = facts.free_bytes.filter(|free_bytes| *free_bytes < RESERVE_BYTES) {
@@ -86,7 +86,7 @@ fn degraded(facts: &Facts) -> Map<String, Value> {
     degraded
 }
 
-fn answer(facts: &Facts) -> Response<ResponseBody> {
+fn answer(facts: &ReadinessFacts) -> Response<ResponseBody> {
     let replay = json!({
         "is_replaying": facts.is_replaying,
         "replayed_entries": facts.replayed_entries,

@@ -1,4 +1,4 @@
-//! Files of rules, in the form that Prometheus has given them. Every mistake of a file is told at once, with its place.
+//! Rule files in the Prometheus format. All errors in a file are reported at once, each with its location.
 
 use rules::{AlertRule, Group, Rule, RuleKind, Template};
 use schemars::JsonSchema;
@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
-/// Longest file: some thousand rules.
+/// Largest file: a few thousand rules.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
 /// A file.
@@ -16,7 +16,7 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 #[serde(default, deny_unknown_fields)]
 #[derive(Default)]
 struct RulesFile {
-    /// Rules by their rhythm.
+    /// The rule groups.
     groups: Vec<GroupText>,
 }
 
@@ -27,14 +27,14 @@ struct GroupText {
     /// Unique in the file.
     #[schemars(length(min = 1))]
     name: String,
-    /// From one evaluation to the next.
+    /// The time between evaluations.
     #[serde(default)]
     #[schemars(extend("x-least" = "1s"))]
     interval: Option<ConfigDuration>,
-    /// How long ago the moment is that is asked about.
+    /// How far in the past the rules are evaluated.
     #[serde(default)]
     query_offset: Option<ConfigDuration>,
-    /// Most series of a rule; 0 for all.
+    /// Most series per rule; 0 means no limit.
     #[serde(default)]
     limit: usize,
     /// Added to the series of all rules.
@@ -58,16 +58,16 @@ struct RuleText {
     /// The query, in PromQL.
     #[schemars(length(min = 1))]
     expr: String,
-    /// How long the query has to find a series before the alert fires.
+    /// How long the query must return a series before the alert fires.
     #[serde(default, rename = "for")]
     hold: Option<ConfigDuration>,
-    /// How long the alert goes on when the query finds it no more.
+    /// How long the alert keeps firing after the query stops returning the series.
     #[serde(default)]
     keep_firing_for: Option<ConfigDuration>,
     /// Added to each series.
     #[serde(default)]
     labels: BTreeMap<String, String>,
-    /// Texts for people.
+    /// Descriptive texts, such as a summary.
     #[serde(default)]
     annotations: BTreeMap<String, String>,
 }
@@ -81,7 +81,7 @@ impl Config for RulesFile {
                 check.refuse(
                     &[&format!("{at}.name")],
                     format!("{:?} stands twice", group.name),
-                    "another name for each group",
+                    "a different name for each group",
                 );
             }
             for (number, rule) in group.rules.iter().enumerate() {
@@ -97,10 +97,10 @@ impl Config for RulesFile {
 /// Reads a file.
 ///
 /// # Errors
-/// All of its mistakes, as a text for people.
+/// All errors in the file, as readable text.
 pub(crate) fn load(path: &Path, interval: Duration) -> Result<Vec<Group>, String> {
     let name = path.display().to_string();
-    // A relative path leads elsewhere than people think when the process was started in another folder.
+    // A relative path depends on the working directory, which may not be the one the operator expects.
     let cannot = |error: std::io::Error| {
         let whole = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
         format!("cannot read {}: {error}", whole.display())
@@ -108,7 +108,7 @@ pub(crate) fn load(path: &Path, interval: Duration) -> Result<Vec<Group>, String
     if std::fs::metadata(path).map_err(cannot)?.len() > FILE_BYTES_MAX {
         return Err(format!("{name} has more than {FILE_BYTES_MAX} bytes"));
     }
-    // Here a dollar and a brace are part of a regular expression's replacement, and name no variable.
+    // In rule files `${` belongs to the replacement of a regular expression, and is not an environment variable.
     let text = std::fs::read_to_string(path).map_err(cannot)?.replace("${", "$${");
     let file: RulesFile = service::config::parse(&name, &text, &|_| None).map_err(|mistakes| mistakes.to_string())?;
     let groups = file.groups.iter().map(|group| {
@@ -123,20 +123,20 @@ pub(crate) fn load(path: &Path, interval: Duration) -> Result<Vec<Group>, String
     Ok(groups.collect())
 }
 
-/// The key with a mistake, the mistake, and what is allowed.
-type Wrong = (String, String, &'static str);
+/// The invalid key, what is wrong with it, and what is allowed.
+type RuleMistake = (String, String, &'static str);
 
-fn rule_of(rule: &RuleText, of_group: &BTreeMap<String, String>) -> Result<Rule, Wrong> {
+fn rule_of(rule: &RuleText, of_group: &BTreeMap<String, String>) -> Result<Rule, RuleMistake> {
     let query = promql::Query::parse(&rule.expr, &promql::Settings::default())
         .map_err(|error| ("expr".to_owned(), error.to_string(), "a query in PromQL"))?;
     let texts = |key: &str, texts: &BTreeMap<String, String>| {
         let one = |(name, text): (&String, &String)| match Template::parse(text) {
             Ok(template) => Ok((name.clone(), template)),
             Err(error) => {
-                Err((format!("{key}.{name}"), error.to_string(), "a text with places such as {{ $labels.job }}"))
+                Err((format!("{key}.{name}"), error.to_string(), "a text with placeholders such as {{ $labels.job }}"))
             }
         };
-        texts.iter().map(one).collect::<Result<Vec<_>, Wrong>>()
+        texts.iter().map(one).collect::<Result<Vec<_>, RuleMistake>>()
     };
     let mut labels = texts("labels", of_group)?;
     labels.extend(texts("labels", &rule.labels)?);
@@ -148,7 +148,7 @@ fn rule_of(rule: &RuleText, of_group: &BTreeMap<String, String>) -> Result<Rule,
             if record.is_empty() || !record.chars().enumerate().all(|(place, letter)| is_name(place == 0, letter)) {
                 return Err((
                     "record".to_owned(),
-                    format!("{record:?} is no name of a metric"),
+                    format!("{record:?} is not a valid metric name"),
                     "letters, digits, _ and :",
                 ));
             }

@@ -1,4 +1,4 @@
-//! The house from its doors: real log, real store, real faces; no socket.
+//! The collector through its receiver and API: real log, real store, no socket.
 
 mod api_document;
 mod deletes;

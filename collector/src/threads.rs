@@ -1,19 +1,19 @@
-//! The collector's threads: the writer of the log, the preparer of its segments, the store writer, maintenance and merges.
+//! The collector's threads: the log writer, the segment preparer, the store writer, maintenance and merges.
 //!
-//! A panic in any of them ends the process with 70: what was acknowledged is in the log and is replayed by the next
-//! start. A replay that cannot read the log ends the process too, in order, by [`Threads::failed`]: requests that are
-//! acknowledged meanwhile would wait behind it for ever.
+//! A panic in any of them ends the process with 70; everything acknowledged is in the log and is replayed at the next
+//! start. A replay that cannot read the log also ends the process, cleanly, through [`Threads::failed`]: otherwise
+//! requests acknowledged in the meantime would wait behind it for ever.
 
+use crate::components::{Components, Workers};
 use crate::error::CollectorError;
 use crate::maintenance::{Maintenance, Merger, StopFlag};
-use crate::rooms::{AllWorkers, Rooms};
 use ingest::{ReplayProgress, ReplayReport, StoreWriter, TelemetryLog};
 use service::{Shutdown, Tasks, ThreadKind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
-/// How long threads that do nothing yet may take to end.
+/// How long idle threads may take to end after a failed start.
 const UNDO_DEADLINE: Duration = Duration::from_secs(2);
 
 /// The threads, in the order in which they stop.
@@ -28,19 +28,19 @@ pub(crate) struct Threads {
     failed: mpsc::Receiver<CollectorError>,
 }
 
-/// One failure ends the house; another one adds nothing.
+/// The first failure stops the collector, so further ones are not needed.
 const FAILURES_MAX: usize = 1;
 
 impl Threads {
     /// Starts all of them, or none.
-    pub(crate) async fn start(rooms: &Rooms, workers: AllWorkers) -> Result<Threads, CollectorError> {
+    pub(crate) async fn start(components: &Components, workers: Workers) -> Result<Threads, CollectorError> {
         let (failure, failed) = mpsc::channel(FAILURES_MAX);
         let (log, store, parts) = (Tasks::new(), Tasks::new(), Tasks::new());
         let (forwarders, forwarders_stop) = (Tasks::new(), Shutdown::new());
         let (maintenance_stop, alerts_stop) = (Arc::default(), Shutdown::new());
         let threads = Threads { log, store, parts, forwarders, forwarders_stop, maintenance_stop, alerts_stop, failed };
-        let AllWorkers { wal_writer, segment_preparer, store_writer, .. } = workers;
-        let log = rooms.log.clone();
+        let Workers { wal_writer, segment_preparer, store_writer, .. } = workers;
+        let log = components.log.clone();
         let started = writer(&threads.log, "wal writer", move || wal_writer.run())
             .and_then(|()| writer(&threads.store, "store writer", move || feed_stores(&store_writer, &log, failure)))
             .and_then(|()| threads.start_maintenance(workers.maintenance, workers.merger))
@@ -52,15 +52,15 @@ impl Threads {
         let stop = threads.maintenance_stop.clone();
         let started = started.and_then(|()| {
             threads.parts.spawn("alerts", alerts.run(threads.alerts_stop.clone()));
-            // A rule that fails for a reason of ours is no reason to take nothing in.
+            // A bug in the evaluation of rules must not stop ingestion.
             let name = "rules";
             let spawned = threads.parts.thread(name, ThreadKind::Worker, move || rules.run(&stop));
             spawned.map_err(|source| CollectorError::Thread { name, source })
         });
         if started.is_err() {
-            rooms.log.close();
+            components.log.close();
             threads.log.join(UNDO_DEADLINE).await;
-            rooms.log.close_queue();
+            components.log.close_queue();
             threads.store.join(UNDO_DEADLINE).await;
             threads.end_parts();
             threads.parts.join(UNDO_DEADLINE).await;
@@ -74,7 +74,7 @@ impl Threads {
         writer(&self.parts, "merges", move || merger.run(&merger_stop))
     }
 
-    /// Waits until a thread cannot go on. For as long as all can, this waits.
+    /// Waits until a thread fails. Never returns if none does.
     pub(crate) async fn failed(&mut self) -> CollectorError {
         match self.failed.recv().await {
             Some(error) => error,
@@ -83,26 +83,26 @@ impl Threads {
         }
     }
 
-    /// Sends nothing on any more: what is left goes after the next start.
+    /// Stops forwarding; the remaining requests are sent after the next start.
     pub(crate) async fn stop_forwarders(&self, within: Duration) -> Vec<&'static str> {
         self.forwarders_stop.request();
         self.forwarders.join(within).await
     }
 
-    /// Writes what waits, and ends the threads of the log. Nothing may be admitted any more.
-    pub(crate) async fn stop_log(&self, rooms: &Rooms, within: Duration) -> Vec<&'static str> {
-        rooms.log.close();
+    /// Writes the waiting entries and ends the log's threads. Admission must be stopped first.
+    pub(crate) async fn stop_log(&self, components: &Components, within: Duration) -> Vec<&'static str> {
+        components.log.close();
         self.log.join(within).await
     }
 
     /// Makes what was acknowledged searchable, or leaves it to the next replay, and ends the store writer.
-    pub(crate) async fn stop_store(&self, rooms: &Rooms, within: Duration) -> Vec<&'static str> {
-        rooms.log.close_queue();
+    pub(crate) async fn stop_store(&self, components: &Components, within: Duration) -> Vec<&'static str> {
+        components.log.close_queue();
         self.store.join(within).await
     }
 
-    /// Ends the work on parts and rules. A merge and a question of a rule are given up, and a seal that is not done in time is left to the next start: its
-    /// records are in the log.
+    /// Stops maintenance and rules. A running merge or rule query is cancelled. A seal that misses the deadline is left
+    /// to the next start: its records are in the log.
     pub(crate) async fn stop_parts(&self, within: Duration) -> Vec<&'static str> {
         self.end_parts();
         self.parts.join(within).await
@@ -130,7 +130,7 @@ fn feed_stores(store_writer: &StoreWriter, log: &TelemetryLog, failure: mpsc::Se
         }
     };
     if let ReplayProgress { is_replaying: true, replayed_entries, entries } = log.replay_progress() {
-        tracing::info!(replayed_entries, entries, "replay interrupted; the next start begins it anew");
+        tracing::info!(replayed_entries, entries, "replay interrupted; the next start repeats it");
         return;
     }
     drop(failure);

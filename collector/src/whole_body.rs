@@ -1,4 +1,4 @@
-//! For tests: an answer of the house whose body is whole already, without a runtime.
+//! For tests: reads a response whose body is already complete, without a runtime.
 
 use http::Response;
 use http_body_util::BodyExt;

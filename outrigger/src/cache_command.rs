@@ -1,4 +1,4 @@
-//! `outrigger cache`: what a cache-proxy holds and what it is good for. A client of its HTTP API like any other.
+//! `outrigger cache`: shows what a cache-proxy holds and how well it works. An ordinary client of its HTTP API.
 
 mod client;
 
@@ -10,72 +10,72 @@ use client::CacheClient;
 use serde_json::{Value, json};
 use std::ops::ControlFlow;
 
-/// Where a cache-proxy's HTTP API is when nobody says otherwise.
+/// The default URL of a cache-proxy's HTTP API.
 const URL_DEFAULT: &str = "http://127.0.0.1:7071";
 const URL_VARIABLE: &str = "OUTRIGGER_CACHE_URL";
 
-/// What to ask a cache-proxy.
+/// The subcommands of `outrigger cache`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum CacheCommand {
-    /// How full the cache is, and how often it had what was asked [--url or OUTRIGGER_CACHE_URL, else http://127.0.0.1:7071]
+    /// Show how full the cache is, and its hit rate [--url or OUTRIGGER_CACHE_URL, else http://127.0.0.1:7071]
     Stats(StatsArgs),
-    /// The keys that are used most
+    /// Show the most used keys
     Hot(HotArgs),
-    /// Print the text under a key
+    /// Print the string value of a key
     Get(GetArgs),
-    /// Commands as they are answered: who asks for what, what came of it, and how long it took
+    /// Print commands as they are answered, with their client, outcome and duration
     Tail(TailArgs),
 }
 
-/// Which cache-proxy.
+/// The options of `outrigger cache stats`.
 #[derive(Debug, Args)]
 pub(crate) struct StatsArgs {
     #[command(flatten)]
     connection: ConnectionArgs,
 }
 
-/// How many keys.
+/// The options of `outrigger cache hot`.
 #[derive(Debug, Args)]
 pub(crate) struct HotArgs {
-    /// How many; at most 100
+    /// Number of keys; at most 100
     #[arg(long, default_value_t = 10)]
     limit: u8,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
 
-/// Which commands.
+/// The options of `outrigger cache tail`.
 #[derive(Debug, Args)]
 pub(crate) struct TailArgs {
-    /// Only those of this service: the name of its token, or the name that its connections give themselves
+    /// Only commands of this service: the name of its token, or the client name of its connections
     #[arg(long)]
     service: Option<String>,
-    /// Only those for keys that begin with this name and a colon
+    /// Only commands for keys that begin with this name and a colon
     #[arg(long)]
     namespace: Option<String>,
     /// Only this command, such as get
     #[arg(long)]
     command: Option<String>,
-    /// End after so many; without it, at Ctrl-C
+    /// Stop after this many commands; by default, run until Ctrl-C
     #[arg(long)]
     limit: Option<u64>,
-    /// As JSON, one object a line
+    /// Print JSON, one object per line
     #[arg(long)]
     json: bool,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
 
-/// Which key.
+/// The options of `outrigger cache get`.
 #[derive(Debug, Args)]
 pub(crate) struct GetArgs {
-    /// The whole key, as clients of Redis name it
+    /// The full key, as Redis clients name it
     key: String,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
 
-/// Asks and prints.
+/// Sends the request and prints the result.
 pub(crate) async fn run(command: CacheCommand) -> Result<(), Failure> {
     match command {
         CacheCommand::Stats(args) => crate::print(&stats_text(&ask(&args.connection, "/v1/stats", &json!({})).await?)),
@@ -87,7 +87,7 @@ pub(crate) async fn run(command: CacheCommand) -> Result<(), Failure> {
             let answer = ask(&args.connection, "/v1/batch", &json!({ "get": [args.key] })).await?;
             match &answer["values"][&args.key] {
                 Value::String(text) => crate::print(&format!("{text}\n")),
-                Value::Null => Err(Failure::unavailable(format!("there is no text under {:?}", args.key))),
+                Value::Null => Err(Failure::unavailable(format!("there is no string value under {:?}", args.key))),
                 bytes => crate::print(&format!("{bytes}\n")),
             }
         }
@@ -142,7 +142,7 @@ fn stats_text(stats: &Value) -> String {
     lines.iter().map(|(name, value)| format!("{name:<10} {value}\n")).collect()
 }
 
-/// How many reads there were, and how many of them found something.
+/// The number of reads, and how many of them were hits.
 fn reads(counts: &Value) -> String {
     let (hits, misses) = (counts["hits"].as_u64().unwrap_or(0), counts["misses"].as_u64().unwrap_or(0));
     let all = hits + misses;

@@ -1,11 +1,11 @@
-//! `outrigger check`: everything a start would refuse in the configuration, without starting.
+//! `outrigger check`: reports every configuration error that would fail a start, without starting.
 
 use crate::command_line::ConfigArgs;
 use crate::config;
 use crate::credentials::Credentials;
 use crate::failure::Failure;
 
-/// Looks at the configuration and at the files it names. What it returns is for the one who asked.
+/// Checks the configuration and the files it names, and returns the text to print.
 pub(crate) fn run(args: &ConfigArgs) -> Result<String, Failure> {
     let loaded = config::load(args)?;
     let credentials = Credentials::open(&loaded.config)?;

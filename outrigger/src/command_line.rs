@@ -1,6 +1,6 @@
-//! What can be asked on the command line, in one place; `--help` and the completions are written from it.
+//! The command line, in one place; `--help` and the completions are generated from it.
 
-pub(crate) mod slips;
+pub(crate) mod tips;
 
 use crate::cache_command::CacheCommand;
 use crate::data_command::{BackupArgs, CheckDataArgs};
@@ -31,25 +31,25 @@ pub(crate) struct CommandLine {
     pub(crate) command: Option<Command>,
 }
 
-/// How to start.
+/// The options of a start.
 #[derive(Debug, Args)]
 pub(crate) struct StartArgs {
     #[command(flatten)]
     pub(crate) config: ConfigArgs,
-    /// Where the data lies, whatever the configuration says
+    /// The data directory; overrides the configuration
     #[arg(long, visible_alias = "data", value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
 }
 
-/// Which configuration.
+/// The option that selects a configuration.
 #[derive(Debug, Args)]
 pub(crate) struct ConfigArgs {
-    /// The configuration file; without it ./outrigger.yaml where there is one, else the defaults
+    /// The configuration file; by default ./outrigger.yaml if it exists, else the built-in defaults
     #[arg(long, short, env = "OUTRIGGER_CONFIG", value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
 }
 
-/// One thing to do.
+/// A subcommand.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Start the collector alone: telemetry in, searches out
@@ -60,15 +60,15 @@ pub(crate) enum Command {
     QueueBridge(StartArgs),
     /// Search logs, and follow them with -f
     Logs(LogsArgs),
-    /// Ask for tables: a search with pipes behind it, such as 'error | stats count() by service'
+    /// Run a search with pipes and print a table, such as 'error | stats count() by service'
     Query(QueryArgs),
     /// Find traces by any of their spans
     Traces(TracesArgs),
-    /// Show one trace, with what was logged meanwhile
+    /// Show one trace with its log records
     Trace(TraceArgs),
-    /// Show how the requests of each service went, and who calls whom
+    /// Show requests, errors and latency of each service, and who calls whom
     Services(ServicesArgs),
-    /// Ask for metrics in PromQL, and see a chart
+    /// Query metrics in PromQL and draw a chart
     Metrics(MetricsArgs),
     /// Find services, operations, metrics, topics, fields and values by name
     Find(FindArgs),
@@ -76,25 +76,25 @@ pub(crate) enum Command {
     Findings(FindingsArgs),
     /// Mark a moment on all charts, such as a deployment
     Mark(MarkArgs),
-    /// Send what a small shop would, with three incidents to find
+    /// Send the telemetry of a small demo shop, with three incidents to find
     Demo(DemoArgs),
-    /// Publish, pull and look after messages of the queue-bridge
+    /// Publish, pull and manage messages of the queue-bridge
     #[command(subcommand)]
     Queue(QueueCommand),
-    /// Look into a cache-proxy: stats, hot, get, tail
+    /// Inspect a cache-proxy: stats, hot, get, tail
     #[command(subcommand)]
     Cache(CacheCommand),
-    /// Delete records for good
+    /// Delete records permanently
     #[command(subcommand)]
     Delete(DeleteCommand),
-    /// Look at machine, configuration and what services send, with advice where something is not as it should be
+    /// Check the machine, the configuration and incoming telemetry, with advice for each problem
     Doctor(DoctorArgs),
-    /// Look at a configuration without starting; every mistake is listed at once
+    /// Check a configuration without starting; all mistakes are listed at once
     Check(ConfigArgs),
-    /// Look after the data directory: check, backup, rebuild-index
+    /// Maintain the data directory: check, backup, rebuild-index
     #[command(subcommand)]
     Data(DataCommand),
-    /// Print what can be configured
+    /// Print the configuration keys or their schema
     #[command(subcommand)]
     Config(ConfigCommand),
     /// Print the OpenAPI document of a service, as it serves it
@@ -103,7 +103,7 @@ pub(crate) enum Command {
         #[arg(value_enum)]
         service: ServiceName,
     },
-    /// Make credentials
+    /// Create credentials
     #[command(subcommand)]
     Token(TokenCommand),
     /// Print completions for a shell
@@ -131,31 +131,31 @@ pub(crate) enum DeleteCommand {
     Spans(DeleteArgs),
 }
 
-/// What to do about the data.
+/// The subcommands of `outrigger data`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum DataCommand {
-    /// Compare every checksum in the parts of logs, spans and metrics; what is damaged is named, and nothing is changed
+    /// Verify every checksum in the parts of logs, spans and metrics; damage is reported, and nothing is changed
     Check(CheckDataArgs),
-    /// Make a backup of all data, or of telemetry alone while a process runs; a start on its directory restores it. With --url the process
-    /// there is asked and nobody else
+    /// Back up all data, or only telemetry while a process runs; start on the backup's directory to restore it. With
+    /// --url, only the process at that URL is used
     Backup(BackupArgs),
-    /// Make damaged indexes anew from the records, which are checked first
+    /// Rebuild damaged indexes from the records, which are checked first
     RebuildIndex(CheckDataArgs),
 }
 
-/// What to print of the configuration.
+/// The subcommands of `outrigger config`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Subcommand)]
 pub(crate) enum ConfigCommand {
     /// Every key with its default and its meaning, as YAML
     Default,
-    /// The JSON Schema that files are held against
+    /// The JSON Schema that configuration files are validated against
     Schema,
 }
 
-/// What to do about tokens.
+/// The subcommands of `outrigger token`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum TokenCommand {
-    /// Make a token: it goes to standard output, what belongs into the token file to standard error
+    /// Create a token: it is printed to standard output, and its entry for the token file to standard error
     New(NewTokenArgs),
 }
 

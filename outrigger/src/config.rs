@@ -1,4 +1,4 @@
-//! The whole configuration file: what the process needs, and a section for each house.
+//! The whole configuration file: the settings of the process, and a section for each service.
 
 use crate::command_line::ConfigArgs;
 use crate::failure::Failure;
@@ -15,7 +15,7 @@ use service::{BindError, Scope};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-/// Where the configuration is looked for when none is named.
+/// The file that is read when none is named.
 const USUAL_FILE: &str = "outrigger.yaml";
 /// Below this no useful request fits.
 const MEMORY_BUDGET_MIN: u64 = 64 * MIB;
@@ -28,16 +28,16 @@ pub(crate) struct OutriggerConfig {
     pub(crate) cache: CacheProxyConfig,
     /// The collector: telemetry in, searches out.
     pub(crate) collector: CollectorConfig,
-    /// The directory for everything that outlives the process. One process may use it; it is made when it is missing.
+    /// The directory for all persistent data. Only one process may use it; it is created if it is missing.
     #[schemars(length(min = 1))]
     pub(crate) data_dir: PathBuf,
     /// Memory.
     pub(crate) memory: MemoryConfig,
     /// The queue-bridge: one address for the messages of every service.
     pub(crate) queue: QueueBridgeConfig,
-    /// Who may call. Without any of it only this machine can.
+    /// Who may call. Without these settings only callers on this machine can.
     pub(crate) security: SecurityConfig,
-    /// What the process says about itself, and to whom.
+    /// The process's own logs, traces and metrics, and where they are sent.
     pub(crate) telemetry: TelemetryConfig,
     /// TLS of all listeners. The files are read again when they change.
     pub(crate) tls: TlsConfig,
@@ -47,8 +47,8 @@ pub(crate) struct OutriggerConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct MemoryConfig {
-    /// What requests, recent records and searches may take together; at least 64MiB. A share is one of the machine's
-    /// memory, or of its control group's.
+    /// Memory for requests, recent records and searches together; at least 64MiB. A percentage refers to the memory of
+    /// the machine, or of its control group.
     pub(crate) budget: MemorySize,
 }
 
@@ -60,7 +60,7 @@ pub(crate) struct SecurityConfig {
     pub(crate) token_file: Option<PathBuf>,
     /// What the holders of client certificates may do (see `tls.client_authority_file`).
     pub(crate) client_certificates: Vec<ClientCertificateConfig>,
-    /// Names by which callers without a credential may reach this process, beside those of loopback.
+    /// Host names by which callers without a credential may reach this process, in addition to those of loopback.
     pub(crate) allowed_hosts: Vec<String>,
     /// Origins of web pages that may call and read the answers, such as https://grafana.example.
     pub(crate) allowed_origins: Vec<String>,
@@ -76,13 +76,13 @@ pub(crate) struct ClientCertificateConfig {
     /// What its holder may do.
     #[schemars(length(min = 1))]
     pub(crate) scopes: Vec<ScopeName>,
-    /// The tenants it may act for; the first is meant when a request names none. `"*"` is every tenant.
+    /// The tenants it may act for; the first is the default when a request names none. `"*"` means every tenant.
     #[serde(default = "default_tenants")]
     #[schemars(length(min = 1))]
     pub(crate) tenants: Vec<String>,
 }
 
-/// A scope as it is written.
+/// The name of a scope.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum ScopeName {
@@ -106,7 +106,7 @@ pub(crate) struct TlsConfig {
     pub(crate) certificate_file: Option<PathBuf>,
     /// Its private key in PEM.
     pub(crate) key_file: Option<PathBuf>,
-    /// The authority in PEM that the certificates of clients must come from.
+    /// The certificate authority, in PEM, that client certificates must be issued by.
     pub(crate) client_authority_file: Option<PathBuf>,
 }
 
@@ -148,18 +148,18 @@ impl ScopeName {
 }
 
 impl OutriggerConfig {
-    /// Whether callers have to say who they are.
+    /// Whether callers must authenticate.
     pub(crate) fn has_credentials(&self) -> bool {
         self.security.token_file.is_some() || !self.security.client_certificates.is_empty()
     }
 
-    /// Where all houses listen, with the key that says so.
+    /// The listen addresses of all services, each with its configuration key.
     pub(crate) fn listeners(&self) -> Vec<(&'static str, &ListenAddress)> {
         let collector = self.collector.listeners().into_iter();
         collector.chain(self.cache.listeners()).chain(self.queue.listeners()).collect()
     }
 
-    /// Two houses of one process cannot share a port.
+    /// Two services of one process cannot share a port.
     fn check_ports(&self, check: &mut Check<'_>) {
         let listeners = self.listeners();
         for (index, (key, address)) in listeners.iter().enumerate() {
@@ -171,9 +171,10 @@ impl OutriggerConfig {
         }
     }
 
-    /// A listener that everybody in the network could use is a mistake of the file, so it is told with its place.
+    /// A listener that is open to the network without authentication is a configuration error, reported with its
+    /// location.
     fn check_listeners(&self, check: &mut Check<'_>) {
-        // Credentials that cannot be read are left out; that they are missing would be a second mistake made of the first.
+        // Invalid credentials were left out. Reporting them as missing would only be a consequence of the first error.
         if check.is_mistaken("security.token_file") || check.is_mistaken("security.client_certificates") {
             return;
         }
@@ -182,7 +183,7 @@ impl OutriggerConfig {
             match judge(&request) {
                 Err(BindError::Open { address, port, .. }) => check.refuse(
                     &[key],
-                    format!("{address} can be reached from the network, and nobody would have to say who they are"),
+                    format!("{address} can be reached from the network, and callers would not have to authenticate"),
                     format!(
                         "127.0.0.1:{port}, or any address together with the line \
                          `security: {{ token_file: /etc/outrigger/tokens.yaml }}` (`outrigger token new` makes its entries) \
@@ -205,7 +206,7 @@ impl OutriggerConfig {
         if !client_certificates.is_empty() && self.tls.client_authority_file.is_none() {
             check.refuse(
                 &["security.client_certificates"],
-                "certificates of clients are not asked for",
+                "client certificates are not requested",
                 "together with tls.client_authority_file",
             );
         }
@@ -215,7 +216,7 @@ impl OutriggerConfig {
                 let key = format!("security.client_certificates[{index}].subject");
                 check.refuse(
                     &[&key],
-                    format!("{:?} is no subject", rule.subject),
+                    format!("{:?} is not a valid subject", rule.subject),
                     "dns:NAME, uri:URI, email:ADDRESS, ip:ADDRESS",
                 );
             }
@@ -223,7 +224,7 @@ impl OutriggerConfig {
                 if crate::credentials::parse_tenant(tenant).is_none() {
                     let key = format!("security.client_certificates[{index}].tenants[{at}]");
                     let allowed = "1 to 64 of a-z, 0-9, _ and -, or \"*\" for every tenant";
-                    check.refuse(&[&key], format!("{tenant:?} is no tenant"), allowed);
+                    check.refuse(&[&key], format!("{tenant:?} is not a valid tenant name"), allowed);
                 }
             }
         }
@@ -233,7 +234,7 @@ impl OutriggerConfig {
                 let key = format!("security.allowed_origins[{at}]");
                 check.refuse(
                     &[&key],
-                    format!("{origin:?} is no origin"),
+                    format!("{origin:?} is not a valid origin"),
                     "https://host or http://host, with :port where it has one",
                 );
             }
@@ -256,7 +257,7 @@ impl OutriggerConfig {
         }
         if client_authority_file.is_some() && certificate_file.is_none() && key_file.is_none() {
             let allowed = "together with tls.certificate_file and tls.key_file";
-            check.refuse(&["tls.client_authority_file"], "without TLS no client shows a certificate", allowed);
+            check.refuse(&["tls.client_authority_file"], "without TLS no client presents a certificate", allowed);
         }
     }
 }
@@ -288,19 +289,19 @@ fn check_file(check: &mut Check<'_>, key: &str, file: Option<&Path>) {
     }
 }
 
-/// A configuration and where it is from.
+/// A configuration and its source.
 #[derive(Debug)]
 pub(crate) struct Loaded {
     pub(crate) config: OutriggerConfig,
     pub(crate) source: Source,
 }
 
-/// Where a configuration is from.
+/// The source of a configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Source {
     /// A file.
     File(PathBuf),
-    /// No file was named, and none is at the usual place.
+    /// No file was named, and the default file does not exist.
     Defaults,
 }
 
@@ -313,12 +314,12 @@ impl fmt::Display for Source {
     }
 }
 
-/// Reads the configuration that the command line names, or the one at the usual place, or takes the defaults.
+/// Reads the file that the command line names, else the default file, else uses the built-in defaults.
 pub(crate) fn load(args: &ConfigArgs) -> Result<Loaded, Failure> {
     let usual = Path::new(USUAL_FILE);
     let path = match &args.config {
         Some(path) => path,
-        // A file that is there and cannot be read is an error, not a default.
+        // A file that exists but cannot be read is an error, not a reason to use the defaults.
         None if usual.symlink_metadata().is_ok() => usual,
         None => return Ok(Loaded { config: OutriggerConfig::default(), source: Source::Defaults }),
     };

@@ -11,7 +11,7 @@ pub(crate) fn default_text() -> String {
     )
 }
 
-/// The JSON Schema, for editors and for whoever writes configuration by program.
+/// The JSON Schema, for editors and for tools that generate configuration.
 pub(crate) fn schema_text() -> String {
     format!("{:#}\n", service::config::json_schema::<OutriggerConfig>())
 }

@@ -1,14 +1,14 @@
-//! How the commands that are clients reach a collector, and as whom.
+//! How the client commands reach a collector and authenticate.
 //!
-//! What is typed counts before the environment, and an empty variable is none. An option that cannot have a meaning is
-//! refused when it was typed; a variable may be meant for other calls.
+//! Options take precedence over the environment, and an empty variable counts as unset. An option that cannot apply is
+//! refused; a variable is not, since it may be meant for other calls.
 
 use crate::failure::Failure;
 use service::tls::{ClientTlsFiles, IdentityFiles, TlsError};
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-/// Where a collector's HTTP API is when nobody says otherwise.
+/// The default URL of a collector's HTTP API.
 pub(crate) const URL_DEFAULT: &str = "http://127.0.0.1:7070";
 
 const URL_VARIABLE: &str = "OUTRIGGER_URL";
@@ -18,24 +18,24 @@ const CA_VARIABLE: &str = "OUTRIGGER_CA_FILE";
 const CERTIFICATE_VARIABLE: &str = "OUTRIGGER_CERTIFICATE_FILE";
 const KEY_VARIABLE: &str = "OUTRIGGER_KEY_FILE";
 
-/// What may be typed of it.
+/// The connection options.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub(crate) struct ConnectionArgs {
-    /// Where the collector's HTTP API is, http:// or https:// [default: http://127.0.0.1:7070] [env: OUTRIGGER_URL]
+    /// The URL of the collector's HTTP API, http:// or https:// [default: http://127.0.0.1:7070] [env: OUTRIGGER_URL]
     #[arg(long)]
     pub(crate) url: Option<String>,
-    /// A file that holds the token to ask with: scope query for questions, admin for deletes and backups
-    /// [env: OUTRIGGER_TOKEN_FILE]
+    /// A file that holds the token: scope query for searches, admin for deletes and backups [env: OUTRIGGER_TOKEN_FILE]
     #[arg(long, value_name = "FILE")]
     pub(crate) token_file: Option<PathBuf>,
-    /// Whose data is meant, where the token or this machine may see several tenants'; _self is what the process says of itself
-    /// [env: OUTRIGGER_TENANT]
+    /// The tenant, if the token or this machine may see several; _self holds the process's own telemetry [env:
+    /// OUTRIGGER_TENANT]
     #[arg(long, value_name = "NAME")]
     pub(crate) tenant: Option<String>,
     /// For https://: the authorities to trust, in PEM, instead of those of the system [env: OUTRIGGER_CA_FILE]
     #[arg(long, value_name = "FILE")]
     pub(crate) ca_file: Option<PathBuf>,
-    /// For https://: the certificate to show to a collector that asks for one, in PEM [env: OUTRIGGER_CERTIFICATE_FILE]
+    /// For https://: the client certificate, in PEM, for a collector that requires one [env:
+    /// OUTRIGGER_CERTIFICATE_FILE]
     #[arg(long, value_name = "FILE")]
     pub(crate) certificate_file: Option<PathBuf>,
     /// For https://: the key of that certificate, in PEM [env: OUTRIGGER_KEY_FILE]
@@ -43,7 +43,7 @@ pub(crate) struct ConnectionArgs {
     pub(crate) key_file: Option<PathBuf>,
 }
 
-/// Which collector, and what it is shown.
+/// The address of a collector, and the credentials for it.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Connection {
     pub(crate) url: String,
@@ -52,12 +52,12 @@ pub(crate) struct Connection {
     pub(crate) ca_file: Option<PathBuf>,
     pub(crate) certificate_file: Option<PathBuf>,
     pub(crate) key_file: Option<PathBuf>,
-    /// An option that was typed and is for TLS alone.
+    /// An option that was given and applies only to TLS.
     pub(crate) typed_for_tls: Option<&'static str>,
 }
 
 impl ConnectionArgs {
-    /// With what the environment says where nothing was typed.
+    /// Fills in missing options from the environment.
     pub(crate) fn resolve(&self) -> Connection {
         self.resolve_with(|variable| std::env::var_os(variable))
     }
@@ -85,7 +85,7 @@ impl ConnectionArgs {
 }
 
 impl Connection {
-    /// The URL as a client needs it. An address with a port and no scheme, as it stands in a configuration, is one of HTTP.
+    /// The full URL. An address with a port but no scheme, as in a configuration file, means HTTP.
     pub(crate) fn whole_url(&self) -> String {
         let url = self.url.trim_end_matches('/');
         let port = url.rsplit_once(':').map_or("", |(_, port)| port);
@@ -93,7 +93,7 @@ impl Connection {
         if is_address { format!("http://{url}") } else { url.to_owned() }
     }
 
-    /// TLS as the files say.
+    /// The TLS configuration from the given files.
     pub(crate) fn tls(&self) -> Result<rustls::ClientConfig, Failure> {
         let identity = match (&self.certificate_file, &self.key_file) {
             (None, None) => None,
@@ -112,7 +112,7 @@ impl Connection {
         })
     }
 
-    /// Passes when nothing was typed that only TLS has a use for.
+    /// Fails if a TLS option was given for a plain connection.
     pub(crate) fn refuse_tls_options(&self) -> Result<(), Failure> {
         match self.typed_for_tls {
             None => Ok(()),

@@ -1,4 +1,4 @@
-//! Tokens, certificates and the guard of the listeners, opened from the configuration and kept fresh.
+//! Loads tokens, certificates and the listeners' access checks from the configuration, and reloads changed files.
 
 use crate::config::{ClientCertificateConfig, OutriggerConfig};
 use crate::failure::Failure;
@@ -69,23 +69,23 @@ impl Credentials {
                 () = shutdown.requested() => return,
             }
             let again = self.clone();
-            // Files may lie on a slow disk, and the event loop waits for nobody.
+            // The files may be on a slow disk, and the event loop must not block.
             let looked = tokio::task::spawn_blocking(move || again.reload_if_changed()).await;
-            basics::carry_on(looked, "the files are looked at again soon");
+            basics::carry_on(looked, "the files are checked again soon");
         }
     }
 
     fn reload_if_changed(&self) {
         if let Some(tokens) = &self.tokens {
-            say_tokens(tokens, tokens.reload_if_changed());
+            log_token_reload(tokens, tokens.reload_if_changed());
         }
         if let Some(tls) = &self.tls {
-            say_certificates(tls.reload_if_changed());
+            log_certificate_reload(tls.reload_if_changed());
         }
     }
 }
 
-fn say_tokens(tokens: &TokenFile, reloaded: Result<bool, Mistakes>) {
+fn log_token_reload(tokens: &TokenFile, reloaded: Result<bool, Mistakes>) {
     let file = tokens.path().display().to_string();
     let file = file.as_str();
     match reloaded {
@@ -93,17 +93,24 @@ fn say_tokens(tokens: &TokenFile, reloaded: Result<bool, Mistakes>) {
         Ok(true) => tracing::info!(file, tokens = tokens.count(), "token file read again"),
         Err(mistakes) => {
             let mistakes = mistakes.to_string();
-            tracing::error!(file, mistakes = mistakes.as_str(), "changed token file not taken, the old tokens hold");
+            tracing::error!(
+                file,
+                mistakes = mistakes.as_str(),
+                "changed token file not loaded; the old tokens stay in effect"
+            );
         }
     }
 }
 
-fn say_certificates(reloaded: Result<bool, TlsError>) {
+fn log_certificate_reload(reloaded: Result<bool, TlsError>) {
     match reloaded {
         Ok(false) => {}
         Ok(true) => tracing::info!("TLS files read again"),
         Err(error) => {
-            tracing::error!(error = error.to_string().as_str(), "changed TLS files not taken, the old ones hold");
+            tracing::error!(
+                error = error.to_string().as_str(),
+                "changed TLS files not loaded; the old ones stay in effect"
+            );
         }
     }
 }
@@ -118,7 +125,7 @@ fn certificate_rule(rule: &ClientCertificateConfig) -> CertificateRule {
     }
 }
 
-/// A tenant as it is written: a name, our own among them, or `*` for every tenant (`Some(None)`).
+/// Parses a tenant: a name, `_self` included, or `*` for every tenant (`Some(None)`).
 pub(crate) fn parse_tenant(text: &str) -> Option<Option<TenantName>> {
     let own = TenantName::self_tenant();
     match text {

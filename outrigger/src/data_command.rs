@@ -1,7 +1,7 @@
-//! `outrigger data`: the stored data is looked after.
+//! `outrigger data`: maintains the stored data.
 //!
-//! `check`: every byte is read and compared with its checksum, without starting. `rebuild-index`: damaged indexes are made
-//! anew. `backup`: see there.
+//! `check` reads every byte and verifies its checksum, without starting. `rebuild-index` rebuilds damaged indexes.
+//! `backup` has its own module.
 
 mod backup;
 
@@ -17,26 +17,26 @@ use service::DataLock;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Which data.
+/// The options that select a data directory.
 #[derive(Debug, Args)]
 pub(crate) struct CheckDataArgs {
-    /// The data directory; without it the one of the configuration
+    /// The data directory; by default the configured one
     dir: Option<PathBuf>,
     #[command(flatten)]
     config: ConfigArgs,
 }
 
 impl CheckDataArgs {
-    /// The data directory, which is there and which nobody uses as long as the lock is held.
+    /// Locks the data directory, which must exist, so that no other process uses it.
     fn locked(&self) -> Result<(PathBuf, DataLock), Failure> {
         let dir = data_dir(self.dir.as_ref(), &self.config)?;
-        // A process that runs would remove parts under the eyes of this one.
+        // A running process could remove parts while this one reads them.
         let lock = DataLock::take(&dir).map_err(|error| Failure::of(error.class(), &error))?;
         Ok((dir, lock))
     }
 }
 
-/// The data directory that is meant.
+/// The given data directory, or else the configured one.
 fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Failure> {
     let dir = match given {
         Some(dir) => dir.clone(),
@@ -48,7 +48,7 @@ fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Fai
     }
 }
 
-/// Prints what was found; a failure with 65 when something is damaged.
+/// Prints the findings; fails with exit code 65 when something is damaged.
 pub(crate) fn check(args: &CheckDataArgs) -> Result<(), Failure> {
     let (dir, _lock) = args.locked()?;
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
@@ -66,7 +66,7 @@ pub(crate) fn check(args: &CheckDataArgs) -> Result<(), Failure> {
     worst
 }
 
-/// Prints what was made anew; a failure with 65 when records are damaged too.
+/// Prints what was rebuilt; fails with exit code 65 when records are damaged too.
 pub(crate) fn rebuild_index(args: &CheckDataArgs) -> Result<(), Failure> {
     let (dir, _lock) = args.locked()?;
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
@@ -90,7 +90,7 @@ pub(crate) fn rebuild_index(args: &CheckDataArgs) -> Result<(), Failure> {
 fn rebuilt(signal: Signal, done: &RebuildReport) -> String {
     let signal = signal.name();
     let RebuildReport { whole, rebuilt, damaged } = done;
-    let mut text = format!("{signal}: {whole} parts are whole, {} were made anew\n", rebuilt.len());
+    let mut text = format!("{signal}: {whole} parts are intact, {} were rebuilt\n", rebuilt.len());
     for (old, new) in rebuilt {
         text.push_str(&format!("{signal}: part {old} has a new index and is part {new}\n"));
     }

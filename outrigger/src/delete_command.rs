@@ -1,6 +1,6 @@
-//! `outrigger delete logs` and `outrigger delete spans`: records that match go for good.
+//! `outrigger delete logs` and `outrigger delete spans`: permanently deletes the records that match.
 //!
-//! It is a client of the collector's HTTP API like any other. Nothing goes without `--yes`.
+//! It is an ordinary client of the collector's HTTP API. Nothing is deleted without `--yes`.
 
 use crate::command_line::DeleteCommand;
 use crate::connection::ConnectionArgs;
@@ -13,25 +13,25 @@ use serde_json::{Value, json};
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["dry_run", "yes"]))]
 pub(crate) struct DeleteArgs {
-    /// Which records, as in a search: 'user_id:4711'. '*' stands for all of them. One that begins with a minus stands behind
+    /// The records to delete, as a search: 'user_id:4711'. '*' means all. Put a query that begins with a minus after
     /// '--', so that a mistyped option is never taken for it
     query: String,
-    /// Only records of the last 15m, 6h, 7d; without it and --start and --end, records of all times
+    /// Only records of the last 15m, 6h, 7d; without this, --start and --end, records of any time
     #[arg(long, conflicts_with_all = ["start", "end"])]
     since: Option<String>,
-    /// First moment inside: RFC 3339 or -2h
+    /// Start of the range, inclusive: RFC 3339 or -2h
     #[arg(long, allow_hyphen_values = true)]
     start: Option<String>,
-    /// First moment outside
+    /// End of the range, exclusive
     #[arg(long, allow_hyphen_values = true)]
     end: Option<String>,
     /// Only count what would be deleted
     #[arg(long)]
     dry_run: bool,
-    /// Delete; there is no way back
+    /// Delete; this cannot be undone
     #[arg(long)]
     yes: bool,
-    /// When there are too many for one delete, go on step by step until all are deleted
+    /// If there are too many records for one delete, continue in steps until all are deleted
     #[arg(long, requires = "yes")]
     in_steps: bool,
     #[command(flatten)]
@@ -56,10 +56,10 @@ pub(crate) async fn run(command: DeleteCommand) -> Result<(), Failure> {
         total += deleted;
         match is_whole(&answer) {
             true => return crate::print(&format!("{total} records deleted\n")),
-            // Nothing more comes of asking again.
+            // Asking again would make no progress.
             false if deleted == 0 => {
                 let reason = answer["cut_short"].as_str().map_or_else(String::new, follow::cut_short_text);
-                return Err(Failure::unavailable(format!("{total} records deleted, and not all: {reason}")));
+                return Err(Failure::unavailable(format!("{total} records deleted, but not all: {reason}")));
             }
             false => eprintln!("note: {total} records deleted so far"),
         }
@@ -80,7 +80,7 @@ fn body_of(args: &DeleteArgs) -> Value {
     body
 }
 
-/// What a delete would do. An answer that is not whole is a failure: its number is too low.
+/// The result of a dry run. An incomplete answer is a failure, because its count is too low.
 fn counted(answer: &Value) -> Result<String, Failure> {
     let matched = answer["matched"].as_u64().unwrap_or(0);
     if let Some(reason) = answer["cut_short"].as_str() {

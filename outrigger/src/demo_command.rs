@@ -1,7 +1,7 @@
-//! `outrigger demo`: something to look at. A small shop sends its traces and logs to a server, with incidents to find.
+//! `outrigger demo`: sends the traces and logs of a small simulated shop to a server, with incidents to find.
 //!
-//! The last hour is sent at once, then the shop goes on until it is stopped. What it sends is made in [`shop`]; nothing here
-//! knows a store, and the server knows nothing of the demo.
+//! The last hour is sent at once, then the shop runs until it is stopped. The data is generated in [`shop`]; nothing
+//! here knows a store, and the server knows nothing of the demo.
 
 mod otlp;
 mod sender;
@@ -15,31 +15,32 @@ use crate::traces_command::get;
 use basics::Timestamp;
 use sender::{Counts, Path, Sender};
 use shop::incident::HOUR;
-use shop::{Shop, Told};
+use shop::{Emitted, Shop};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tour::Tour;
 
-/// Where OTLP over HTTP is taken unless configured.
+/// The default address for OTLP over HTTP.
 pub(crate) const OTLP_DEFAULT: &str = "http://127.0.0.1:4318";
 
 /// Spans, and records, in one request: about a megabyte.
 const BATCH: usize = 2_000;
-/// How often a shop that goes on tells of itself.
+/// How often the running shop sends its telemetry.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Send what a small shop would: an hour of traces and logs with three incidents to find, then more until Ctrl-C.
+/// Send the telemetry of a small demo shop: an hour of traces and logs with three incidents to find, then more until
+/// Ctrl-C.
 #[derive(Debug, clap::Args)]
 pub(crate) struct DemoArgs {
-    /// Where the server takes OTLP over HTTP; without it the server is asked
+    /// The server's address for OTLP over HTTP; by default the server is asked for it
     #[arg(long, value_name = "URL", env = "OUTRIGGER_OTLP_URL")]
     otlp: Option<String>,
-    /// End when the last hour is sent
+    /// Exit after sending the last hour
     #[arg(long)]
     once: bool,
-    /// A number that makes the shop the same each time but for its times; without it each is another
+    /// A seed that makes the data the same each time, except for its times; random by default
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Requests to the shop in a second; each makes about seven spans and three log records
+    /// Requests to the shop per second; each makes about seven spans and three log records
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=200))]
     rate: u32,
     #[command(flatten)]
@@ -57,7 +58,7 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
     let opened = Timestamp(now()?.0.saturating_sub(HOUR));
     let mut live = Live {
         shop: Shop::new(args.seed.unwrap_or_else(|| fastrand::u64(..)), args.rate),
-        told: Told::default(),
+        emitted: Emitted::default(),
         opened,
         sender,
         spans: Counts::default(),
@@ -69,7 +70,7 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
     if args.once {
         return Ok(());
     }
-    note("the shop goes on; Ctrl-C closes it");
+    note("the shop keeps running; Ctrl-C stops it");
     let mut tick = tokio::time::interval(INTERVAL);
     loop {
         tokio::select! {
@@ -81,12 +82,12 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Where the server that is looked at takes OTLP, so that nothing goes to another one.
+/// Asks the server at `--url` for its OTLP address, so that nothing is sent to a different server.
 async fn otlp_of(connection: &Connection) -> Result<String, Failure> {
-    let doors = get(connection, "/ui/doors.json", &[], "").await?;
+    let endpoints = get(connection, "/ui/endpoints.json", &[], "").await?;
     let no_address =
         || Failure::usage(format!("{} does not say where it takes OTLP; name it with --otlp", connection.url));
-    doors["otlp_http"].as_str().map(str::to_owned).ok_or_else(no_address)
+    endpoints["otlp_http"].as_str().map(str::to_owned).ok_or_else(no_address)
 }
 
 fn now() -> Result<Timestamp, Failure> {
@@ -95,11 +96,11 @@ fn now() -> Result<Timestamp, Failure> {
     nanos.map(Timestamp).ok_or_else(|| Failure::usage("the clock of this machine is not set".to_owned()))
 }
 
-/// A shop that sends what it does.
+/// A running shop and its sender.
 struct Live {
     shop: Shop,
-    /// What has not ended yet.
-    told: Told,
+    /// Telemetry that is generated but has not ended yet.
+    emitted: Emitted,
     opened: Timestamp,
     sender: Sender,
     spans: Counts,
@@ -107,10 +108,10 @@ struct Live {
 }
 
 impl Live {
-    /// Sends all that is known at a moment, in batches.
+    /// Sends everything that has ended by `moment`, in batches.
     async fn send_until(&mut self, moment: i64) -> Result<(), Failure> {
-        while self.shop.open_until(moment, &mut self.told) {
-            if self.told.spans.len() >= BATCH {
+        while self.shop.open_until(moment, &mut self.emitted) {
+            if self.emitted.spans.len() >= BATCH {
                 self.send(moment).await?;
             }
         }
@@ -118,7 +119,7 @@ impl Live {
     }
 
     async fn send(&mut self, moment: i64) -> Result<(), Failure> {
-        let known = self.told.take_known(moment);
+        let known = self.emitted.take_known(moment);
         for spans in known.spans.chunks(BATCH) {
             let sent = self.sender.send(Path::Traces, &otlp::spans(spans, self.opened), spans.len()).await?;
             self.spans.add(sent);
@@ -130,7 +131,7 @@ impl Live {
         Ok(())
     }
 
-    /// What was sent, and what of it was not taken.
+    /// A summary of what was sent and what was refused.
     fn account(&self) -> String {
         let (spans, records) = (self.spans, self.records);
         let sent = format!("{} requests: {} spans, {} log records", self.shop.requests(), spans.taken, records.taken);

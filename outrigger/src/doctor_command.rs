@@ -1,7 +1,7 @@
-//! `outrigger doctor`: whether this machine, the configuration and what services send are as they should be, with advice where they
-//! are not.
+//! `outrigger doctor`: checks this machine, the configuration and the incoming telemetry, and gives advice for each
+//! problem.
 //!
-//! Nothing is changed; a file of some bytes is written beside the data and removed again.
+//! Nothing is changed, except that a small file is written beside the data and removed again.
 
 mod machine;
 mod telemetry;
@@ -12,7 +12,7 @@ use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
 use std::fmt::Write;
 
-/// Look at machine, configuration and telemetry; each finding comes with advice.
+/// Check the machine, the configuration and telemetry; each finding comes with advice.
 #[derive(Debug, clap::Args)]
 pub(crate) struct DoctorArgs {
     #[command(flatten)]
@@ -24,7 +24,7 @@ pub(crate) struct DoctorArgs {
     connection: ConnectionArgs,
 }
 
-/// One thing that was looked at.
+/// The result of one check.
 #[derive(Debug, Clone, PartialEq)]
 struct Finding {
     health: Health,
@@ -36,7 +36,7 @@ struct Finding {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Health {
     Good,
-    /// Works, and could be better.
+    /// Works, but could be better.
     Weak,
     Bad,
 }

@@ -10,7 +10,7 @@ use std::error::Error;
 pub(crate) struct Failure {
     pub(crate) message: String,
     pub(crate) exit_code: u8,
-    /// The collector refused who asked: asking again does not help.
+    /// The collector refused the credential, so a retry does not help.
     pub(crate) is_of_credential: bool,
 }
 
@@ -25,7 +25,7 @@ impl Failure {
         Failure { is_of_credential: true, ..Failure::usage(message) }
     }
 
-    /// Something outside does not answer.
+    /// An external service does not answer.
     pub(crate) fn unavailable(message: String) -> Failure {
         Failure::with(ExitCode::Unavailable, message)
     }
@@ -35,12 +35,12 @@ impl Failure {
         Failure::with(ExitCode::of(ErrorClass::Corrupt), message)
     }
 
-    /// An error of this class at start-up, on one line with everything that led to it.
+    /// A start-up error of this class, on one line with its chain of causes.
     pub(crate) fn of(class: ErrorClass, error: &dyn Error) -> Failure {
         Failure::with(ExitCode::of(class), error_chain(error))
     }
 
-    /// Every mistake of a file, one a line.
+    /// Every mistake in a file, one per line.
     pub(crate) fn of_mistakes(what: &str, mistakes: &Mistakes) -> Failure {
         let count = mistakes.list().len();
         let noun = if count == 1 { "mistake" } else { "mistakes" };

@@ -24,7 +24,7 @@ pub(crate) struct FindArgs {
     /// Only names of these kinds
     #[arg(long, short, value_delimiter = ',', value_parser = ["service", "operation", "metric", "topic", "namespace", "field", "value"])]
     kind: Vec<String>,
-    /// Most names
+    /// Maximum number of names
     #[arg(short = 'n', long, default_value_t = 10)]
     limit: usize,
     /// Print the answer as JSON
@@ -59,7 +59,7 @@ pub(crate) async fn run(args: FindArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The table. `options` stand in each command that asks the collector.
+/// The table. `options` are added to each command that queries the collector.
 fn shown(names: &[Value], options: &str) -> String {
     if names.is_empty() {
         return String::new();

@@ -1,4 +1,4 @@
-//! `outrigger findings`: what is wrong, where, and since when, in a terminal. Nothing has to be asked for.
+//! `outrigger findings`: shows what is wrong, where, and since when, without needing a query.
 //!
 //! Each finding ends with the command that shows its records.
 
@@ -11,12 +11,12 @@ use basics::Timestamp;
 use serde_json::Value;
 use std::time::Duration;
 
-/// Show what is wrong: where work fails or is slow, messages that are new, and deployments.
+/// Show what is wrong: failures, slow work, new messages, and deployments.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FindingsArgs {
     #[command(flatten)]
     times: TimesArgs,
-    /// Most findings of each kind
+    /// Maximum number of findings of each kind
     #[arg(short = 'n', long)]
     limit: Option<usize>,
     /// Print the answer as JSON
@@ -36,10 +36,8 @@ pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
     let is_empty = ["faults", "patterns", "releases"].iter().all(|key| list(&answer, key).is_empty());
     if is_empty && answer["cut_short"].is_null() {
         note(match answer["scanned"].as_u64() {
-            Some(0) => "nothing came in that time, and nothing before it; `outrigger demo` sends something to look at",
-            _ => {
-                "nothing new: what is wrong, if anything, was so before, or there is no time before it to compare with"
-            }
+            Some(0) => "nothing arrived in that time or before it; `outrigger demo` sends something to look at",
+            _ => "nothing new: any problem existed before, or there is no earlier data to compare with",
         });
     }
     if answer["has_more"] == true {
@@ -48,7 +46,7 @@ pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Everything that was found. `options` stand in each command.
+/// All findings as text. `options` are added to each command.
 fn shown(answer: &Value, options: &str) -> String {
     let mut text = String::new();
     let end = answer["range"]["end"].as_str().unwrap_or_default();
@@ -58,7 +56,7 @@ fn shown(answer: &Value, options: &str) -> String {
         }
         lines.iter().for_each(|line| text.push_str(&format!("{line}\n")));
     };
-    // What goes on now stands first.
+    // Ongoing findings come first.
     let (now, over): (Vec<&Value>, Vec<&Value>) =
         list(answer, "faults").iter().partition(|fault| fault["until"].is_null());
     for found in now.into_iter().chain(over) {
@@ -110,14 +108,14 @@ fn fault(fault: &Value, end: &str, options: &str) -> Vec<String> {
     }
     if !fault["slow_from_nano"].is_null() {
         let [during, before] = [during, before].map(|of| duration(&of["p95_nano"]));
-        lines.push(format!("  95 of 100 took up to {during}; before {before}"));
+        lines.push(format!("  95 % took up to {during}; before {before}"));
     }
     if let Some(version) = fault["release"]["version"].as_str() {
         let came = passed(&fault["release"]["time"], &fault["since"]);
         lines.push(format!("  version {} came {came} before", escaped(version)));
     }
     if !list(fault, "passed_on_by").is_empty() {
-        lines.push(format!("  felt by {}", names(&fault["passed_on_by"])));
+        lines.push(format!("  affects {}", names(&fault["passed_on_by"])));
     }
     lines.extend(in_common(fault));
     lines.push(command("traces", fault, end, options));
@@ -142,10 +140,10 @@ fn in_common(finding: &Value) -> Option<String> {
     (!shared.is_empty()).then(|| format!("  in common: {}", shared.join(", ")))
 }
 
-/// What shows the records of a finding.
+/// The command that shows the records of a finding.
 fn command(name: &str, finding: &Value, end: &str, options: &str) -> String {
     let start = plain(&finding["since"]);
-    // The end of a range is the first moment that is not looked at.
+    // The end of a range is exclusive.
     let end = match finding["until"].as_str().and_then(Timestamp::parse_rfc3339) {
         Some(last) => last.saturating_add(Duration::from_nanos(1)).to_string(),
         None => escaped(end),
@@ -173,7 +171,7 @@ fn second(time: &Value) -> String {
     time.split_once('.').map_or_else(|| time.clone(), |(whole, _)| format!("{whole}Z"))
 }
 
-/// How much time is between two.
+/// The duration between two times.
 fn passed(from: &Value, to: &Value) -> String {
     let time = |value: &Value| value.as_str().and_then(Timestamp::parse_rfc3339);
     let Some((from, to)) = time(from).zip(time(to)) else { return "shortly".to_owned() };
@@ -183,7 +181,7 @@ fn passed(from: &Value, to: &Value) -> String {
     }
 }
 
-/// A word as a shell takes it.
+/// Quotes a word for a shell.
 pub(crate) fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }

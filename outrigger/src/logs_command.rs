@@ -1,6 +1,6 @@
 //! `outrigger logs`: search and follow logs in a terminal.
 //!
-//! It is a client of the collector's HTTP API like any other; it reads no data directory.
+//! It is an ordinary client of the collector's HTTP API, and reads no data directory.
 
 pub(crate) mod client;
 mod events;
@@ -17,52 +17,54 @@ use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 use view::{Palette, View};
 
-/// How often `--follow` asks whether the collector has read back its log.
+/// How often `--follow` asks whether the collector has finished its replay.
 const REPLAY_INTERVAL: Duration = Duration::from_millis(500);
 /// Records asked for in one call; more come page by page.
 const PAGE_RECORDS_MAX: usize = 5_000;
-/// Records that are printed when nobody says how many.
+/// Records that are printed by default.
 const LIMIT_DEFAULT: usize = 100;
 /// Widths below this are not worth fitting to.
 const COLUMNS_MIN: usize = 40;
-/// Columns when the terminal does not say.
+/// The width to use when the terminal reports none.
 const COLUMNS_DEFAULT: usize = 100;
 
-/// Search logs, oldest of the newest first; `-f` goes on with what arrives.
+/// Search logs and print the newest matches, oldest first; `-f` then prints new records as they arrive.
 #[derive(Debug, clap::Args)]
 pub(crate) struct LogsArgs {
-    /// The question, for example: 'timeout service:checkout level>=warn'. Empty = every record. One that begins with a minus
-    /// stands behind '--', so that a mistyped option is never taken for it
+    /// The query, for example 'timeout service:checkout level>=warn'; empty matches every record. Put a query that
+    /// begins with a minus after '--', so that a mistyped option is never taken for it
     #[arg(default_value = "")]
     query: String,
-    /// Go on printing records as they arrive
+    /// Keep printing records as they arrive
     #[arg(short, long)]
     follow: bool,
     /// How far back to look, for example 15m, 6h, 7d
     #[arg(long, default_value = "1h", conflicts_with_all = ["start", "end"])]
     since: String,
-    /// First moment to look at: RFC 3339 or -2h
+    /// Start of the range, inclusive: RFC 3339 or -2h
     #[arg(long, allow_hyphen_values = true)]
     start: Option<String>,
-    /// First moment not to look at
+    /// End of the range, exclusive
     #[arg(long, allow_hyphen_values = true)]
     end: Option<String>,
-    /// Whose days and times are meant in the question, and in steps of days: Asia/Seoul, +09:00. Times are printed in UTC
+    /// The time zone for days and times in the query, and for steps of days: Asia/Seoul, +09:00. Times are printed in
+    /// UTC
     #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
     tz: Option<String>,
-    /// Most records to print before following, where 0 prints only what arrives; 100 without it, and with --format all
+    /// Maximum number of records to print before following; 0 prints only new ones. By default 100, or all with
+    /// --format
     #[arg(short = 'n', long)]
     limit: Option<usize>,
-    /// Print the records as JSON, one a line, as the API gives them
+    /// Print the records as JSON, one per line, as the API returns them
     #[arg(long)]
     json: bool,
-    /// Write everything that matches, newest first, for programs: nothing is cut and nothing made harmless for a terminal
+    /// Export all matches for other programs, newest first; nothing is truncated or escaped for a terminal
     #[arg(long, value_enum, conflicts_with_all = ["follow", "json"])]
     format: Option<export::Format>,
-    /// The columns of --format csv, with commas between them: time,level,user
+    /// The columns for --format csv, separated by commas: time,level,user
     #[arg(long, requires = "format")]
     columns: Option<String>,
-    /// Tell what was passed over and what was read for the answer
+    /// Show what was skipped and what was read for the answer
     #[arg(long, conflicts_with = "format")]
     explain: bool,
     #[command(flatten)]
@@ -80,7 +82,7 @@ enum Color {
     Never,
 }
 
-/// Runs the command to its end, or until the reader of its output has gone.
+/// Runs the command until it is done or its output is closed.
 pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
     if let Some(format) = args.format {
         return export::run(&args, format).await;
@@ -92,7 +94,7 @@ pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
     let mut out = Printer { view: view_for(&args), as_json: args.json };
     let mut page = fetch(&client, &args, limit).await?;
     if args.follow && follow::is_replaying(&page) {
-        note("following begins when the collector has read back its log after a restart");
+        note("following begins when the collector has replayed its log after a restart");
         while follow::is_replaying(&page) {
             tokio::time::sleep(REPLAY_INTERVAL).await;
             page = fetch(&client, &args, limit).await?;
@@ -104,15 +106,15 @@ pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
     if let Some(reason) = &page.cut_short {
         note(&follow::cut_short_text(reason));
     } else if page.records.is_empty() && limit > 0 {
-        eprint!("{}", nothing::told(page.nothing.as_ref()));
+        eprint!("{}", nothing::describe(page.nothing.as_ref()));
     } else if page.next.is_some() && limit > 0 {
         note(&format!(
-            "these are the newest {limit} that match; older ones are there too: -n {} prints more",
+            "these are the newest {limit} that match; there are older ones too: -n {} prints more",
             limit * 10
         ));
     }
     if let Some(explained) = &page.explain {
-        eprint!("{}", explain::told(explained, page.scanned, page.took_ms));
+        eprint!("{}", explain::describe(explained, page.scanned, page.took_ms));
     }
     if !args.follow {
         return Ok(());
@@ -120,7 +122,7 @@ pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
     follow::run(&args, &connection, page.newest_sequence, &mut out).await
 }
 
-/// None before following is all that is new; none at all is nothing to ask for.
+/// With `--follow`, a limit of 0 means only new records. Without it, there would be nothing to print.
 fn refuse_no_records(args: &LogsArgs) -> Result<(), Failure> {
     if args.limit != Some(0) || args.follow {
         return Ok(());
@@ -132,8 +134,8 @@ fn refuse_no_records(args: &LogsArgs) -> Result<(), Failure> {
     ))
 }
 
-/// Asks page by page until `limit` records are there or no more are. What is said of the store is what the first page
-/// said: whatever came in between is found by who asks for what came after.
+/// Fetches pages until there are `limit` records or no more. The store's position is taken from the first page, so that
+/// following from there finds the records that arrived between pages.
 async fn fetch(client: &ApiClient, args: &LogsArgs, limit: usize) -> Result<Page, Failure> {
     let mut whole = Page::default();
     let mut cursor: Option<String> = None;
@@ -145,11 +147,11 @@ async fn fetch(client: &ApiClient, args: &LogsArgs, limit: usize) -> Result<Page
             start: args.start.as_deref(),
             end: args.end.as_deref(),
             tz: args.tz.as_deref(),
-            // Whoever wants no record still wants to know how far the store goes.
+            // With a limit of 0, the store's position is still needed.
             limit: left.clamp(1, PAGE_RECORDS_MAX),
             cursor: cursor.as_deref(),
             is_explained: args.explain,
-            // Only a question that was asked from its beginning can have found nothing.
+            // Only the first page can show that nothing matches.
             is_asked_why: cursor.is_none() && limit > 0,
         };
         let mut page = client.search(&call).await?;
@@ -172,7 +174,7 @@ async fn fetch(client: &ApiClient, args: &LogsArgs, limit: usize) -> Result<Page
     }
 }
 
-/// Says something on the error stream, so that pipes get records only.
+/// Prints to standard error, so that pipes get only records.
 pub(crate) fn note(text: &str) {
     eprintln!("note: {text}");
 }
@@ -188,7 +190,7 @@ fn view_for(args: &LogsArgs) -> View {
     View { palette: if has_color { Palette::Ansi } else { Palette::Plain }, columns }
 }
 
-/// The width of the terminal that the output is.
+/// The width of the output terminal.
 pub(crate) fn terminal_columns() -> usize {
     let columns = rustix::termios::tcgetwinsize(io::stdout()).map_or(0, |size| usize::from(size.ws_col));
     if columns >= COLUMNS_MIN { columns } else { COLUMNS_DEFAULT }
@@ -199,25 +201,25 @@ struct Printer {
     as_json: bool,
 }
 
-/// Whether somebody still reads what is printed.
+/// Whether the output is still open.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Reader {
+enum OutputState {
     Present,
     Gone,
 }
 
-impl Reader {
+impl OutputState {
     fn is_gone(self) -> bool {
-        self == Reader::Gone
+        self == OutputState::Gone
     }
 }
 
 impl Printer {
-    fn print<'a>(&mut self, records: impl Iterator<Item = &'a serde_json::Value>) -> Result<Reader, Failure> {
+    fn print<'a>(&mut self, records: impl Iterator<Item = &'a serde_json::Value>) -> Result<OutputState, Failure> {
         let mut text = String::new();
         for record in records {
             if self.as_json {
-                // JSON escapes control characters below space itself; the others are made harmless on a terminal.
+                // JSON itself escapes control characters below space; the others are escaped for a terminal.
                 text.push_str(&view::json_line(record, self.view.columns.is_some()));
             } else {
                 self.view.render(record, &mut text);
@@ -225,8 +227,8 @@ impl Printer {
         }
         let mut stdout = io::stdout().lock();
         match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
-            Ok(()) => Ok(Reader::Present),
-            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Reader::Gone),
+            Ok(()) => Ok(OutputState::Present),
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(OutputState::Gone),
             Err(error) => Err(Failure::unavailable(format!("cannot write to the output: {error}"))),
         }
     }

@@ -1,6 +1,6 @@
 //! The process: command line in, exit code out (docs/operations/exit-codes.md).
 //!
-//! Start at [`command_line::CommandLine`] for what can be asked, at `start` for what happens without a subcommand.
+//! Start at [`command_line::CommandLine`] for the commands, and at `start` for what happens without a subcommand.
 
 mod allocator;
 mod cache_command;
@@ -14,15 +14,16 @@ mod data_command;
 mod delete_command;
 mod demo_command;
 mod doctor_command;
+mod endpoint;
 mod failure;
 mod find_command;
 mod findings_command;
-mod houses;
 mod logs_command;
 mod mark_command;
 mod metrics_command;
 mod query_command;
 mod queue_command;
+mod services;
 mod start;
 mod start_text;
 mod token_command;
@@ -31,8 +32,8 @@ mod traces_command;
 use clap::{CommandFactory, Parser};
 use command_line::{Command, CommandLine, ConfigCommand, DataCommand, ServiceName, TokenCommand};
 use failure::Failure;
-use houses::Chosen;
 use service::ExitCode;
+use services::ServiceSelection;
 use std::io::Write;
 
 fn main() -> std::process::ExitCode {
@@ -40,7 +41,7 @@ fn main() -> std::process::ExitCode {
     service::tls::install_crypto_provider();
     let line = match CommandLine::try_parse() {
         Ok(line) => line,
-        Err(error) => return told(error),
+        Err(error) => return print_parser_message(error),
     };
     match run(line) {
         Ok(()) => ExitCode::Fine.into(),
@@ -51,9 +52,9 @@ fn main() -> std::process::ExitCode {
     }
 }
 
-/// Asks the kernel for small pages only. The allocator wants huge ones: the first touch of a request's buffer then clears
-/// 2 MiB, and under load acknowledgements waited for that (p99 of 200 ms at half speed where it is 10 ms without, for 15 %
-/// more processor time).
+/// Disables transparent huge pages, which the allocator asks for. With them, the first touch of a request's buffer
+/// clears 2 MiB, and under load acknowledgements waited for that: a p99 of 200 ms at half speed, against 10 ms without
+/// them, which costs 15 % more processor time.
 fn without_huge_pages() {
     let asked = rustix::thread::disable_transparent_huge_pages(true);
     basics::carry_on(asked, "a kernel that cannot be asked has no huge pages, or is only slower");
@@ -61,10 +62,16 @@ fn without_huge_pages() {
 
 fn run(line: CommandLine) -> Result<(), Failure> {
     match line.command {
-        None => start::run(&line.start, Chosen::ALL),
-        Some(Command::Collector(args)) => start::run(&args, Chosen { collector: true, ..Chosen::NONE }),
-        Some(Command::CacheProxy(args)) => start::run(&args, Chosen { cache_proxy: true, ..Chosen::NONE }),
-        Some(Command::QueueBridge(args)) => start::run(&args, Chosen { queue_bridge: true, ..Chosen::NONE }),
+        None => start::run(&line.start, ServiceSelection::ALL),
+        Some(Command::Collector(args)) => {
+            start::run(&args, ServiceSelection { collector: true, ..ServiceSelection::NONE })
+        }
+        Some(Command::CacheProxy(args)) => {
+            start::run(&args, ServiceSelection { cache_proxy: true, ..ServiceSelection::NONE })
+        }
+        Some(Command::QueueBridge(args)) => {
+            start::run(&args, ServiceSelection { queue_bridge: true, ..ServiceSelection::NONE })
+        }
         Some(Command::Logs(args)) => in_a_runtime(logs_command::run(args)),
         Some(Command::Query(args)) => in_a_runtime(query_command::run(args)),
         Some(Command::Traces(args)) => in_a_runtime(traces_command::traces(args)),
@@ -102,10 +109,10 @@ fn run(line: CommandLine) -> Result<(), Failure> {
     }
 }
 
-/// Help and version are answers; everything else that the parser says is a mistake of the caller.
-fn told(error: clap::Error) -> std::process::ExitCode {
+/// Prints a message of the parser. Help and version are successes; everything else is a usage error.
+fn print_parser_message(error: clap::Error) -> std::process::ExitCode {
     let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
-    let error = command_line::slips::explained(error, &words);
+    let error = command_line::tips::explained(error, &words);
     basics::carry_on(error.print(), "the exit code says it too");
     if error.use_stderr() { ExitCode::Usage.into() } else { ExitCode::Fine.into() }
 }
@@ -116,7 +123,7 @@ fn in_a_runtime(work: impl Future<Output = Result<(), Failure>>) -> Result<(), F
     runtime.map_err(|error| Failure::unavailable(format!("cannot start: {error}")))?.block_on(work)
 }
 
-/// Prints a result. A reader that has gone, as `head` does, is no failure.
+/// Prints a result. A closed pipe, as with `head`, is not a failure.
 fn print(text: &str) -> Result<(), Failure> {
     let mut stdout = std::io::stdout().lock();
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {

@@ -10,10 +10,10 @@ use serde_json::json;
 pub(crate) struct MarkArgs {
     /// What happened, in a few words
     text: String,
-    /// The service that it is about
+    /// The service it concerns
     #[arg(long)]
     service: Option<String>,
-    /// When, as in 2026-12-24T18:00:00Z; now unless told otherwise
+    /// The time, such as 2026-12-24T18:00:00Z; now by default
     #[arg(long)]
     time: Option<String>,
     #[command(flatten)]

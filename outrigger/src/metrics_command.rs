@@ -1,6 +1,6 @@
-//! `outrigger metrics`: a query in PromQL as a chart in a terminal, or the metrics that there are.
+//! `outrigger metrics`: draws a PromQL query as a chart in a terminal, or lists the metrics.
 //!
-//! A client of the same API that Grafana asks.
+//! It uses the same API as Grafana.
 
 mod chart;
 
@@ -13,14 +13,14 @@ use chart::Line;
 use serde_json::Value;
 use std::io::{self, IsTerminal};
 
-/// Ask for metrics in PromQL: 'rate(http_requests_total[5m])'. Without a query, list the metrics that there are.
+/// Query metrics in PromQL: 'rate(http_requests_total[5m])'. Without a query, list all metrics.
 #[derive(Debug, clap::Args)]
 pub(crate) struct MetricsArgs {
     /// A query in PromQL, such as 'sum by (job) (rate(http_requests_total[5m]))'
     query: Option<String>,
     #[command(flatten)]
     times: TimesArgs,
-    /// How far apart the values are, for example 30s; as fits the width unless told otherwise
+    /// The interval between values, for example 30s; by default chosen to fit the width
     #[arg(long)]
     step: Option<String>,
     /// Print the answer as JSON
@@ -30,9 +30,9 @@ pub(crate) struct MetricsArgs {
     connection: ConnectionArgs,
 }
 
-/// Columns where the output is no terminal.
+/// The width when the output is not a terminal.
 const WIDTH_DEFAULT: usize = 100;
-/// Most series that are drawn and listed: more are no picture.
+/// Most series that are drawn and listed; more would be unreadable.
 const SERIES_MAX: usize = 20;
 
 /// `outrigger metrics`
@@ -50,7 +50,7 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     }
     match list(&answer["data"], "result").len() {
         0 => note(
-            "no series matches in that time; `outrigger metrics` lists what there is, and a rate needs two samples in its window",
+            "no series matches in that time; `outrigger metrics` lists all metrics, and a rate needs two samples in its window",
         ),
         count if count > SERIES_MAX => note(&format!(
             "{count} series match, {SERIES_MAX} are shown; 'topk(10, {})' gives the ten highest",
@@ -61,7 +61,7 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// All metrics with their types and what they say of themselves.
+/// Lists all metrics with their types and help texts.
 async fn names(connection: &Connection, as_json: bool) -> Result<(), Failure> {
     let answer = get(connection, "/api/v1/metadata", &[], "").await?;
     let rows = |answer: &Value| {

@@ -1,7 +1,7 @@
 //! `outrigger query`: a search with pipes, answered as a table or as records.
 //!
-//! It is a client of the collector's HTTP API like any other. Everything a sender wrote is made harmless before it is
-//! printed, as in `outrigger logs`.
+//! It is an ordinary client of the collector's HTTP API. All text from senders is escaped before it is printed, as in
+//! `outrigger logs`.
 
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
@@ -11,46 +11,47 @@ use crate::logs_command::{explain, follow, note, nothing, terminal_columns};
 use serde_json::{Map, Value, json};
 use std::io::{self, IsTerminal, Write};
 
-/// Narrowest that a column of a table becomes to fit the terminal.
+/// A column is never narrowed below this to fit the terminal.
 const CELL_COLUMNS_MIN: usize = 8;
-/// Where the table is not for a terminal, the cells of a column are filled up to the widest of them, and to this at most: one
-/// cell may have a million characters.
+/// When the output is not a terminal, cells are padded to the widest in their column, but at most to this: one cell may
+/// have a million characters.
 const ALIGNED_COLUMNS_MAX: usize = 256;
 /// Between two columns.
 const GAP_COLUMNS: usize = 2;
 
-/// Ask with pipes: 'level>=warn | stats count() as n by service | sort by n desc'.
+/// Search with pipes: 'level>=warn | stats count() as n by service | sort by n desc'.
 #[derive(Debug, clap::Args)]
 pub(crate) struct QueryArgs {
-    /// The question and its pipes; docs/search.md lists them. One that begins with a minus stands behind '--', so that a
+    /// The query and its pipes; docs/search.md lists them. Put a query that begins with a minus after '--', so that a
     /// mistyped option is never taken for it
     query: String,
     /// How far back to look, for example 15m, 6h, 7d
     #[arg(long, default_value = "1h", conflicts_with_all = ["start", "end"])]
     since: String,
-    /// First moment to look at: RFC 3339 or -2h
+    /// Start of the range, inclusive: RFC 3339 or -2h
     #[arg(long, allow_hyphen_values = true)]
     start: Option<String>,
-    /// First moment not to look at
+    /// End of the range, exclusive
     #[arg(long, allow_hyphen_values = true)]
     end: Option<String>,
-    /// Whose days and times are meant in the question, and in steps of days: Asia/Seoul, +09:00. Times are printed in UTC
+    /// The time zone for days and times in the query, and for steps of days: Asia/Seoul, +09:00. Times are printed in
+    /// UTC
     #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
     tz: Option<String>,
-    /// Most rows to print
+    /// Maximum number of rows
     #[arg(short = 'n', long)]
     limit: Option<usize>,
-    /// Print each row as a JSON object, one a line
+    /// Print each row as a JSON object, one per line
     #[arg(long)]
     json: bool,
-    /// Tell what was passed over and what was read for the answer
+    /// Show what was skipped and what was read for the answer
     #[arg(long)]
     explain: bool,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
 
-/// Asks once and prints the answer.
+/// Runs the query and prints the answer.
 pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
     let client = ApiClient::of(&args.connection.resolve(), "/api/v1/logs/query")?;
     let mut body = json!({ "q": args.query, "why": true });
@@ -90,7 +91,7 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
     }
     if answer["explain"].is_object() {
         let (scanned, took_ms) = (answer["scanned"].as_u64(), answer["took_ms"].as_f64());
-        eprint!("{}", explain::told(&answer["explain"], scanned.unwrap_or(0), took_ms.unwrap_or(0.0)));
+        eprint!("{}", explain::describe(&answer["explain"], scanned.unwrap_or(0), took_ms.unwrap_or(0.0)));
     }
     if answer["has_more"] == true || answer["next"].is_string() {
         note("there are more rows; ask for them with --limit");
@@ -98,12 +99,12 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Why nothing stands where something was asked for: the query found nothing, or no record has a field of the pipes.
+/// Explains an empty result: the query matched nothing, or no record has a field that the pipes use.
 fn why_nothing(why: &Value) -> String {
     let is_of_query = !list(why, "conditions").is_empty();
     match nothing::unknown_fields(why) {
         Some(text) if !is_of_query => format!("note: {text}\n"),
-        Some(_) | None => nothing::told(Some(why)),
+        Some(_) | None => nothing::describe(Some(why)),
     }
 }
 
@@ -122,7 +123,7 @@ fn list<'a>(answer: &'a Value, key: &str) -> &'a [Value] {
     answer[key].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// For people: a table, or a record a line.
+/// The readable form: a table, or one record per line.
 pub(crate) fn shown(answer: &Value, columns: Option<usize>) -> String {
     if answer["columns"].is_array() {
         return table(answer, columns);
@@ -131,7 +132,7 @@ pub(crate) fn shown(answer: &Value, columns: Option<usize>) -> String {
     let mut out = String::new();
     for record in list(answer, "records") {
         let mut record = record.clone();
-        // What pipes made stands where the attributes do, and before one of the same name.
+        // Fields made by pipes are shown with the attributes, and replace one of the same name.
         if let Some(Value::Object(fields)) = record.get_mut("fields").map(Value::take) {
             match record.get_mut("attributes") {
                 Some(Value::Object(attributes)) => attributes.extend(fields),
@@ -155,7 +156,7 @@ fn table(answer: &Value, columns: Option<usize>) -> String {
     }
     match columns {
         Some(columns) => fit(&mut widths, columns),
-        // Cells that are wider stand out, and nothing is cut.
+        // Wider cells overflow their column; nothing is truncated.
         None => widths.iter_mut().for_each(|width| *width = (*width).min(ALIGNED_COLUMNS_MAX)),
     }
     let are_numbers: Vec<bool> = (0..header.len())
@@ -186,7 +187,7 @@ fn table(answer: &Value, columns: Option<usize>) -> String {
     out
 }
 
-/// Takes from the widest columns until the table fits, or all are as narrow as may be.
+/// Narrows the widest columns until the table fits, or all are at their minimum.
 fn fit(widths: &mut [usize], columns: usize) {
     let gaps = GAP_COLUMNS * widths.len().saturating_sub(1);
     while widths.iter().sum::<usize>() + gaps > columns {
@@ -197,7 +198,7 @@ fn fit(widths: &mut [usize], columns: usize) {
     }
 }
 
-/// A cell without anything that could command the terminal.
+/// The text of a cell, with terminal control characters escaped.
 fn cell_text(value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),

@@ -1,7 +1,7 @@
 //! `outrigger queue`: topics, publish, pull, tail, dead, redrive, routes, retake.
 //!
-//! A client of the queue-bridge's HTTP API like any other. Everything a publisher wrote is made harmless before it is printed,
-//! or printed as JSON.
+//! An ordinary client of the queue-bridge's HTTP API. All text from publishers is escaped before it is printed, or
+//! printed as JSON.
 
 mod client;
 pub(crate) mod view;
@@ -15,39 +15,40 @@ use std::io::{self, Read, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Where the queue-bridge is when nobody says otherwise.
+/// The default URL of the queue-bridge.
 const URL_DEFAULT: &str = "http://127.0.0.1:7072";
 const URL_VARIABLE: &str = "OUTRIGGER_QUEUE_URL";
-/// Pause between two looks for new messages.
+/// The interval between polls for new messages.
 const TAIL_INTERVAL: Duration = Duration::from_millis(500);
-/// Longest message that is read from standard input; the queue-bridge takes no longer one.
+/// Longest message that is read from standard input; the queue-bridge accepts none longer.
 const INPUT_BYTES_MAX: u64 = 16 * 1024 * 1024;
 
-/// What to do about queues.
+/// The subcommands of `outrigger queue`.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum QueueCommand {
-    /// List topics and subscriptions, with what waits in them
+    /// List topics and subscriptions, with their backlogs
     Topics(TopicsArgs),
-    /// Publish a message: as typed, or from standard input
+    /// Publish a message from an argument or from standard input
     Publish(PublishArgs),
-    /// Take messages from a subscription and print them, one JSON object a line; they are settled as done once printed
+    /// Pull messages from a subscription and print them, one JSON object per line; they are settled as done once
+    /// printed
     Pull(PullArgs),
     /// Print messages as they are published, without consuming them
     Tail(TailArgs),
     /// List the dead letters of a subscription
     Dead(DeadArgs),
-    /// Hand dead letters out again
+    /// Redeliver dead letters
     Redrive(RedriveArgs),
     /// List the routes to RabbitMQ: what they moved, what was refused, and what they wait for
     Routes(RoutesArgs),
-    /// Hand messages of RabbitMQ that could not be taken to their topic once more
+    /// Retry RabbitMQ messages that their topic did not accept
     Retake(RetakeArgs),
 }
 
-/// Which queue-bridge, and as whom.
+/// The address of the queue-bridge, and the credentials for it.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub(crate) struct QueueConnectionArgs {
-    /// Where the queue-bridge is, http:// or https:// [default: http://127.0.0.1:7072] [env: OUTRIGGER_QUEUE_URL]
+    /// The URL of the queue-bridge, http:// or https:// [default: http://127.0.0.1:7072] [env: OUTRIGGER_QUEUE_URL]
     #[arg(long)]
     url: Option<String>,
     /// A file that holds a token of scope queue [env: OUTRIGGER_TOKEN_FILE]
@@ -56,7 +57,7 @@ pub(crate) struct QueueConnectionArgs {
     /// For https://: the authorities to trust, in PEM, instead of those of the system [env: OUTRIGGER_CA_FILE]
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// For https://: the certificate to show, in PEM [env: OUTRIGGER_CERTIFICATE_FILE]
+    /// For https://: the client certificate, in PEM [env: OUTRIGGER_CERTIFICATE_FILE]
     #[arg(long, value_name = "FILE")]
     certificate_file: Option<PathBuf>,
     /// For https://: the key of that certificate, in PEM [env: OUTRIGGER_KEY_FILE]
@@ -67,7 +68,7 @@ pub(crate) struct QueueConnectionArgs {
 /// `outrigger queue topics`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TopicsArgs {
-    /// Print each topic as a JSON object, one a line
+    /// Print each topic as a JSON object, one per line
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -77,23 +78,23 @@ pub(crate) struct TopicsArgs {
 /// `outrigger queue publish`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct PublishArgs {
-    /// The topic; it is made when it is missing
+    /// The topic; it is created if it is missing
     topic: String,
-    /// The payload; without it standard input is read
+    /// The payload; read from standard input by default
     data: Option<String>,
-    /// What the payload is [default: application/json when it is JSON, else text/plain]
+    /// The content type of the payload [default: application/json when it is JSON, else text/plain]
     #[arg(long)]
     content_type: Option<String>,
-    /// A second message with this key within ten minutes is the same message
+    /// A second message with this key within ten minutes counts as a duplicate
     #[arg(long)]
     idempotency_key: Option<String>,
-    /// Messages with one key are handed out one after the other
+    /// Messages with the same key are delivered in order, one at a time
     #[arg(long)]
     ordering_key: Option<String>,
-    /// Hand it out only after so long, for example 30s
+    /// Deliver it only after this delay, for example 30s
     #[arg(long)]
     delay: Option<String>,
-    /// Hand it out no more after so long, for example 1h
+    /// Stop delivering it after this time, for example 1h
     #[arg(long)]
     ttl: Option<String>,
     #[command(flatten)]
@@ -105,10 +106,10 @@ pub(crate) struct PublishArgs {
 pub(crate) struct PullArgs {
     /// The topic
     topic: String,
-    /// The subscription; it is made when it is missing, and begins with the oldest message
+    /// The subscription; if it is missing it is created, starting at the oldest message
     #[arg(long, short)]
     subscription: String,
-    /// Most messages
+    /// Maximum number of messages
     #[arg(short = 'n', long, default_value_t = 10)]
     limit: u32,
     /// How long to wait for the first one, in seconds
@@ -123,10 +124,10 @@ pub(crate) struct PullArgs {
 pub(crate) struct TailArgs {
     /// The topic
     topic: String,
-    /// Print so many of the messages that are there first
+    /// First print this many of the existing messages
     #[arg(short = 'n', long, default_value_t = 10)]
     lines: u32,
-    /// End when all that are there are printed
+    /// Exit after printing the existing messages
     #[arg(long)]
     no_follow: bool,
     #[command(flatten)]
@@ -141,10 +142,10 @@ pub(crate) struct DeadArgs {
     /// The subscription
     #[arg(long, short)]
     subscription: String,
-    /// Most dead letters
+    /// Maximum number of dead letters
     #[arg(short = 'n', long, default_value_t = 100)]
     limit: u32,
-    /// Print each as a JSON object with its message, one a line
+    /// Print each as a JSON object with its message, one per line
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -163,10 +164,10 @@ pub(crate) struct RedriveArgs {
     /// All dead letters
     #[arg(long)]
     all: bool,
-    /// These, by the sequences that `outrigger queue dead` shows
+    /// The dead letters with these sequences, as `outrigger queue dead` shows them
     #[arg(long = "sequence", value_name = "SEQUENCE")]
     sequences: Vec<u64>,
-    /// All with this reason
+    /// All dead letters with this reason
     #[arg(long)]
     reason: Option<String>,
     #[command(flatten)]
@@ -176,7 +177,7 @@ pub(crate) struct RedriveArgs {
 /// `outrigger queue routes`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RoutesArgs {
-    /// Print each route as a JSON object, one a line
+    /// Print each route as a JSON object, one per line
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -186,7 +187,7 @@ pub(crate) struct RoutesArgs {
 /// `outrigger queue retake`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RetakeArgs {
-    /// The queue of RabbitMQ that they came from
+    /// The RabbitMQ queue that they came from
     queue: String,
     #[command(flatten)]
     connection: QueueConnectionArgs,
@@ -208,7 +209,7 @@ impl QueueConnectionArgs {
     }
 }
 
-/// Does one thing and prints what came of it.
+/// Runs a subcommand and prints its result.
 pub(crate) async fn run(command: QueueCommand) -> Result<(), Failure> {
     match command {
         QueueCommand::Topics(args) => topics(args).await,
@@ -270,14 +271,14 @@ async fn pull(args: PullArgs) -> Result<(), Failure> {
         eprintln!("outrigger: there are no messages");
         return Ok(());
     }
-    // Settled only when somebody has them: a reader that has gone leaves them to the next pull.
+    // Messages are settled only once printed: if the output is closed, they stay for the next pull.
     let is_read = print(&view::lines(messages))?;
     let action = if is_read { "ack" } else { "release" };
     let receipts = messages.iter().map(|message| json!({ "receipt": message["receipt"], "action": action }));
     let settled = client.call(Call::post(format!("{path}/settle"), &Value::Array(receipts.collect()))).await?;
     let lost = view::list(&settled, "results").iter().filter(|result| result["result"] != "done").count();
     if lost > 0 {
-        eprintln!("outrigger: the lease of {lost} messages had ended; they are handed out again");
+        eprintln!("outrigger: the lease of {lost} messages had ended; they will be redelivered");
     }
     Ok(())
 }
@@ -328,7 +329,7 @@ async fn redrive(args: RedriveArgs) -> Result<(), Failure> {
     let answer = args.connection.client()?.call(Call::post(path, &which)).await?;
     let ttl = match answer["ttl_removed"].as_u64() {
         None | Some(0) => String::new(),
-        Some(count) => format!(" ({count} had a time to live, which counts no more)"),
+        Some(count) => format!(" ({count} had a time to live, which no longer applies)"),
     };
     print(&format!("{} sent back{ttl}\n", answer["count"])).map(drop)
 }
@@ -348,7 +349,7 @@ async fn retake(args: RetakeArgs) -> Result<(), Failure> {
     print(&format!("{} handed over again\n", answer["count"])).map(drop)
 }
 
-/// Prints a result; `false` when its reader has gone, as `head` does.
+/// Prints a result; `false` when the pipe is closed, as with `head`.
 fn print(text: &str) -> Result<bool, Failure> {
     let mut stdout = io::stdout().lock();
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {

@@ -1,17 +1,17 @@
-//! Starts everything, waits for the wish to stop, and stops it in the order data flows.
+//! Starts everything, waits for a stop signal, and stops it in the order data flows.
 
 use crate::command_line::StartArgs;
 use crate::config::{self, Loaded, OutriggerConfig};
 use crate::credentials::Credentials;
 use crate::failure::Failure;
-use crate::houses::{Chosen, Houses, PreparedHouses};
+use crate::services::{PreparedServices, ServiceSelection, Services};
 use crate::start_text::{CollectorFacts, StartFacts, program_name};
 use basics::{ErrorClass, MemoryBudget, OsDisk};
 use service::clock::random_u64;
 use service::descriptors::{ConnectionPlan, raise_open_files_limit};
 use service::telemetry::Telemetry;
 use service::{
-    Connections, ExitCode, Health, Registry, Server, Shutdown, Surroundings, SystemClock, Tasks, machine, telemetry,
+    Connections, Environment, ExitCode, Health, Registry, Server, Shutdown, SystemClock, Tasks, machine, telemetry,
 };
 use std::io::Write;
 use std::path::Path;
@@ -19,19 +19,19 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// Below this many open files there are fewer connections than the process could serve.
+/// With a lower limit of open files, the process serves fewer connections than it could.
 const OPEN_FILES_WANTED: u64 = 4_096;
 /// How long stopping may take, telemetry included: a container engine kills after ten seconds.
 const STOP_DEADLINE: Duration = Duration::from_secs(8);
-/// Of it, for telemetry before the listeners stop, and at the very end.
+/// The part of it for flushing telemetry, once before the listeners stop and once at the end.
 const FLUSH_DEADLINE: Duration = Duration::from_millis(500);
-/// The houses that report to the collector may take this long; the collector has the rest.
+/// The services that report to the collector may take this long; the collector has the rest.
 const BRIDGES_DEADLINE: Duration = Duration::from_secs(3);
-/// How long what is left of searches may hold up the end.
+/// How long unfinished searches may delay the exit.
 const RUNTIME_DEADLINE: Duration = Duration::from_millis(200);
 
 /// Runs until the process is told to stop.
-pub(crate) fn run(args: &StartArgs, chosen: Chosen) -> Result<(), Failure> {
+pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Failure> {
     let mut loaded = config::load(&args.config)?;
     if let Some(data_dir) = &args.data_dir {
         loaded.config.data_dir.clone_from(data_dir);
@@ -47,8 +47,8 @@ pub(crate) fn run(args: &StartArgs, chosen: Chosen) -> Result<(), Failure> {
     outcome
 }
 
-/// From the first log record to the last.
-async fn live(loaded: &Loaded, chosen: Chosen, credentials: Credentials) -> Result<(), Failure> {
+/// The part of a run between its first log record and its last.
+async fn live(loaded: &Loaded, chosen: ServiceSelection, credentials: Credentials) -> Result<(), Failure> {
     let mut about_us = loaded.config.telemetry.clone();
     if !chosen.collector {
         (about_us.self_logs, about_us.self_traces) = (false, false);
@@ -63,16 +63,16 @@ async fn live(loaded: &Loaded, chosen: Chosen, credentials: Credentials) -> Resu
 
 async fn serve(
     loaded: &Loaded,
-    chosen: Chosen,
+    chosen: ServiceSelection,
     credentials: Credentials,
     telemetry: &Telemetry,
 ) -> Result<(), Failure> {
     let config = &loaded.config;
-    // Heard from here on, so that a stop during a long start is a stop and no kill.
+    // Signals are handled from here on, so that one during a long start causes a clean stop rather than a kill.
     let mut signals = Signals::listen()?;
     let (budget, registry) = (MemoryBudget::new(memory_budget_bytes(config)), Registry::new());
     let plan = connection_plan(config);
-    let surroundings = Surroundings {
+    let surroundings = Environment {
         disk: Arc::new(OsDisk),
         clock: Arc::new(SystemClock::new()),
         server: Server::within(&budget, &plan, &registry),
@@ -86,45 +86,42 @@ async fn serve(
         health: Health::new(),
         registry: registry.clone(),
     };
-    let prepared = PreparedHouses::prepare(chosen, config, &surroundings).await?;
-    // Told first, so that whoever gets an answer finds the text printed.
-    tell_start(&facts(loaded, &credentials, &prepared));
-    let mut houses = prepared.serve();
+    let prepared = PreparedServices::prepare(chosen, config, &surroundings).await?;
+    // Printed first, so that the text is complete by the time any request is answered.
+    print_start(&facts(loaded, &credentials, &prepared));
+    let mut services = prepared.serve();
     telemetry.report(&registry);
-    if let Some(collector) = &houses.collector {
+    if let Some(collector) = &services.collector {
         telemetry.export_home(collector.own_endpoint(), credentials.auth.own_token());
     }
 
     let (tasks, shutdown) = (Tasks::new(), Shutdown::new());
-    tasks.spawn("watch of the event loop", service::watch_loop("main", registry.clone(), shutdown.clone()));
-    tasks.spawn(
-        "return of freed memory",
-        crate::allocator::purge_above(surroundings.budget.limit_bytes(), shutdown.clone()),
-    );
-    tasks.spawn("watch of credentials", credentials.watch(shutdown.clone()));
+    tasks.spawn("event loop watch", service::watch_loop("main", registry.clone(), shutdown.clone()));
+    tasks.spawn("memory purge", crate::allocator::purge_above(surroundings.budget.limit_bytes(), shutdown.clone()));
+    tasks.spawn("credentials watch", credentials.watch(shutdown.clone()));
     let failure = tokio::select! {
         name = signals.next() => {
             tracing::info!(signal = name, "stopping");
             None
         }
-        failure = houses.failed() => {
-            tracing::error!(error = failure.message.as_str(), "stopping, because a service cannot go on");
+        failure = services.failed() => {
+            tracing::error!(error = failure.message.as_str(), "stopping, because a service has failed");
             Some(failure)
         }
     };
     tasks.spawn("second signal", end_at_once(signals, shutdown.clone()));
-    stop(houses, telemetry).await;
+    stop(services, telemetry).await;
     shutdown.request();
     tasks.join(RUNTIME_DEADLINE).await;
     failure.map_or(Ok(()), Err)
 }
 
-/// Stops who reports to the collector, sends what they said, then stops the collector.
-async fn stop(mut houses: Houses, telemetry: &Telemetry) {
+/// Stops the services that report to the collector, flushes their telemetry, then stops the collector.
+async fn stop(mut services: Services, telemetry: &Telemetry) {
     let end = Instant::now() + STOP_DEADLINE - FLUSH_DEADLINE;
-    let mut late = houses.stop_bridges(BRIDGES_DEADLINE).await;
+    let mut late = services.stop_bridges(BRIDGES_DEADLINE).await;
     telemetry.flush(FLUSH_DEADLINE).await;
-    late.extend(houses.stop_collector(end.saturating_duration_since(Instant::now())).await);
+    late.extend(services.stop_collector(end.saturating_duration_since(Instant::now())).await);
     if late.is_empty() {
         tracing::info!("stopped");
     } else {
@@ -139,7 +136,7 @@ async fn stop(mut houses: Houses, telemetry: &Telemetry) {
 /// As many connections as there are descriptors for.
 fn connection_plan(config: &OutriggerConfig) -> ConnectionPlan {
     let open_files_max = raise_open_files_limit();
-    // Before a backend a client may need a connection there of its own.
+    // With a backend, each client may need its own backend connection.
     let per_cache_client = if config.cache.backend.url.is_some() { 2 } else { 1 };
     let plan = ConnectionPlan::within(open_files_max, per_cache_client);
     let ConnectionPlan { per_port, page, cache_clients } = plan;
@@ -149,7 +146,7 @@ fn connection_plan(config: &OutriggerConfig) -> ConnectionPlan {
             connections_per_port = per_port,
             connections_of_page = page,
             cache_clients,
-            "few files may be open, so there are few connections; LimitNOFILE or `ulimit -Hn` raise the hard limit"
+            "the limit of open files is low, which limits connections; LimitNOFILE or `ulimit -Hn` raise the hard limit"
         );
     }
     plan
@@ -159,7 +156,7 @@ fn memory_budget_bytes(config: &OutriggerConfig) -> u64 {
     config.memory.budget.bytes(machine::memory_bytes())
 }
 
-/// The wishes to stop.
+/// The signals that ask the process to stop.
 struct Signals {
     terminate: Signal,
     interrupt: Signal,
@@ -182,7 +179,7 @@ impl Signals {
     }
 }
 
-/// Whoever asks a second time does not want to wait. What was acknowledged is in the log either way.
+/// Exits immediately on a second signal. Everything acknowledged is in the log either way.
 async fn end_at_once(mut signals: Signals, shutdown: Shutdown) {
     tokio::select! {
         name = signals.next() => {
@@ -193,18 +190,18 @@ async fn end_at_once(mut signals: Signals, shutdown: Shutdown) {
     }
 }
 
-/// Memory of this process holds keys; none of it is to be written to a file by a crash.
+/// The memory of this process holds keys, so a crash must not write it to a file.
 fn forbid_core_dumps() {
     use rustix::process::{DumpableBehavior, set_dumpable_behavior};
     let forbidden = set_dumpable_behavior(DumpableBehavior::NotDumpable);
     basics::carry_on(forbidden, "where it cannot be forbidden, the machine decides about core dumps");
 }
 
-fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedHouses) -> StartFacts {
+fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedServices) -> StartFacts {
     let config = &loaded.config;
     let collector = prepared.collector.as_ref().map(|collector| CollectorFacts {
         addresses: collector.addresses(),
-        room_left_days: collector.room_left_days(),
+        storage_left_days: collector.storage_left_days(),
         wal_budget_bytes: config.collector.wal.budget.0,
         request_bytes_max: collector.request_bytes_max(),
         keeps_own_logs: config.telemetry.self_logs,
@@ -226,17 +223,17 @@ fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedHouses) 
     }
 }
 
-/// The whole path, so that it is found from anywhere.
+/// The absolute path, which is valid from any working directory.
 fn readable(dir: &Path) -> String {
     let whole = dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
     service::escape::escaped(&whole.display().to_string()).into_owned()
 }
 
-/// Text for a person on standard output, and a record for whoever collects records.
-fn tell_start(facts: &StartFacts) {
+/// Prints the start text to standard output, and logs a record for log collectors.
+fn print_start(facts: &StartFacts) {
     let mut stdout = std::io::stdout().lock();
     let written = stdout.write_all(facts.text().as_bytes()).and_then(|()| stdout.flush());
-    basics::carry_on(written, "nobody reads standard output; the process runs all the same");
+    basics::carry_on(written, "standard output is closed; the process runs anyway");
     let collector = facts.collector.as_ref().map(|collector| collector.addresses);
     tracing::info!(
         version = env!("CARGO_PKG_VERSION"),

@@ -1,42 +1,42 @@
-//! What a person reads when the process has started: what listens where, where the data is, what to try first.
+//! The text printed after a start: what listens where, where the data is, what to try first.
 //!
-//! Decided from facts, so that every form of it is a plain test. It goes to standard output; log records go to
-//! standard error.
+//! It is a pure function of [`StartFacts`], so every variant has a unit test. It goes to standard output; log records
+//! go to standard error.
 
 use crate::connection::URL_DEFAULT;
 use crate::demo_command::OTLP_DEFAULT;
 use collector::Addresses;
 use std::net::SocketAddr;
 
-/// What is so.
+/// The facts that the start text is built from.
 #[derive(Debug, Clone)]
 pub(crate) struct StartFacts {
-    /// Of each house that runs.
+    /// Each of these three is set when its service runs.
     pub(crate) collector: Option<CollectorFacts>,
     pub(crate) cache_proxy: Option<cache_proxy::Addresses>,
-    /// What keys may take and what happens then; `None` before a backend.
+    /// The memory limit for keys, and what happens when it is reached; `None` with a backend.
     pub(crate) embedded_cache: Option<(u64, cache_proxy::WhenFull)>,
     pub(crate) queue_bridge: Option<queue_bridge::Addresses>,
-    /// As a person finds it.
+    /// As an absolute path.
     pub(crate) data_dir: String,
     /// Where the configuration is from.
     pub(crate) configuration: String,
     pub(crate) memory_budget_bytes: u64,
     pub(crate) memory_budget_written: String,
     pub(crate) has_tls: bool,
-    /// Whether whoever connects must show a certificate.
+    /// Whether clients must present a certificate.
     pub(crate) wants_certificates: bool,
     pub(crate) has_tokens: bool,
     /// How this program was called.
     pub(crate) program: String,
 }
 
-/// What is so of the collector.
+/// Facts about the collector for the start text.
 #[derive(Debug, Clone)]
 pub(crate) struct CollectorFacts {
     pub(crate) addresses: Addresses,
-    /// Until no more parts fit, at the rate of the last days; `None` when old ones go by age before.
-    pub(crate) room_left_days: Option<f64>,
+    /// Days until no more parts fit, at the rate of the last days; `None` when old parts expire by age first.
+    pub(crate) storage_left_days: Option<f64>,
     pub(crate) wal_budget_bytes: u64,
     pub(crate) request_bytes_max: u64,
     /// Whether the log records of this process can be searched here.
@@ -50,17 +50,17 @@ type Row = (&'static str, String, &'static str);
 const FIRST_RECORD: &str = r#"{"resourceLogs":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}}]},"scopeLogs":[{"logRecords":[{"severityText":"INFO","body":{"stringValue":"hello outrigger"}}]}]}]}"#;
 
 const LAST_LINE: &str = "
-Ctrl-C stops it. What was acknowledged is there again at the next start.
+Ctrl-C stops it. Acknowledged data is kept for the next start.
 
 ";
 
-/// Where a credential comes from: the token file of the collector holds hashes, and no token to copy.
+/// Says how to get a credential: the collector's token file holds only hashes, so there is no token to copy.
 const CREDENTIAL: &str = "
 `outrigger token new NAME --scope ingest,query > FILE-WITH-TOKEN` makes a TOKEN, and says what to add to security.token_file.
 ";
 
 impl StartFacts {
-    /// The text, with its last line end.
+    /// The text, with a final newline.
     pub(crate) fn text(&self) -> String {
         let version = env!("CARGO_PKG_VERSION");
         let mut text = format!("Outrigger {version} is running.\n\n");
@@ -76,7 +76,7 @@ impl StartFacts {
             text.push_str(&format!("  {}\n  {}\n", self.send_command(addresses), self.find_command(addresses)));
             if self.is_found_by_default(addresses) {
                 let program = &self.program;
-                text.push_str(&format!("Nothing to send yet? `{program} demo` sends what a small shop would.\n"));
+                text.push_str(&format!("Nothing to send yet? `{program} demo` sends the telemetry of a small shop.\n"));
             }
             if self.has_tokens {
                 text.push_str(CREDENTIAL);
@@ -120,8 +120,10 @@ impl StartFacts {
             rows.push(("write-ahead log", at_most(collector.wal_budget_bytes), "collector.wal.budget"));
             rows.push(("one request", at_most(collector.request_bytes_max), "collector.otlp.request_size"));
             rows.push(("own log records", own_logs.to_owned(), "telemetry.self_logs"));
-            let room = collector.room_left_days;
-            rows.extend(room.map(|days| ("room for parts", room_left(days), "collector.logs.retention_bytes")));
+            let days_left = collector.storage_left_days;
+            rows.extend(
+                days_left.map(|days| ("space for parts", storage_left(days), "collector.logs.retention_bytes")),
+            );
         }
         rows
     }
@@ -130,7 +132,7 @@ impl StartFacts {
         format!("{}://{address}", if self.has_tls { "https" } else { "http" })
     }
 
-    /// An address as a command on this machine writes it.
+    /// The URL by which a command on this machine reaches an address.
     fn local_url(&self, address: SocketAddr) -> String {
         let ip = address.ip();
         let host = match (ip.is_unspecified(), ip.is_ipv6()) {
@@ -190,18 +192,18 @@ impl StartFacts {
     }
 }
 
-/// How long the room lasts, to read: no more exact than it is known.
-fn room_left(days: f64) -> String {
+/// How long the space lasts, rounded to the precision of the estimate.
+fn storage_left(days: f64) -> String {
     let hours = days * 24.0;
     match days {
-        days if days > 3_650.0 => "for years at the present rate".to_owned(),
+        days if days > 3_650.0 => "for years at this rate".to_owned(),
         days if days >= 2.0 => format!("for about {days:.0} days at this rate"),
         _ if hours >= 1.0 => format!("for about {hours:.0} hours at this rate"),
         _ => "for less than an hour at this rate".to_owned(),
     }
 }
 
-/// A size to read: `11.6GiB` says more than an exact number of bytes.
+/// A readable size: `11.6GiB` says more than an exact number of bytes.
 fn rounded(bytes: u64) -> String {
     const UNITS: [(u64, &str); 3] = [(basics::GIB, "GiB"), (basics::MIB, "MiB"), (basics::KIB, "KiB")];
     for (unit, name) in UNITS {
@@ -214,7 +216,7 @@ fn rounded(bytes: u64) -> String {
     format!("{bytes}B")
 }
 
-/// The name to call this program by, as it was called; a name that a shell would read otherwise is replaced.
+/// The name by which this program was called; a name that a shell would misread is replaced.
 pub(crate) fn program_name(called: Option<&str>) -> String {
     let is_plain = |name: &&str| {
         !name.is_empty()

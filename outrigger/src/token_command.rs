@@ -10,13 +10,13 @@ use std::io::IsTerminal;
 /// What the token is for.
 #[derive(Debug, Args)]
 pub(crate) struct NewTokenArgs {
-    /// Who will hold it, for logs; each token of a file has a name of its own
+    /// The holder's name, shown in logs; it must be unique in the token file
     #[arg(default_value = "sender")]
     name: String,
     /// What it may do: ingest, query, queue, cache, admin
     #[arg(long = "scope", value_delimiter = ',', default_value = "ingest")]
     scopes: Vec<Scope>,
-    /// For which tenants; the first one is meant when a request names none, '*' is every tenant
+    /// The tenants it may act for; the first is the default when a request names none, and '*' means every tenant
     #[arg(long = "tenant", value_delimiter = ',', default_value = "default")]
     tenants: Vec<String>,
 }
@@ -26,7 +26,7 @@ pub(crate) fn run(args: NewTokenArgs) -> Result<(), Failure> {
     let made = new_token(&request(args)?);
     eprint!("{}", explanation(&made));
     if std::io::stdout().is_terminal() {
-        eprintln!("The token, which is shown this once:");
+        eprintln!("The token, which is shown only once:");
     }
     crate::print(&format!("{}\n", made.token.expose()))
 }
@@ -45,14 +45,14 @@ fn request(args: NewTokenArgs) -> Result<TokenRequest, Failure> {
     Ok(TokenRequest { name, scopes, tenants })
 }
 
-/// What to do with the token, never the token itself. As a whole it is a token file.
+/// Instructions for using the token, never the token itself. The whole text is a valid token file.
 fn explanation(made: &NewToken) -> String {
     format!(
         "# Add this to the token file, which the configuration names as security.token_file; only a hash is stored there.\n\
          # A running process reads the file again within seconds.\n\n\
          tokens:\n{}\n\
          # Its holder sends:  authorization: Bearer TOKEN\n\
-         # An SDK is told by: OTEL_EXPORTER_OTLP_HEADERS=authorization=Bearer%20TOKEN\n\n",
+         # For an SDK, set:   OTEL_EXPORTER_OTLP_HEADERS=authorization=Bearer%20TOKEN\n\n",
         made.entry
     )
 }

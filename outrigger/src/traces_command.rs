@@ -1,6 +1,6 @@
-//! `outrigger traces`, `outrigger trace` and `outrigger services`: what the spans of a fleet tell, in a terminal.
+//! `outrigger traces`, `outrigger trace` and `outrigger services`: show traces and services in a terminal.
 //!
-//! Clients of the collector's HTTP API like any other. Everything a sender wrote is made harmless before it is printed.
+//! They are ordinary clients of the collector's HTTP API. All text from senders is escaped before it is printed.
 
 mod journey;
 mod waterfall;
@@ -18,16 +18,16 @@ use std::io::{self, IsTerminal};
 /// Find traces by any of their spans: 'service:cart duration>250ms status:error'.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TracesArgs {
-    /// What a span of the trace must match. With pipes behind it, a table of spans is the answer:
-    /// '* | stats p95(duration) by service, name'
+    /// The query that a span of the trace must match. With pipes, the answer is a table of spans: '* | stats
+    /// p95(duration) by service, name'
     #[arg(default_value = "")]
     query: String,
     #[command(flatten)]
     times: TimesArgs,
-    /// The traces with the slowest matching spans of the whole time instead of the newest
+    /// Show the traces with the slowest matching spans in the range, instead of the newest
     #[arg(long)]
     slowest: bool,
-    /// Most traces, 20 unless told otherwise, or rows of a table
+    /// Maximum number of traces, 20 by default, or of table rows
     #[arg(short = 'n', long)]
     limit: Option<usize>,
     /// Print the answer as JSON
@@ -37,22 +37,22 @@ pub(crate) struct TracesArgs {
     connection: ConnectionArgs,
 }
 
-/// When.
+/// The time range.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TimesArgs {
     /// How far back to look, for example 15m, 6h, 7d
     #[arg(long, default_value = "1h", conflicts_with_all = ["start", "end"])]
     since: String,
-    /// First moment to look at: RFC 3339 or -2h
+    /// Start of the range, inclusive: RFC 3339 or -2h
     #[arg(long, allow_hyphen_values = true)]
     start: Option<String>,
-    /// First moment not to look at
+    /// End of the range, exclusive
     #[arg(long, allow_hyphen_values = true)]
     end: Option<String>,
 }
 
 impl TimesArgs {
-    /// The first and the last moment, for an API that knows no distance back.
+    /// The start and the end of the range, for an API that has no `since`.
     pub(crate) fn moments(&self) -> [(&'static str, String); 2] {
         let start = self.start.clone().unwrap_or_else(|| format!("-{}", self.since.trim_start_matches('-')));
         [("start", start), ("end", self.end.clone().unwrap_or_else(|| "now".to_owned()))]
@@ -68,9 +68,9 @@ impl TimesArgs {
 /// Show one trace: who called whom, how long each step took, and what was logged meanwhile.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TraceArgs {
-    /// The id of the trace, as it stands in records and spans
+    /// The trace id, as shown in records and spans
     trace_id: String,
-    /// Tell the way of the request place by place: services, caches, queues, and the share of each in the whole
+    /// Show the path of the request through services, caches and queues, with each one's share of the time
     #[arg(long)]
     journey: bool,
     /// Print the answer as JSON
@@ -80,10 +80,10 @@ pub(crate) struct TraceArgs {
     connection: ConnectionArgs,
 }
 
-/// Show how the requests of each service went.
+/// Show requests, errors and latency of each service.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ServicesArgs {
-    /// One service: its operations
+    /// Show the operations of this service
     service: Option<String>,
     /// Who calls whom, databases, caches and queues included
     #[arg(long, conflicts_with = "service")]
@@ -107,7 +107,7 @@ pub(crate) async fn traces(args: TracesArgs) -> Result<(), Failure> {
             body["limit"] = json!(limit.to_string());
         }
         let answer = ApiClient::of(&connection, "/api/v1/spans/query")?.ask(&body, &args.query).await?;
-        // A bar may also stand in quotes: then no pipe has answered, and traces are meant after all.
+        // A `|` may also be inside quotes. Then the query has no pipe, and the user wants traces after all.
         if answer.get("has_more").is_some() {
             return print(&answer, args.json, |answer| shown(answer, columns()));
         }
@@ -122,7 +122,7 @@ pub(crate) async fn traces(args: TracesArgs) -> Result<(), Failure> {
     print(&answer, args.json, |answer| table(&TRACES, list(answer, "traces")))?;
     let shown = list(&answer, "traces").len();
     if shown == 0 && answer["cut_short"].is_null() {
-        // Spans are asked why: a trace is found by any of them.
+        // Ask why no span matched, since a trace is found by any of its spans.
         let found = why_nothing(&connection, &args.times, &args.query).await?;
         let reasons = nothing::reasons(found.get("nothing"));
         match reasons.as_slice() {
@@ -169,7 +169,7 @@ pub(crate) async fn services(args: ServicesArgs) -> Result<(), Failure> {
         }
         note(match args.service {
             Some(_) => "no spans of that service came in that time; `outrigger services` lists those that sent some",
-            None if args.calls => "no service called another in that time, as far as spans tell",
+            None if args.calls => "no service called another in that time, according to the spans",
             None => "no spans came in that time; docs/traces.md says how services send them",
         });
     }
@@ -183,22 +183,22 @@ async fn why_nothing(connection: &Connection, times: &TimesArgs, query: &str) ->
     get(connection, "/api/v1/spans/search", &asked, query).await
 }
 
-/// The services whose names are near to one that sent nothing, when there are any.
+/// The services whose names are similar to one that sent nothing, if there are any.
 fn near_services(nothing: &Value) -> Option<String> {
-    // A star begins a part of longer names, which is no name.
+    // A suggestion with a star is a pattern, not a service name.
     let near = list(nothing, "near").iter().map(|near| text(&near["found"])).filter(|name| !name.starts_with('*'));
     let near: Vec<String> = near.collect();
     let first = near.first()?;
     Some(format!(
-        "no spans of that service came in that time; near to its name: {}; try: outrigger services {}",
+        "no spans of that service came in that time; similar names: {}; try: outrigger services {}",
         near.join(", "),
         quoted(first)
     ))
 }
 
-/// How many traces the API gives unless told otherwise.
+/// How many traces the API returns by default.
 const TRACES_DEFAULT: usize = 20;
-/// Columns where the output is no terminal.
+/// The width when the output is not a terminal.
 const WIDTH_DEFAULT: usize = 120;
 
 fn columns() -> Option<usize> {
@@ -229,7 +229,7 @@ pub(crate) fn list<'a>(answer: &'a Value, key: &str) -> &'a [Value] {
     answer[key].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// A column of a table: its name, and what stands in it.
+/// A column of a table: its name, and the function that renders its cells.
 type Column = (&'static str, fn(&Value) -> String);
 
 const TRACES: [Column; 7] = [
@@ -253,7 +253,7 @@ const SERVICES: [Column; 7] = with_figures([("service", |row| text(&row["service
 const OPERATIONS: [Column; 8] = with_figures([("name", |row| text(&row["name"])), ("kind", |row| text(&row["kind"]))]);
 const CALLS: [Column; 8] = with_figures([("from", |row| text(&row["from"])), ("to", |row| text(&row["to"]))]);
 
-/// Columns with those of the figures behind them.
+/// The given columns, followed by the columns of figures.
 const fn with_figures<const NAMES: usize, const ALL: usize>(names: [Column; NAMES]) -> [Column; ALL] {
     assert!(NAMES + FIGURES.len() == ALL);
     let mut all = [FIGURES[0]; ALL];
@@ -279,7 +279,7 @@ fn text(value: &Value) -> String {
     value.as_str().filter(|text| !text.is_empty()).map_or_else(|| "-".to_owned(), escaped)
 }
 
-/// A duration with three figures.
+/// A duration with three significant digits.
 pub(crate) fn duration(nanos: &Value) -> String {
     let Some(nanos) = nanos.as_i64() else { return "-".to_owned() };
     let digits = nanos.unsigned_abs().checked_ilog10().unwrap_or(0);
@@ -287,7 +287,7 @@ pub(crate) fn duration(nanos: &Value) -> String {
     let rounded = nanos.saturating_add(nanos.signum() * step / 2) / step * step;
     let units = [("s", 1_000_000_000), ("ms", 1_000_000), ("µs", 1_000), ("ns", 1)];
     let (unit, size) = units.into_iter().find(|(_, size)| rounded.abs() >= *size).unwrap_or(("ns", 1));
-    // Three figures are far below what a double holds.
+    // Three digits convert to a double exactly.
     format!("{}{unit}", rounded as f64 / size as f64)
 }
 

@@ -119,7 +119,7 @@ impl Picky {
                     continue;
                 }
                 let is_odd = body.contains("forwarded number 1\"")
-                    || (body.contains("refuses a request") && body.contains("Gone"));
+                    || (body.contains("refused a request") && body.contains("Gone"));
                 let is_refused = is_odd && !is_mended.load(Ordering::Acquire);
                 let answer = match is_refused {
                     true => "HTTP/1.1 400 Bad Request\r\ncontent-length: 8\r\nconnection: close\r\n\r\ntoo odd!",
@@ -234,6 +234,6 @@ fn a_refused_record_about_a_refusal_causes_no_further_one() {
         assert!(begun.elapsed() < PATIENCE, "{}", forwarded(&near));
         std::thread::sleep(Duration::from_millis(50));
     }
-    assert_eq!(near.printed().matches("refuses a request for good").count(), 1, "{}", near.printed());
+    assert_eq!(near.printed().matches("refused a request permanently").count(), 1, "{}", near.printed());
     assert!(near.terminate(PATIENCE).unwrap().success());
 }

@@ -210,7 +210,7 @@ fn damaged_indexes_are_made_anew_and_the_answers_are_as_before() {
     let checked = run(&["data", "check", data]);
     assert_eq!(checked.status.code(), Some(65), "{checked:?}");
     let told = printed(&run(&["data", "rebuild-index", data]));
-    assert!(told.contains(&format!("{} were made anew", indexes.len())), "{told}");
+    assert!(told.contains(&format!("{} were rebuilt", indexes.len())), "{told}");
     assert!(printed(&run(&["data", "check", data])).contains("every checksum is right"));
     let mut process = start(dir.path());
     process.wait_replayed(PATIENCE).unwrap();

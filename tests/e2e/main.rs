@@ -16,7 +16,7 @@ mod demo;
 mod encrypted;
 mod first_steps;
 mod kubernetes;
-mod log_face;
+mod log_api;
 mod logs_command;
 mod looking_after_data;
 mod metrics;

@@ -6,7 +6,7 @@ use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::params::snapshot_of;
 use crate::question::Question;
-use crate::routes::{Access, ApiState, Routes, SignalRooms};
+use crate::routes::{Access, ApiState, Routes, SignalStore};
 use axum::extract::State;
 use basics::TenantId;
 use ingest::{AccountView, LogView, ReplayProgress};
@@ -142,7 +142,7 @@ fn page(question: &Question<'_>, sees_all: bool) -> Result<Answer, ApiError> {
 }
 
 /// What a tenant has of a signal.
-fn own_storage(of: &SignalRooms, tenant: Option<TenantId>) -> SignalStorage {
+fn own_storage(of: &SignalStore, tenant: Option<TenantId>) -> SignalStorage {
     let snapshot = snapshot_of(&of.store, tenant);
     let parts = snapshot.parts().iter().map(|part| part.entry());
     let parts = PartsState {

@@ -61,6 +61,6 @@ mod work;
 pub use alert_sender::{AlertCounts, AlertNews, AlertReceivers, AlertSender};
 pub use bridges::{Bridges, BridgesOfKind, RemoteBridge};
 pub use limits::ApiSettings;
-pub use routes::{Api, ApiState, SignalRooms, document, operations};
+pub use routes::{Api, ApiState, SignalStore, document, operations};
 pub use rule_book::RuleBook;
 pub use view_store::ViewStore;

@@ -45,7 +45,7 @@ pub(crate) type Routes = service::openapi::Routes<ApiState>;
 
 /// The store and the ingestion of one signal.
 #[derive(Clone)]
-pub struct SignalRooms {
+pub struct SignalStore {
     /// The store that is asked.
     pub store: Arc<RecordStore>,
     /// The way in, whose ledger is shown.
@@ -61,8 +61,8 @@ pub struct ApiState {
     pub(crate) store: Arc<RecordStore>,
     pub(crate) ingest: Arc<Ingest>,
     /// Of both, for routes about more than one.
-    pub(crate) logs: SignalRooms,
-    pub(crate) spans: SignalRooms,
+    pub(crate) logs: SignalStore,
+    pub(crate) spans: SignalStore,
     pub(crate) pool: Arc<QueryPool>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) backup: Option<Arc<DataBackup>>,
@@ -83,8 +83,8 @@ pub struct ApiState {
 impl ApiState {
     /// Creates the state for logs and spans.
     pub fn new(
-        logs: SignalRooms,
-        spans: SignalRooms,
+        logs: SignalStore,
+        spans: SignalStore,
         clock: Arc<dyn Clock>,
         budget: &MemoryBudget,
         settings: ApiSettings,
@@ -93,7 +93,7 @@ impl ApiState {
         let stop = Shutdown::new();
         let tails = Arc::new(Tails::new(stop.clone()));
         let exports = Arc::new(Exports::new(stop.clone()));
-        let SignalRooms { store, ingest, .. } = logs.clone();
+        let SignalStore { store, ingest, .. } = logs.clone();
         ApiState {
             store,
             ingest,
@@ -118,7 +118,7 @@ impl ApiState {
 
     /// Returns the state for routes about a signal.
     pub(crate) fn about(&self, signal: Signal) -> ApiState {
-        let SignalRooms { store, ingest, .. } = match signal {
+        let SignalStore { store, ingest, .. } = match signal {
             Signal::Logs => self.logs.clone(),
             Signal::Spans => self.spans.clone(),
         };

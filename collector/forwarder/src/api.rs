@@ -1,4 +1,4 @@
-//! What operators see of destinations, and the wish to send refused requests again.
+//! The API that shows operators the state of each destination, and resends refused requests.
 
 mod schema;
 
@@ -14,17 +14,17 @@ use service::{Body, ResponseBody, full};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Where it answers: `GET` shows all destinations, `POST` to `/retry` below it has refused requests sent again.
+/// The path of the API: `GET` lists all destinations, and `POST` to `/retry` below it resends refused requests.
 pub const FORWARD_PATH: &str = "/api/v1/forward";
 
-/// The API. It shows requests of all tenants, so it is for those who may see them.
+/// The API. It shows requests of all tenants, so callers need access to all of them.
 #[derive(Clone, Default)]
 pub struct ForwardApi {
     routes: Arc<[Arc<ForwardRoute>]>,
 }
 
 impl ForwardApi {
-    /// Of these.
+    /// The API for these routes.
     pub fn new(routes: impl IntoIterator<Item = Arc<ForwardRoute>>) -> ForwardApi {
         ForwardApi { routes: routes.into_iter().collect() }
     }
@@ -53,7 +53,7 @@ impl ForwardApi {
             known.dedup();
             let message = match known.as_slice() {
                 [] => "collector.forward names no destination".to_owned(),
-                known => format!("say which destination: ?destination=NAME, one of {}", known.join(", ")),
+                known => format!("name the destination: ?destination=NAME, one of {}", known.join(", ")),
             };
             return error(StatusCode::BAD_REQUEST, "invalid", &message);
         }
@@ -68,7 +68,7 @@ impl ForwardApi {
 fn shown(route: &ForwardRoute) -> ForwardRouteStatus {
     let (kept, stats) = (route.kept(), route.stats());
     let count = |count: &std::sync::atomic::AtomicU64| count.load(Ordering::Relaxed);
-    // The newest first: they tell what is wrong today.
+    // Newest first, since they show the current problem.
     let refused = kept.iter().rev().take(SHOWN_MAX).map(|kept| KeptRequest {
         position: kept.position,
         tenant: kept.tenant.clone(),

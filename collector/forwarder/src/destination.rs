@@ -1,81 +1,70 @@
-//! Who gets requests, and what their answers mean.
+//! Sends requests to a destination and interprets its responses.
 
-use crate::limits::{ANSWER_BYTES_MAX, DEADLINE, REASON_CHARACTERS_MAX};
+use crate::limits::{ANSWER_BYTES_MAX, CONNECT_TIMEOUT, DEADLINE, REASON_CHARACTERS_MAX};
 use basics::{TenantId, error_chain};
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use http::{HeaderMap, Request, StatusCode};
 use http_body_util::{BodyExt, Full, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
 use ingest::{Format, SentRequest, Telemetry};
-use rustls::{ClientConfig, RootCertStore};
-use service::tls::{ClientTlsFiles, TlsError, client_config};
+use service::http_client::HttpClient;
+use service::tls::TlsError;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use wire::inflate::Coding;
 use wire::otlp::response::PartialSuccess;
 
-/// An OTLP endpoint elsewhere.
+/// A remote OTLP endpoint.
 pub struct Destination {
     name: String,
     url: String,
     token_file: Option<PathBuf>,
-    client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
+    client: HttpClient,
 }
 
-/// Why there is no destination.
+/// Why a destination cannot be set up.
 #[derive(Debug, thiserror::Error)]
 pub enum DestinationError {
-    /// The authorities cannot be read.
+    /// The CA certificates cannot be read.
     #[error(transparent)]
     Tls(#[from] TlsError),
 }
 
-/// What came of a request.
+/// The outcome of a request.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Taken,
-    /// Taken, but for some of its records.
+    /// Accepted, except for some of its records.
     TakenInPart(String),
-    /// Sent again it would be refused again.
+    /// Refused permanently; a retry would not help.
     Refused(String),
-    /// To be sent again, after so long if the other side said so.
+    /// Should be retried, after this delay if the destination named one.
     Later(String, Option<Duration>),
-    /// As [`Outcome::Later`], but it may be this request that the other side cannot take: the connection broke, nothing was answered in
-    /// time, or something failed over there.
+    /// Like [`Outcome::Later`], but this request may be the cause: the connection broke, the response timed out, or the
+    /// destination had an internal error.
     Failed(String),
 }
 
 impl Destination {
-    /// The endpoint at `url`, as `OTEL_EXPORTER_OTLP_ENDPOINT` has it for HTTP. The token in a file is read for each request, so that it
-    /// may change.
+    /// The endpoint at `url`, in the form of `OTEL_EXPORTER_OTLP_ENDPOINT` for HTTP. The token file is read for each
+    /// request, so the token may change.
     pub fn new(
         name: &str,
         url: &str,
         token_file: Option<PathBuf>,
         ca_file: Option<PathBuf>,
     ) -> Result<Destination, DestinationError> {
-        let tls = if url.starts_with("https://") {
-            client_config(&ClientTlsFiles { ca: ca_file, identity: None })?
-        } else {
-            // Never used: who speaks no TLS need have no authorities.
-            ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth()
-        };
-        let connector = HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().build();
-        let client = Client::builder(TokioExecutor::new()).pool_max_idle_per_host(2).build(connector);
+        let client = HttpClient::for_url(url, ca_file, CONNECT_TIMEOUT)?;
         Ok(Destination { name: name.to_owned(), url: url.trim_end_matches('/').to_owned(), token_file, client })
     }
 
-    /// As the configuration has it.
+    /// Its name in the configuration.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Sends a request as it came.
+    /// Sends a request exactly as it was received.
     pub(crate) async fn send(&self, signal: Telemetry, request: &SentRequest) -> Outcome {
         let path = path_of(request.format, signal);
         let mut asked = Request::post(format!("{}{path}", self.url)).header(CONTENT_TYPE, content_type(request.format));
@@ -98,7 +87,7 @@ impl Destination {
         match tokio::time::timeout(DEADLINE, self.client.request(asked)).await {
             Ok(Ok(answer)) => {
                 let (parts, body) = answer.into_parts();
-                // Its status counts, whether the rest comes or not.
+                // The status counts even if the body never arrives.
                 let body = tokio::time::timeout(DEADLINE, Limited::new(body, ANSWER_BYTES_MAX).collect()).await;
                 let body = match body {
                     Ok(Ok(body)) => body.to_bytes(),
@@ -115,12 +104,12 @@ impl Destination {
         }
     }
 
-    /// Sends a request without records, which every endpoint takes that is well.
-    pub(crate) async fn takes_nothing(&self, signal: Telemetry, format: Format) -> bool {
+    /// Sends a request without records, which every healthy endpoint accepts.
+    pub(crate) async fn accepts_empty_request(&self, signal: Telemetry, format: Format) -> bool {
         let (coding, body) = match format {
             Format::Protobuf => (Coding::Identity, Bytes::new()),
             Format::Json => (Coding::Identity, Bytes::from_static(b"{}")),
-            // A block of snappy that holds nothing.
+            // An empty snappy block.
             Format::RemoteWrite => (Coding::Snappy, Bytes::from_static(&[0])),
         };
         let nothing = SentRequest { position: 0, tenant: TenantId::DEFAULT, format, coding, body };
@@ -128,7 +117,7 @@ impl Destination {
     }
 }
 
-/// Where an endpoint takes a request.
+/// The path for a format and signal.
 pub(crate) fn path_of(format: Format, signal: Telemetry) -> &'static str {
     match (format, signal) {
         (Format::RemoteWrite, _) => "/api/v1/write",
@@ -145,7 +134,7 @@ pub(crate) fn content_type(format: Format) -> &'static str {
     }
 }
 
-/// As the protocol has it: some statuses may be repeated, and the other side may say when.
+/// Follows the protocol: some statuses are retryable, and the destination may say when to retry.
 fn outcome(format: Format, status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Outcome {
     let reason = || {
         let text: String = String::from_utf8_lossy(body).chars().take(REASON_CHARACTERS_MAX).collect();
@@ -165,25 +154,26 @@ fn outcome(format: Format, status: StatusCode, headers: &HeaderMap, body: &[u8])
                 }
             }
         }
-        // Many endpoints of OTLP take no remote write, which must not hold up the other metrics.
+        // Many OTLP endpoints do not support remote write, and that must not block the other metrics.
         404 | 405 if format == Format::RemoteWrite => Outcome::Refused(reason()),
-        // A wrong token or address is no fault of a request. All wait until an operator mends it; redirects are not followed.
+        // A wrong token or address is not the request's fault. All requests wait until an operator fixes it; redirects
+        // are not followed.
         300..=399 | 401..=405 | 407 | 408 | 429 | 503 => {
             let seconds = headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
             Outcome::Later(reason(), seconds.map(Duration::from_secs))
         }
         502 | 504 => Outcome::Failed(reason()),
-        // OTLP takes these for a refusal, and remote write for a failure that passes.
+        // These statuses are permanent in OTLP, but retryable in remote write.
         500..=599 if format == Format::RemoteWrite => Outcome::Failed(reason()),
         _ => Outcome::Refused(reason()),
     }
 }
 
-/// What a response in JSON says beside its success; nothing when it is no such response.
+/// The partial success in a JSON response; empty if the response has none.
 fn partial_success(response: &[u8]) -> PartialSuccess {
     let response: serde_json::Value = serde_json::from_slice(response).unwrap_or_default();
     let partial = &response["partialSuccess"];
-    // The protocol writes counts as texts; not everybody does.
+    // The protocol encodes counts as strings, but not every server does.
     let count = |name: &str| partial[name].as_u64().or_else(|| partial[name].as_str()?.parse().ok());
     let rejected = ["rejectedLogRecords", "rejectedSpans", "rejectedDataPoints"].into_iter().find_map(count);
     PartialSuccess {

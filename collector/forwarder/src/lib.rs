@@ -1,14 +1,14 @@
-//! Sends what was acknowledged on to other OTLP endpoints: a central Outrigger, a Collector, or whatever else takes OTLP.
+//! Forwards acknowledged requests to other OTLP endpoints: a central Outrigger, a Collector, or any other OTLP server.
 //!
-//! A destination reads the entries of a signal in the write-ahead log from a position of its own, so nothing is held in memory for it, and a restart goes
-//! on where it was.
+//! Each destination reads the entries of a signal from its own position in the write-ahead log, so nothing is held in
+//! memory for it, and it resumes there after a restart.
 //!
 //! Always true:
-//! - requests go on as they came, in the order of the log, each at least once: after a crash the last ones are sent again;
-//! - no sender here is refused because somebody there does not answer. The log is kept for a destination up to a limit; beyond it the
-//!   oldest requests are skipped for it and counted;
-//! - what a destination refuses for good is kept in files with the reason, and what came later goes on. An operator sees it, and has it
-//!   sent again when the cause is mended.
+//! - requests are forwarded unchanged, in log order, at least once: after a crash the last ones are sent again;
+//! - an unresponsive destination never causes a sender to be refused. The log is kept for a destination up to a limit;
+//!   beyond it the oldest requests are skipped and counted;
+//! - a request that a destination refuses permanently is saved to a file with the reason, and later requests continue.
+//!   An operator can see it, and resend it once the cause is fixed.
 //!
 //! Start at [`Forwarder::run`].
 
@@ -22,11 +22,11 @@ pub use api::{FORWARD_PATH, ForwardApi, operations};
 pub use destination::{Destination, DestinationError};
 
 use basics::{Clock, Disk, TenantName, error_chain};
-use cursor::Cursor;
+use cursor::PositionFile;
 use destination::Outcome;
 use ingest::{Ingest, LogReader, ReadRequests, SentRequest, Telemetry};
-use limits::{ATTEMPTS_BEFORE_PROBE, LOOK_INTERVAL, PAUSE, SAVE_INTERVAL, STEP_BYTES, STEP_REQUESTS};
-use refused::{Kept, RefusedStore};
+use limits::{ATTEMPTS_BEFORE_PROBE, PAUSE, POLL_INTERVAL, SAVE_INTERVAL, STEP_BYTES, STEP_REQUESTS};
+use refused::{KeptMetadata, RefusedStore};
 use service::Shutdown;
 use std::collections::VecDeque;
 use std::path::Path;
@@ -34,16 +34,16 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Figures of one signal on its way to one destination.
+/// Statistics of one signal and one destination.
 #[derive(Debug, Default)]
 pub struct ForwardStats {
-    /// Requests that were taken there.
+    /// Requests that the destination accepted.
     pub sent: AtomicU64,
-    /// Requests that were refused there for good, whole or in part.
+    /// Requests that it refused permanently, entirely or in part.
     pub refused: AtomicU64,
-    /// Requests that the log could not be kept for any longer, or that cannot be read.
+    /// Requests that were trimmed from the log before they were sent, or that cannot be read.
     pub skipped: AtomicU64,
-    /// Refused requests that were not sent again before they were too old or too many.
+    /// Refused requests that expired, by age or by the size limits, before they were resent.
     pub expired: AtomicU64,
     /// Requests that wait.
     pub lag: AtomicU64,
@@ -51,29 +51,29 @@ pub struct ForwardStats {
     pub kept: AtomicU64,
 }
 
-/// One signal on its way to one destination, as others see it.
+/// The shared, observable state of one signal and one destination.
 pub struct ForwardRoute {
     destination: String,
     signal: Telemetry,
     stats: ForwardStats,
-    kept: Mutex<Arc<[Kept]>>,
+    kept: Mutex<Arc<[KeptMetadata]>>,
     /// Why the last attempt has to be repeated.
     waiting_for: Mutex<Option<String>>,
     is_retry_wanted: AtomicBool,
 }
 
 impl ForwardRoute {
-    /// The name of the destination, as the configuration has it.
+    /// The name of the destination in the configuration.
     pub fn destination(&self) -> &str {
         &self.destination
     }
 
-    /// What goes there.
+    /// The signal that is forwarded.
     pub fn signal(&self) -> Telemetry {
         self.signal
     }
 
-    /// Its figures.
+    /// Its statistics.
     pub fn stats(&self) -> &ForwardStats {
         &self.stats
     }
@@ -82,57 +82,58 @@ impl ForwardRoute {
         self.waiting_for.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn kept(&self) -> Arc<[Kept]> {
+    fn kept(&self) -> Arc<[KeptMetadata]> {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
-/// What a forwarder stands on.
+/// The disk and clock that a forwarder uses.
 #[derive(Clone)]
-pub struct ForwardSurroundings<'a> {
+pub struct ForwardResources<'a> {
     /// Where its files are kept.
     pub disk: Arc<dyn Disk>,
     /// The directory of all destinations.
     pub dir: &'a Path,
-    /// What time it is.
+    /// The clock.
     pub clock: Arc<dyn Clock>,
 }
 
-/// One signal on its way to one destination.
+/// Forwards one signal to one destination.
 pub struct Forwarder {
     ingest: Arc<Ingest>,
     destination: Arc<Destination>,
     tenants: Vec<TenantName>,
     clock: Arc<dyn Clock>,
     reader: LogReader,
-    cursor: Cursor,
+    cursor: PositionFile,
     refused: RefusedStore,
     /// Refused requests that are to be sent again, by their positions.
     retried: VecDeque<u64>,
     route: Arc<ForwardRoute>,
 }
 
-/// What came of a request that was sent until it was taken or refused.
+/// The final outcome of a request, after all retries.
 enum Settled {
     Taken,
-    /// With the reason.
+    /// Refused permanently, with the reason.
     Refused(String),
-    /// Neither: the process stops, or the log went on without it.
+    /// Neither: the process is stopping, or the request was trimmed from the log.
     Left,
 }
 
 impl Forwarder {
-    /// Goes on where an earlier life was; a new destination begins with what comes now. Without `tenants` all are meant.
+    /// Resumes where the previous run stopped; a new destination starts at the end of the log. Without `tenants`, all
+    /// tenants are forwarded.
     pub fn new(
-        surroundings: ForwardSurroundings<'_>,
+        resources: ForwardResources<'_>,
         ingest: Arc<Ingest>,
         destination: Arc<Destination>,
         tenants: Vec<TenantName>,
     ) -> Forwarder {
-        let ForwardSurroundings { disk, dir, clock } = surroundings;
+        let ForwardResources { disk, dir, clock } = resources;
         let signal = ingest.signal();
         let name = format!("{}-{}", destination.name(), signal.name());
-        let (cursor, position) = Cursor::open(disk.clone(), &dir.join(&name), ingest.log().kept());
+        let (cursor, position) = PositionFile::open(disk.clone(), &dir.join(&name), ingest.log().kept());
         let reader = LogReader::new(ingest.log().clone(), signal, position);
         let refused = RefusedStore::open(disk, dir.join(format!("{name}.refused")), signal);
         let route = Arc::new(ForwardRoute {
@@ -146,24 +147,24 @@ impl Forwarder {
         let retried = VecDeque::new();
         let mut forwarder = Forwarder { ingest, destination, tenants, clock, reader, cursor, refused, retried, route };
         forwarder.note_kept();
-        // A crash before the first request was sent would else begin with what comes after it.
+        // Otherwise a crash before the first request is sent would make the next start skip it.
         forwarder.save();
         forwarder
     }
 
-    /// What others see of it.
+    /// Its observable state.
     pub fn route(&self) -> Arc<ForwardRoute> {
         self.route.clone()
     }
 
-    /// Sends until the house stops.
+    /// Sends until the collector stops.
     pub async fn run(mut self, shutdown: Shutdown) {
         let mut saved = tokio::time::Instant::now();
         while !shutdown.is_requested() {
             let requests = match tokio::task::block_in_place(|| self.reader.read(STEP_REQUESTS, STEP_BYTES)) {
                 Ok(ReadRequests { requests, skipped: 0 }) => requests,
                 Ok(ReadRequests { requests, skipped }) => {
-                    self.note_skipped(skipped, "the log could not be kept for it any longer, or is damaged");
+                    self.note_skipped(skipped, "the log was trimmed before they were sent, or is damaged");
                     requests
                 }
                 Err(error) => {
@@ -189,13 +190,14 @@ impl Forwarder {
                 tokio::task::block_in_place(|| self.save());
             }
             if is_idle && !has_retried {
-                wait(LOOK_INTERVAL, &shutdown).await;
+                wait(POLL_INTERVAL, &shutdown).await;
             }
         }
         tokio::task::block_in_place(|| self.save());
     }
 
-    /// Brings the next request of the log to its end; false when the house stops first, or the log went on without it.
+    /// Forwards the next request of the log; false if the collector stops first, or the request was trimmed from the
+    /// log.
     async fn forward(&mut self, request: SentRequest, shutdown: &Shutdown) -> bool {
         let tenant = self.ingest.tenants().name_of(request.tenant);
         let is_meant = self.tenants.is_empty() || tenant.as_ref().is_some_and(|tenant| self.tenants.contains(tenant));
@@ -217,18 +219,18 @@ impl Forwarder {
         true
     }
 
-    /// Sends a request until it is taken or refused for good.
+    /// Sends a request until it is accepted or permanently refused.
     async fn send(&self, request: &SentRequest, shutdown: &Shutdown) -> Settled {
         let (signal, stats) = (self.ingest.signal(), &self.route.stats);
         let (mut pause, mut failures, mut is_probed) = (PAUSE.0, 0, false);
         loop {
             let outcome = tokio::select! {
-                // Whether it arrived is not known then, so it is sent again.
+                // It is unknown whether the request arrived, so it will be sent again.
                 () = shutdown.requested() => return Settled::Left,
                 outcome = self.destination.send(signal, request) => outcome,
             };
             self.note_outcome(&outcome);
-            let is_well = std::mem::take(&mut is_probed);
+            let is_healthy = std::mem::take(&mut is_probed);
             let hint = match outcome {
                 Outcome::Taken => {
                     stats.sent.fetch_add(1, Ordering::Relaxed);
@@ -236,10 +238,10 @@ impl Forwarder {
                 }
                 Outcome::TakenInPart(reason) | Outcome::Refused(reason) => return Settled::Refused(reason),
                 Outcome::Later(_, hint) => hint,
-                // What kills the other side each time must not hold up all that comes behind it.
-                Outcome::Failed(reason) if is_well => {
+                // A request that crashes the destination every time must not block all later ones.
+                Outcome::Failed(reason) if is_healthy => {
                     return Settled::Refused(format!(
-                        "{failures} attempts failed where an empty request is taken: {reason}"
+                        "{failures} attempts failed although an empty request is accepted: {reason}"
                     ));
                 }
                 Outcome::Failed(_) => {
@@ -247,7 +249,7 @@ impl Forwarder {
                     if failures >= ATTEMPTS_BEFORE_PROBE {
                         is_probed = tokio::select! {
                             () = shutdown.requested() => return Settled::Left,
-                            is_taken = self.destination.takes_nothing(signal, request.format) => is_taken,
+                            is_taken = self.destination.accepts_empty_request(signal, request.format) => is_taken,
                         };
                     }
                     // An outage may just have ended, so the request gets one more attempt.
@@ -260,7 +262,7 @@ impl Forwarder {
             self.note_lag();
             wait(hint.unwrap_or(pause).clamp(PAUSE.0, PAUSE.1), shutdown).await;
             pause = (2 * pause).min(PAUSE.1);
-            // It may wait for hours: what can be kept is found anew.
+            // The wait may last for hours, so check again whether the log still holds the request.
             if shutdown.is_requested() || !(self.is_refused_before(request) || self.reader.is_kept(request.position)) {
                 return Settled::Left;
             }
@@ -284,19 +286,19 @@ impl Forwarder {
         self.refused.kept().iter().any(|kept| kept.position == request.position)
     }
 
-    /// Puts a refused request aside. While the disk does not take it, it stays in the log; false when the house stops meanwhile.
+    /// Saves a refused request. While the disk fails, it stays in the log; false if the collector stops meanwhile.
     async fn keep(&mut self, request: &SentRequest, tenant: String, reason: String, shutdown: &Shutdown) -> bool {
         self.route.stats.refused.fetch_add(1, Ordering::Relaxed);
-        // This record is forwarded too. One about the process's own telemetry would be refused in turn, without end.
+        // This log record is forwarded too. One about the process's own telemetry would be refused in turn, endlessly.
         if request.tenant != basics::TenantId::SELF {
             tracing::warn!(
                 destination = self.destination.name(),
                 signal = self.ingest.signal().name(),
                 reason = &*reason,
-                "a destination refuses a request for good; it is kept, see /api/v1/forward"
+                "a destination refused a request permanently; it is kept, see /api/v1/forward"
             );
         }
-        let kept = Kept {
+        let kept = KeptMetadata {
             position: request.position,
             tenant,
             refused_at: self.clock.now(),
@@ -309,7 +311,7 @@ impl Forwarder {
             tracing::error!(
                 destination = self.destination.name(),
                 error = %error,
-                "a refused request cannot be kept; its destination waits until the disk takes it"
+                "a refused request cannot be kept; its destination waits until the disk accepts it"
             );
             wait(PAUSE.1 / 6, shutdown).await;
             if shutdown.is_requested() {
@@ -323,7 +325,7 @@ impl Forwarder {
         true
     }
 
-    /// Sends one of the refused requests that an operator wants to be sent again. False when there is none.
+    /// Resends one of the refused requests that an operator asked for. False when there is none.
     async fn retry_one(&mut self, shutdown: &Shutdown) -> bool {
         if self.route.is_retry_wanted.swap(false, Ordering::AcqRel) {
             self.retried = self.refused.kept().iter().map(|kept| kept.position).collect();
@@ -379,7 +381,7 @@ impl Forwarder {
     }
 
     fn note_kept(&self) {
-        let kept: Arc<[Kept]> = self.refused.kept().iter().cloned().collect();
+        let kept: Arc<[KeptMetadata]> = self.refused.kept().iter().cloned().collect();
         self.route.stats.kept.store(kept.len() as u64, Ordering::Relaxed);
         self.route.stats.expired.store(self.refused.expired(), Ordering::Relaxed);
         *self.route.kept.lock().unwrap_or_else(PoisonError::into_inner) = kept;
@@ -390,7 +392,7 @@ impl Forwarder {
             tracing::warn!(
                 destination = self.destination.name(),
                 error = %error,
-                "the position of a destination cannot be written down; after a restart some requests are sent to it again"
+                "the position of a destination cannot be saved; after a restart some requests are sent to it again"
             );
         }
         basics::carry_on(self.reader.release(), "the next seal trims the log");

@@ -1,12 +1,12 @@
-//! Requests that a destination refused for good, kept in files until an operator sends them again or they are too old.
+//! Requests that a destination refused permanently, kept in files until an operator resends them or they expire.
 //!
-//! A file is the request as it was sent, in the words of HTTP, so that people can read it and send it by hand
+//! Each file holds the request as an HTTP message, so that people can read it and send it by hand
 //! ([format](../../../docs/formats/refused-request.md)).
 //!
 //! Always true:
-//! - a request is durable here before the position of its destination goes past it;
-//! - at most [`KEPT_BYTES_MAX`] bytes and [`KEPT_REQUESTS_MAX`] requests stay, for [`KEPT_FOR`]; beyond that the oldest expire, and are
-//!   counted.
+//! - a request is durable here before the position of its destination moves past it;
+//! - at most [`KEPT_BYTES_MAX`] bytes and [`KEPT_REQUESTS_MAX`] requests stay, for [`KEPT_FOR`]; beyond that the oldest
+//!   expire, and are counted.
 //!
 //! Start at [`RefusedStore::keep`].
 
@@ -23,12 +23,12 @@ use wire::inflate::Coding;
 
 const ENDING: &str = ".http";
 const END_OF_HEADERS: &[u8] = b"\r\n\r\n";
-/// Headers are ours, and short.
+/// We write the headers ourselves, and they are short.
 const HEADER_BYTES_MAX: usize = 8 * 1024;
 
-/// What is known of a kept request without its body.
+/// The metadata of a kept request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Kept {
+pub(crate) struct KeptMetadata {
     pub(crate) position: u64,
     pub(crate) tenant: String,
     pub(crate) refused_at: Timestamp,
@@ -42,12 +42,12 @@ pub(crate) struct RefusedStore {
     dir: PathBuf,
     signal: Telemetry,
     /// The oldest first.
-    kept: VecDeque<Kept>,
+    kept: VecDeque<KeptMetadata>,
     expired: u64,
 }
 
 impl RefusedStore {
-    /// Reads what earlier processes kept.
+    /// Reads the requests that earlier runs kept.
     pub(crate) fn open(disk: Arc<dyn Disk>, dir: PathBuf, signal: Telemetry) -> RefusedStore {
         let mut store = RefusedStore { disk, dir, signal, kept: VecDeque::new(), expired: 0 };
         // Usually there is no such directory.
@@ -66,8 +66,8 @@ impl RefusedStore {
         store
     }
 
-    /// What there is, the oldest first.
-    pub(crate) fn kept(&self) -> &VecDeque<Kept> {
+    /// The kept requests, oldest first.
+    pub(crate) fn kept(&self) -> &VecDeque<KeptMetadata> {
         &self.kept
     }
 
@@ -77,7 +77,7 @@ impl RefusedStore {
     }
 
     /// Makes a refused request durable, or notes the newest reason of one that is kept already.
-    pub(crate) fn keep(&mut self, request: &SentRequest, kept: Kept) -> io::Result<()> {
+    pub(crate) fn keep(&mut self, request: &SentRequest, kept: KeptMetadata) -> io::Result<()> {
         let mut headers = format!(
             "POST {} HTTP/1.1\r\ncontent-type: {}\r\ncontent-length: {}\r\n",
             path_of(request.format, self.signal),
@@ -95,7 +95,7 @@ impl RefusedStore {
             crc32c::crc32c(&request.body),
         ));
         self.write(kept.position, headers.as_bytes(), &request.body)?;
-        let kept = Kept { reason, ..kept };
+        let kept = KeptMetadata { reason, ..kept };
         match self.kept.iter_mut().find(|known| known.position == kept.position) {
             Some(known) => *known = kept,
             None => self.kept.push_back(kept),
@@ -118,7 +118,7 @@ impl RefusedStore {
         self.disk.sync_dir(&self.dir)
     }
 
-    /// Removes the oldest of what is too old or too much.
+    /// Removes requests that are too old, and the oldest beyond the size limits.
     pub(crate) fn expire(&mut self, now: Timestamp) {
         let mut bytes: u64 = self.kept.iter().map(|kept| kept.body_bytes).sum();
         while let Some(oldest) = self.kept.front()
@@ -149,14 +149,14 @@ impl RefusedStore {
         self.dir.join(format!("{position}{ENDING}"))
     }
 
-    fn read(&self, position: u64) -> io::Result<(Kept, SentRequest)> {
+    fn read(&self, position: u64) -> io::Result<(KeptMetadata, SentRequest)> {
         let bytes = Bytes::from(read_whole(&*self.disk, &self.path(position))?);
         let wrong = |what: &'static str| io::Error::new(io::ErrorKind::InvalidData, what);
         let start = bytes.get(..bytes.len().min(HEADER_BYTES_MAX)).unwrap_or_default();
         let end = start.windows(END_OF_HEADERS.len()).position(|window| window == END_OF_HEADERS);
         let end = end.ok_or_else(|| wrong("it has no end of headers"))?;
         let headers =
-            std::str::from_utf8(start.get(..end).unwrap_or_default()).map_err(|_| wrong("its headers are no text"))?;
+            std::str::from_utf8(start.get(..end).unwrap_or_default()).map_err(|_| wrong("its headers are not text"))?;
         let header = |name: &str| {
             headers
                 .lines()
@@ -165,7 +165,7 @@ impl RefusedStore {
         };
         let body = bytes.slice(end + END_OF_HEADERS.len()..);
         if header("outrigger-crc32c")? != format!("{:08x}", crc32c::crc32c(&body)) {
-            return Err(wrong("its checksum does not fit its body"));
+            return Err(wrong("its checksum does not match its body"));
         }
         let format = match (headers.starts_with("POST /api/v1/write "), header("content-type")?) {
             (true, _) => Format::RemoteWrite,
@@ -177,15 +177,15 @@ impl RefusedStore {
             Ok(name) => Coding::parse(name).ok_or_else(|| wrong("its compression is unknown"))?,
             Err(_) => Coding::Identity,
         };
-        let kept = Kept {
+        let kept = KeptMetadata {
             position,
             tenant: header("outrigger-tenant")?.to_owned(),
             refused_at: Timestamp::parse_rfc3339(header("outrigger-refused-at")?)
-                .ok_or_else(|| wrong("its time is none"))?,
+                .ok_or_else(|| wrong("its time is invalid"))?,
             reason: header("outrigger-reason")?.to_owned(),
             body_bytes: body.len() as u64,
         };
-        // Where it goes depends on the destination alone, so the tenant's number is not needed.
+        // The target depends only on the destination, so the tenant id is not needed.
         Ok((kept, SentRequest { position, tenant: TenantId::DEFAULT, format, coding, body }))
     }
 }

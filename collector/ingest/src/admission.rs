@@ -1,4 +1,4 @@
-//! From a request to a durable entry: survey, reserve, ask the quota, append, answer.
+//! Turns a request into a durable entry: survey it, reserve memory, check the quota, append, answer.
 
 use crate::entry::{IngestEntry, entry_kind};
 use crate::error::IngestError;
@@ -10,7 +10,7 @@ use crate::limits::{
 use crate::log_consumer::LogConsumer;
 use crate::pace::{Pacer, StoreState};
 use crate::quota::{Cost, Quotas};
-use crate::retries::{Done, Known, RequestKey, Standing, Waiter};
+use crate::retries::{Done, KnownRequest, RequestKey, RetryStatus, Waiter};
 use crate::store_queue::{Doubt, Pending};
 use crate::telemetry_log::TelemetryLog;
 use crate::tenant_directory::TenantDirectory;
@@ -26,20 +26,20 @@ use wal::NewEntry;
 use wire::inflate::Coding;
 use wire::otlp::records::{RecordLimits, Rejection, Survey, SurveyNotes};
 
-/// How a body is written down.
+/// The encoding of a body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Format {
     /// The OTLP message in protobuf.
     Protobuf,
     /// The OTLP message in its JSON mapping.
     Json,
-    /// Series as Prometheus writes them to others, version 1.0. Only metrics come like this.
+    /// Prometheus remote write 1.0. Only metrics use it.
     RemoteWrite,
 }
 
-/// A request as a face hands it in: read, inflated, and paid for.
+/// A request as a receiver submits it: read, decompressed, and with its memory reserved.
 pub struct IngestRequest {
-    /// Whose it is.
+    /// The tenant it belongs to.
     pub tenant: TenantId,
     /// The body's format.
     pub format: Format,
@@ -53,21 +53,21 @@ pub struct IngestRequest {
     pub reservation: Reservation,
 }
 
-/// What the sender hears.
+/// The answer for the sender.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Receipt {
     /// Records counted in the request.
     pub received: u32,
-    /// Records that are not taken; the sender must not send them again.
+    /// Records that are rejected; the sender must not send them again.
     pub rejected: u32,
     /// Why records were rejected, or what else the sender should know; empty when there is nothing to say.
     pub message: String,
 }
 
-/// How far the way in may run ahead of the store.
+/// How far admission may run ahead of the store.
 struct Pace {
     store: Arc<RecordStore>,
-    /// Bytes of records in memory beside those that are being written to disk.
+    /// Bytes of records in memory, not counting those that are being written to disk.
     head_bytes: u64,
     pacer: Pacer,
 }
@@ -115,19 +115,18 @@ impl Ingest {
         }
     }
 
-    /// What comes in here.
+    /// The signal that is admitted here.
     pub fn signal(&self) -> Telemetry {
         self.signal
     }
 
-    /// The same, held to the pace of a store: while records are written to disk, at most `head_bytes` of others are taken
-    /// into memory.
+    /// Paces admission to a store: while records are written to disk, at most `head_bytes` of new ones are admitted.
     pub fn paced_by(mut self, store: Arc<RecordStore>, head_bytes: u64) -> Ingest {
         self.pace = Some(Pace { store, head_bytes, pacer: Pacer::default() });
         self.feeding()
     }
 
-    /// The same with a writer behind it that feeds a store.
+    /// Declares that a store writer takes this signal's requests from the queue.
     pub fn feeding(mut self) -> Ingest {
         self.is_fed = true;
         self
@@ -148,11 +147,12 @@ impl Ingest {
         self.log.is_replaying()
     }
 
-    /// True while the store is behind what was acknowledged. Who has a request at the door waits a little before it hands it
-    /// in, so that senders are slowed instead of turned away; after that [`IngestError::StoreBusy`] is the answer.
+    /// True while the store lags behind what was acknowledged. A receiver then waits a little before it submits a
+    /// request, so that senders are slowed rather than refused; after that wait the answer is
+    /// [`IngestError::StoreBusy`].
     ///
-    /// A store that cannot write to disk at all holds nobody back: what is acknowledged is safe in the log, and the
-    /// memory budget says when no more can be taken.
+    /// A store that cannot write to disk at all does not slow senders: acknowledged data is safe in the log, and the
+    /// memory budget decides when to refuse.
     pub fn is_store_behind(&self) -> bool {
         // During a replay requests wait behind it, up to the memory budget.
         let is_queue_long = self.log.queue.bytes(self.signal) >= QUEUE_BYTES && !self.is_replaying();
@@ -163,11 +163,11 @@ impl Ingest {
         self.pace.as_ref().is_some_and(|pace| pace.store.is_sealing_behind(pace.head_bytes))
     }
 
-    /// How long a request of `bytes` waits before it is handed in, so that the wait for the disk is shared out among all senders.
-    /// `None` for a small request of a tenant that sends little: it does not wait even while the store is behind.
+    /// How long a request of `bytes` waits before it is submitted, so that all senders share the wait for the disk.
+    /// `None` for a small request of a low-volume tenant, which does not wait even while the store is behind.
     pub fn turn_of(&self, tenant: TenantId, bytes: u64) -> Option<Duration> {
         let Some(Pace { store, head_bytes, pacer }) = &self.pace else { return Some(Duration::ZERO) };
-        // Sizes of heads are far below what a double counts exactly.
+        // Head sizes are far below 2^53, so the conversion is exact.
         let counted = |bytes: u64| bytes as f64;
         let state = StoreState {
             is_sealing: store.parts().is_sealing(),
@@ -180,20 +180,20 @@ impl Ingest {
         (!pacer.exempts((tenant, bytes), *head_bytes, now)).then_some(wait)
     }
 
-    /// Counts a request that waited in vain for the store.
+    /// Counts a request whose wait for the store timed out.
     pub fn refuse_store_busy(&self, tenant: TenantId, bytes: u64) -> IngestError {
         refused(&self.ledger, (tenant, self.signal), bytes, IngestError::StoreBusy)
     }
 
-    /// Takes a request in. `done` is called exactly once: at once with an error or the answer to a retry, or from the log's
-    /// writer thread when the request is durable (or could not be made so). It must be quick.
+    /// Admits a request. `done` is called exactly once: immediately with an error or the answer to a retry, or from the
+    /// log's writer thread when the request is durable or the write has failed. It must be quick.
     pub fn admit(&self, request: IngestRequest, done: impl FnOnce(Result<Receipt, IngestError>) + Send + 'static) {
         let tenant = request.tenant;
         let bytes = request.plain.len() as u64;
         let received_at = self.log.clock.now();
         let key = RequestKey::of(tenant, self.signal, &request.plain);
-        let standing = self.log.retries.look_up(key, received_at, Waiter { done: Box::new(done), bytes });
-        let Some((done, _)) = self.first(tenant, bytes, standing) else { return };
+        let status = self.log.retries.look_up(key, received_at, Waiter { done: Box::new(done), bytes });
+        let Some((done, _)) = self.first(tenant, bytes, status) else { return };
         let mut prepared = match self.prepare(request, received_at) {
             Ok(prepared) => prepared,
             Err(error) => return done(Err(refused(&self.ledger, (tenant, self.signal), bytes, error))),
@@ -204,37 +204,38 @@ impl Ingest {
             return done(Ok(prepared.receipt));
         }
         if prepared.entry.has_untimed {
-            // Sent twice it means two records.
+            // Such a request cannot be recognised as a retry: sent twice, it means two records.
             return self.append(prepared, None, done);
         }
-        let standing = self.log.retries.begin(key, received_at, Waiter { done, bytes });
-        match self.first(tenant, bytes, standing) {
+        let status = self.log.retries.begin(key, received_at, Waiter { done, bytes });
+        match self.first(tenant, bytes, status) {
             Some((done, is_doubtful)) => {
                 prepared.entry.is_doubtful = is_doubtful;
                 self.append(prepared, Some(key), done);
             }
-            // The same request overtook this one.
+            // An identical request overtook this one.
             None => self.quotas.give_back(tenant, prepared.cost),
         }
     }
 
-    /// Hands `done` back when the request is the first of its kind, and whether that is in doubt; else sees to the answer.
-    fn first(&self, tenant: TenantId, bytes: u64, standing: Standing) -> Option<(Done, bool)> {
-        match standing {
-            Standing::First { done, is_doubtful } => return Some((done, is_doubtful)),
-            Standing::Answered { done, receipt } => {
+    /// Returns `done`, and whether it is in doubt, if the request is not a retry. Otherwise arranges for the retry to
+    /// be answered.
+    fn first(&self, tenant: TenantId, bytes: u64, status: RetryStatus) -> Option<(Done, bool)> {
+        match status {
+            RetryStatus::First { done, is_doubtful } => return Some((done, is_doubtful)),
+            RetryStatus::Answered { done, receipt } => {
                 self.ledger.retry(tenant, self.signal);
                 done(Ok(receipt));
             }
-            Standing::Waits => {}
-            Standing::Crowded { done } => {
+            RetryStatus::Waits => {}
+            RetryStatus::Crowded { done } => {
                 done(Err(refused(&self.ledger, (tenant, self.signal), bytes, IngestError::RetriesWait)));
             }
         }
         None
     }
 
-    /// The largest request body in bytes that has a chance.
+    /// The largest request body that can be admitted, in bytes.
     pub fn request_bytes_max(&self) -> u64 {
         self.settings.effective_request_bytes_max(self.budget.limit_bytes())
     }
@@ -249,12 +250,12 @@ impl Ingest {
         &self.ledger
     }
 
-    /// Names and numbers of the tenants.
+    /// The names and ids of the tenants.
     pub fn tenants(&self) -> &Arc<TenantDirectory> {
         &self.tenants
     }
 
-    fn prepare(&self, request: IngestRequest, received_at: Timestamp) -> Result<Prepared, IngestError> {
+    fn prepare(&self, request: IngestRequest, received_at: Timestamp) -> Result<PreparedRequest, IngestError> {
         if self.log.is_stopping() {
             return Err(IngestError::Stopping);
         }
@@ -284,7 +285,7 @@ impl Ingest {
         };
         let held = reservation.bytes();
         self.grow(&mut reservation, held + survey.head_bytes)?;
-        // Last of all that can refuse before the log does, so that only what is about to be kept is charged.
+        // The quota is the last check before the log, so that only requests about to be stored are charged.
         let cost = Cost { bytes: plain_bytes, records: u64::from(survey.received) };
         self.quotas.take(tenant, cost, self.log.clock.monotonic())?;
 
@@ -318,12 +319,13 @@ impl Ingest {
             doubt: None,
             answer: None,
         };
-        Ok(Prepared { rejected_sums, entry, raw, pending, cost, receipt })
+        Ok(PreparedRequest { rejected_sums, entry, raw, pending, cost, receipt })
     }
 
-    /// Hands a request to the log. `key` is what [`Retries::begin`](crate::retries::Retries::begin) was called with, when it was.
-    fn append(&self, prepared: Prepared, key: Option<RequestKey>, done: Done) {
-        let Prepared { rejected_sums, entry, raw, mut pending, cost, receipt } = prepared;
+    /// Appends a request to the log. `key` is the one given to [`Retries::begin`](crate::retries::Retries::begin), if
+    /// that was called.
+    fn append(&self, prepared: PreparedRequest, key: Option<RequestKey>, done: Done) {
+        let PreparedRequest { rejected_sums, entry, raw, mut pending, cost, receipt } = prepared;
         let mut slices = Vec::with_capacity(raw.len() + 1);
         slices.push(Bytes::from(entry.encode_header()));
         slices.extend(raw);
@@ -336,30 +338,36 @@ impl Ingest {
             }
             None => Some(rejected_sums),
         };
-        // Without a store, or behind a replay, nobody would come to it soon.
+        // Without a store, or during a replay, the request would not be stored soon.
         let is_fed = self.is_fed && !self.log.retries.is_replaying();
-        let asked =
-            Asked { signal: self.signal, ledger: self.ledger.clone(), log: self.log.clone(), tenant, bytes, key };
+        let in_flight = InFlightRequest {
+            signal: self.signal,
+            ledger: self.ledger.clone(),
+            log: self.log.clone(),
+            tenant,
+            bytes,
+            key,
+        };
         let quotas = self.quotas.clone();
-        // The answer is shared between the two ways it can be given: by the log later, or at once when the log
-        // does not even take the entry (it then drops its callback uncalled).
-        let answer = Arc::new(std::sync::Mutex::new(Some((asked, done))));
+        // The answer can be given in two ways, which share it: later by the log, or immediately when the log refuses
+        // the entry (it then drops its callback without calling it).
+        let answer = Arc::new(std::sync::Mutex::new(Some((in_flight, done))));
         let later = answer.clone();
         let on_durable = move |result: Result<wal::Position, wal::WalError>| {
-            let Some((asked, done)) = take(&later) else { return };
+            let Some((in_flight, done)) = take(&later) else { return };
             match result {
                 Ok(position) => {
                     match &booking {
-                        Some(sums) => asked.ledger.acknowledge(tenant, asked.signal, receipt.received, sums),
-                        None => asked.ledger.doubt(tenant, asked.signal, receipt.received),
+                        Some(sums) => in_flight.ledger.acknowledge(tenant, in_flight.signal, receipt.received, sums),
+                        None => in_flight.ledger.doubt(tenant, in_flight.signal, receipt.received),
                     }
                     let received_at = pending.received_at;
-                    // Known before it can be sealed: a seal writes down what is known.
-                    let waiters = asked.end(position.0, received_at, &receipt);
-                    let log = asked.log.clone();
+                    // The request is remembered before it can be sealed, because a seal saves the remembered requests.
+                    let waiters = in_flight.end(position.0, received_at, &receipt);
+                    let log = in_flight.log.clone();
                     let answer = move || {
                         done(Ok(receipt.clone()));
-                        asked.answer(waiters, &receipt);
+                        in_flight.answer(waiters, &receipt);
                     };
                     let pending = Pending { position: position.0, ..pending };
                     if is_fed && log.queue.stores_at_once(&pending) {
@@ -371,16 +379,16 @@ impl Ingest {
                 }
                 Err(error) => {
                     quotas.give_back(tenant, cost);
-                    asked.refuse(done, error.into());
+                    in_flight.refuse(done, error.into());
                 }
             }
         };
         let taken = self.log.wal.append(NewEntry { kind: entry_kind(self.signal), slices }, Box::new(on_durable));
         if let Err(error) = taken
-            && let Some((asked, done)) = take(&answer)
+            && let Some((in_flight, done)) = take(&answer)
         {
             self.quotas.give_back(tenant, cost);
-            asked.refuse(done, error.into());
+            in_flight.refuse(done, error.into());
         }
     }
 
@@ -407,7 +415,7 @@ impl Ingest {
     }
 }
 
-struct Prepared {
+struct PreparedRequest {
     rejected_sums: RejectedSums,
     entry: IngestEntry,
     /// The body as received.
@@ -418,8 +426,8 @@ struct Prepared {
     receipt: Receipt,
 }
 
-/// A request that the log was asked to take, as far as others may wait for its answer.
-struct Asked {
+/// A request that was submitted to the log, and whose answer its retries may be waiting for.
+struct InFlightRequest {
     signal: Telemetry,
     ledger: Arc<Ledger>,
     log: Arc<TelemetryLog>,
@@ -428,11 +436,11 @@ struct Asked {
     key: Option<RequestKey>,
 }
 
-impl Asked {
-    /// Remembers the answer, and returns who else waits for it.
+impl InFlightRequest {
+    /// Remembers the answer, and returns the retries that wait for it.
     fn end(&self, position: u64, received_at: Timestamp, receipt: &Receipt) -> Vec<Waiter> {
         let Some(key) = self.key else { return Vec::new() };
-        self.log.retries.end(key, Some(Known { position, received_at, receipt: receipt.clone() }))
+        self.log.retries.end(key, Some(KnownRequest { position, received_at, receipt: receipt.clone() }))
     }
 
     fn answer(&self, waiters: Vec<Waiter>, receipt: &Receipt) {
@@ -442,7 +450,7 @@ impl Asked {
         }
     }
 
-    /// Refuses the request, and with it those that wait for its answer.
+    /// Refuses the request and the retries that wait for its answer.
     fn refuse(&self, done: Done, error: IngestError) {
         let reason = error.refuse_reason();
         let waiters = self.key.map_or_else(Vec::new, |key| self.log.retries.end(key, None));
@@ -463,14 +471,14 @@ fn refused(ledger: &Ledger, account: (TenantId, Telemetry), bytes: u64, error: I
     error
 }
 
-/// What the protobuf form of a JSON body takes at most: the ceiling that the translation itself keeps to.
+/// An upper bound for the protobuf form of a JSON body; the translation enforces the same limit.
 pub(crate) fn json_growth_bytes(signal: Telemetry, json: &[u8]) -> u64 {
     (wire::otlp_json::growth_max(signal) * json.len()) as u64
 }
 
-/// What a sender should know that only the reader of its JSON has seen.
+/// Warnings for the sender that come from the JSON parser.
 fn json_remarks(replaced_texts: u32, warnings: Vec<String>) -> Vec<String> {
-    let halves = "texts held half a surrogate pair, which is no character; it is replaced by U+FFFD";
+    let halves = "texts held half a surrogate pair, which is not a character; it is replaced by U+FFFD";
     let replaced = (replaced_texts > 0).then(|| format!("{replaced_texts} {halves}"));
     replaced.into_iter().chain(warnings).collect()
 }
@@ -489,11 +497,14 @@ fn receipt(signal: Telemetry, survey: &Survey, more_remarks: &[String]) -> Recei
     Receipt { received: survey.received, rejected, message }
 }
 
-/// What a sender should know about records that are taken all the same.
+/// Warnings for the sender about records that are accepted anyway.
 fn remarks(notes: &SurveyNotes) -> Vec<String> {
     let counted = [
         (notes.replaced_texts, "texts were not UTF-8; the bad bytes are replaced by U+FFFD"),
-        (notes.string_indexes, "string indexes stand outside of profiles and mean nothing there; they are left out"),
+        (
+            notes.string_indexes,
+            "string indexes are used outside of profiles, where they mean nothing; they are left out",
+        ),
         (
             notes.unknown_severities,
             "severity numbers are not between 0 and 24; the severity text counts, else the nearest number",
@@ -510,7 +521,7 @@ fn remarks(notes: &SurveyNotes) -> Vec<String> {
     counted.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect()
 }
 
-/// One sentence a reason, with the first few ordinals as a place to look.
+/// One sentence per reason, with the first few ordinals to help find the records.
 fn rejection_text(signal: Telemetry, survey: &Survey) -> String {
     const ORDINALS_SHOWN: usize = 5;
     let mut by_reason: BTreeMap<&'static str, (Rejection, Vec<u32>, u64)> = BTreeMap::new();

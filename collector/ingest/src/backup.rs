@@ -1,15 +1,15 @@
-//! A copy of the data directory of a process that runs: all that was acknowledged before it began.
+//! Backs up the data directory of a running process, with everything that was acknowledged before the backup began.
 //!
-//! Everything that was acknowledged is first moved into parts, whose files never change; so the copy needs second names
-//! for them, a manifest, the tenants, and a write-ahead log that holds nothing and begins where the parts end. No entry
-//! is copied: the log holds requests as they came, with secrets that were to be taken out.
+//! All acknowledged data is first sealed into parts, whose files never change. The backup therefore consists of hard
+//! links to them, a manifest, the tenants, and an empty write-ahead log that begins where the parts end. No log entry
+//! is copied: the log holds requests as they were received, before secrets are redacted.
 //!
 //! Always true:
-//! - a copy has its name only when it is whole and durable;
-//! - the log of a copy begins behind every position that a record of it may have, so that no record that comes later is
-//!   taken for one that was stored, or deleted, before.
+//! - a backup gets its name only when it is complete and durable;
+//! - the log of a backup begins after the position of every record in it, so that a later record is never mistaken for
+//!   one that was already stored or deleted.
 //!
-//! Not done here: waiting, which needs a clock. Whoever calls asks [`DataBackup::target`] first, waits until
+//! Not done here: waiting, which needs a clock. The caller gets a [`DataBackup::target`], waits until
 //! [`DataBackup::has_stored`], then calls [`DataBackup::write`].
 
 use crate::collector_id::COLLECTOR_ID_FILE;
@@ -24,49 +24,49 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, TryLockError};
 use wal::{Position, WalError};
 
-/// Where copies are made, in the data directory: second names need the same file system.
+/// Backups are made inside the data directory, because hard links need the same file system.
 pub const BACKUPS_DIR: &str = "backups";
-/// Where the write-ahead log lies in the data directory.
+/// The directory of the write-ahead log, relative to the data directory.
 pub const WAL_DIR: &str = "wal";
 const TENANTS_FILE: &str = "tenants";
 /// Saved views of the page; `api` owns the file.
 const VIEWS_FILE: &str = "views";
-/// A copy that is being made.
+/// The name of a backup in progress.
 const UNFINISHED: &str = "unfinished";
 
-/// Makes copies of one data directory, one at a time.
+/// Makes backups of one data directory, one at a time.
 pub struct DataBackup {
     disk: Arc<dyn Disk>,
     data_dir: PathBuf,
     log: Arc<TelemetryLog>,
-    signals: Vec<DataPlaces>,
-    metrics: MetricPlaces,
+    signals: Vec<RecordBackupSource>,
+    metrics: MetricBackupSource,
     turn: Mutex<()>,
 }
 
-/// The store of logs or spans, and where it lies.
-pub struct DataPlaces {
+/// The store of logs or spans, and its directory.
+pub struct RecordBackupSource {
     /// The store.
     pub store: Arc<RecordStore>,
-    /// Its directory, from the data directory.
+    /// Its directory, relative to the data directory.
     pub store_dir: &'static str,
 }
 
-/// Metrics, and where they lie.
-pub struct MetricPlaces {
+/// The stores of metrics, and their directory.
+pub struct MetricBackupSource {
     /// The newest values.
     pub fleet: Arc<FleetMetrics>,
     /// The history, with a file of the newest values.
     pub history: Arc<MetricStore>,
-    /// Its directory, from the data directory.
+    /// Its directory, relative to the data directory.
     pub store_dir: &'static str,
 }
 
-/// The position of the log behind everything that was acknowledged at one moment.
+/// The log position after everything that had been acknowledged at one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BackupTarget(u64);
 
-/// What a copy holds, over all signals.
+/// What a backup holds, over all signals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct BackedUp {
     /// Parts, those in quarantine included.
@@ -77,16 +77,16 @@ pub struct BackedUp {
     pub file_bytes: u64,
 }
 
-/// Why there is no copy.
+/// Why a backup failed.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// One is being made.
+    /// Another backup is in progress.
     #[error("another backup is being made; try again when it is done")]
     Busy,
-    /// Records of the time before a restart are not in the store yet.
-    #[error("the log is still being read back after a restart; try again when it is")]
+    /// The records from before a restart are not in the store yet.
+    #[error("the log is still being replayed after a restart; try again when that is done")]
     Replaying,
-    /// A copy has that name.
+    /// A backup with that name exists.
     #[error("there is a backup named {name} already")]
     NameTaken {
         /// The name.
@@ -98,23 +98,23 @@ pub enum BackupError {
     /// The store could not be copied.
     #[error("cannot copy a store")]
     Store(#[from] StoreError),
-    /// The log of the copy could not be begun.
-    #[error("cannot begin the log of the backup")]
+    /// The log of the backup could not be created.
+    #[error("cannot create the log of the backup")]
     Log(#[from] WalError),
-    /// The disk refused.
+    /// A disk operation failed.
     #[error("cannot {action} {}", path.display())]
     Disk {
         /// What was attempted.
         action: &'static str,
-        /// With which file or directory.
+        /// The file or directory.
         path: PathBuf,
-        /// The disk's own words.
+        /// The I/O error.
         source: io::Error,
     },
 }
 
 impl BackupError {
-    /// Who must act.
+    /// The class of the error, which says who must act.
     pub fn class(&self) -> ErrorClass {
         match self {
             BackupError::Busy | BackupError::Replaying => ErrorClass::Overloaded,
@@ -133,13 +133,13 @@ impl BackupError {
 }
 
 impl DataBackup {
-    /// Of this directory.
+    /// Prepares backups of this data directory.
     pub fn new(
         disk: Arc<dyn Disk>,
         data_dir: PathBuf,
         log: Arc<TelemetryLog>,
-        signals: Vec<DataPlaces>,
-        metrics: MetricPlaces,
+        signals: Vec<RecordBackupSource>,
+        metrics: MetricBackupSource,
     ) -> DataBackup {
         DataBackup { disk, data_dir, log, signals, metrics, turn: Mutex::new(()) }
     }
@@ -154,8 +154,8 @@ impl DataBackup {
         !self.log.is_replaying() && self.log.stored() >= target.0
     }
 
-    /// Writes the copy `backups/NAME` in the data directory, with everything before `target`, which is in the stores.
-    /// Blocks for a seal and for the names of all files. After an error there is none.
+    /// Writes the backup `backups/NAME` in the data directory, with everything before `target`, which must be in the
+    /// stores. Blocks while it seals and links the files. After an error there is no backup.
     pub fn write(&self, name: &str, target: &BackupTarget) -> Result<BackedUp, BackupError> {
         let _turn = match self.turn.try_lock() {
             Ok(turn) => turn,
@@ -193,7 +193,7 @@ impl DataBackup {
     fn write_into(&self, dir: &Path, target: &BackupTarget) -> Result<BackedUp, BackupError> {
         let DataBackup { disk, data_dir, signals, metrics, .. } = self;
         let mut copies = Vec::new();
-        for DataPlaces { store, store_dir } in signals {
+        for RecordBackupSource { store, store_dir } in signals {
             store.seal_all()?;
             copies.push(store.backup(&dir.join(store_dir))?);
         }
@@ -208,7 +208,7 @@ impl DataBackup {
             records: copies.iter().map(|copy| copy.records).sum(),
             file_bytes: copies.iter().map(|copy| copy.file_bytes).sum(),
         };
-        // Behind the parts, so that the tenants of all of them are known.
+        // Copied after the parts, so that the tenants of all parts are included.
         for name in [TENANTS_FILE, VIEWS_FILE, COLLECTOR_ID_FILE] {
             copy_when_there(&**disk, &data_dir.join(name), &dir.join(name))?;
         }
@@ -217,12 +217,13 @@ impl DataBackup {
     }
 }
 
-/// Moves all that was sent so far into parts, and the newest values into the file beside them. `None` when there was nothing.
+/// Seals all samples so far into parts, and the newest values into the file beside them. `None` when there was nothing
+/// to seal.
 ///
 /// # Errors
-/// When the disk refuses; then all is as before.
+/// When the disk fails; nothing has changed then.
 pub fn seal_metrics(fleet: &FleetMetrics, history: &MetricStore) -> Result<Option<SealReport>, MetricStoreError> {
-    // One that failed before.
+    // First finish a seal that failed earlier.
     let before = history.seal()?;
     fleet.freeze(|next, newest| history.freeze(next, newest));
     Ok(history.seal()?.or(before))

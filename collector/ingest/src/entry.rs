@@ -1,7 +1,7 @@
-//! What one entry of the write-ahead log holds: the verdict and the request as it came.
+//! The content of one entry of the write-ahead log: the admission verdict and the request as received.
 //!
-//! The format is drawn in docs/formats/ingest-entry.md. The log's own checksum covers all of it; what is checked
-//! here is that the parts fit each other.
+//! The format is drawn in docs/formats/ingest-entry.md. The log's own checksum covers all of it; this file only checks
+//! that the fields are consistent.
 
 use crate::admission::Format;
 use basics::{TenantId, Timestamp};
@@ -9,7 +9,7 @@ use model::Telemetry;
 use wire::inflate::Coding;
 use wire::otlp::records::{RejectReason, Rejection};
 
-/// The kind of a log entry that holds OTLP requests of a signal. A number is never given to anything else.
+/// The kind of a log entry that holds OTLP requests of a signal. A number is never reused.
 pub fn entry_kind(signal: Telemetry) -> u8 {
     match signal {
         Telemetry::Logs => 1,
@@ -30,7 +30,7 @@ const HEADER_BYTES: usize = 32;
 const LENGTH_BYTES: usize = 4;
 /// A record has no time of its own.
 const FLAG_UNTIMED: u8 = 1;
-/// It was not certain that the request had not come before.
+/// The request may be a retry of an earlier one.
 const FLAG_DOUBTFUL: u8 = 2;
 /// A reason and an ordinal.
 const REJECTION_BYTES: usize = 5;
@@ -38,7 +38,7 @@ const REJECTION_BYTES: usize = 5;
 /// One request in the log.
 #[derive(Debug, Clone, PartialEq)]
 pub struct IngestEntry {
-    /// Whose it is.
+    /// The tenant it belongs to.
     pub tenant: TenantId,
     /// The body's format.
     pub format: Format,
@@ -50,13 +50,13 @@ pub struct IngestEntry {
     pub received: u32,
     /// What the decoded records take in the head.
     pub head_bytes: u64,
-    /// Records the sender was told are not taken, by ordinal, ascending.
+    /// The records reported to the sender as rejected, by ascending ordinal.
     pub rejections: Vec<Rejection>,
-    /// What the sender was told besides.
+    /// The message that the sender got.
     pub message: String,
-    /// A record has no time of its own, so the request is nobody's retry.
+    /// A record has no time of its own, so the request is never treated as a retry.
     pub has_untimed: bool,
-    /// It was taken while an earlier life's log was read back: it may repeat an entry before it.
+    /// It was admitted during a replay, so it may repeat an earlier entry.
     pub is_doubtful: bool,
 }
 
@@ -72,7 +72,7 @@ pub enum EntryError {
 }
 
 impl IngestEntry {
-    /// The bytes that stand before the request.
+    /// The bytes that precede the request.
     pub fn encode_header(&self) -> Vec<u8> {
         let count = u32::try_from(self.rejections.len()).expect("rejections are counted in 32 bits");
         let message_bytes = u32::try_from(self.message.len()).expect("messages are limited");
@@ -95,11 +95,11 @@ impl IngestEntry {
         bytes
     }
 
-    /// Reads an entry; returns it and the request as it came.
+    /// Decodes an entry; returns it and the request as received.
     pub fn decode(entry: &[u8]) -> Result<(IngestEntry, &[u8]), EntryError> {
         let cut_short = EntryError::Malformed("cut short");
         let (header, rest) = entry.split_first_chunk::<HEADER_BYTES>().ok_or(cut_short.clone())?;
-        let mut header = Cursor(header);
+        let mut header = EntryCursor(header);
         let version = header.byte();
         if version != VERSION {
             return Err(EntryError::TooNew(version));
@@ -145,7 +145,7 @@ impl IngestEntry {
 fn decode_rejections(bytes: &[u8]) -> Result<Vec<Rejection>, EntryError> {
     let mut rejections: Vec<Rejection> = Vec::with_capacity(bytes.len() / REJECTION_BYTES);
     for chunk in bytes.chunks_exact(REJECTION_BYTES) {
-        let mut chunk = Cursor(chunk);
+        let mut chunk = EntryCursor(chunk);
         let reason = reason_of(chunk.byte()).ok_or(EntryError::Malformed("unknown reject reason"))?;
         let ordinal = u32::from_le_bytes(chunk.take());
         if rejections.last().is_some_and(|last| last.ordinal >= ordinal) {
@@ -157,9 +157,9 @@ fn decode_rejections(bytes: &[u8]) -> Result<Vec<Rejection>, EntryError> {
 }
 
 /// Reads from bytes whose length was checked.
-struct Cursor<'a>(&'a [u8]);
+struct EntryCursor<'a>(&'a [u8]);
 
-impl Cursor<'_> {
+impl EntryCursor<'_> {
     fn take<const COUNT: usize>(&mut self) -> [u8; COUNT] {
         let (taken, rest) = self.0.split_first_chunk::<COUNT>().expect("the length was checked");
         self.0 = rest;
@@ -198,7 +198,7 @@ fn coding_of(code: u8) -> Option<Coding> {
         .find(|coding| coding_code(*coding) == code)
 }
 
-/// A code is never given to another reason: it stands in logs that later versions read.
+/// A code is never reused for another reason, because later versions read it from the log.
 fn reason_code(reason: RejectReason) -> u8 {
     match reason {
         RejectReason::TooDeep => 3,

@@ -1,4 +1,4 @@
-//! Why a request was not taken.
+//! Why a request was refused.
 
 use crate::ledger::RefuseReason;
 use crate::quota::OverQuota;
@@ -6,10 +6,10 @@ use basics::ErrorClass;
 use wal::WalError;
 use wire::WireError;
 
-/// Why a whole request was turned away. Nothing of it is stored.
+/// Why a whole request was refused. Nothing of it is stored.
 #[derive(Debug, thiserror::Error)]
 pub enum IngestError {
-    /// The body cannot be taken as it is.
+    /// The body is invalid or over a limit.
     #[error(transparent)]
     Wire(#[from] WireError),
     /// The request can never fit the memory budget.
@@ -34,14 +34,14 @@ pub enum IngestError {
     /// The store is behind, and did not catch up while the request waited.
     #[error("records come in faster than they can be written to disk; try again")]
     StoreBusy,
-    /// The write-ahead log did not take it.
+    /// The write-ahead log refused it.
     #[error("the request could not be made durable: {}", reason_for_sender(.0))]
     Log(#[from] WalError),
-    /// The same request was sent before and was on its way to the disk, which did not take it.
+    /// An identical request was already being written, and that write failed.
     #[error("the request was being written already and could not be made durable; try again")]
     FirstRefused(RefuseReason),
-    /// The same request is on its way to the disk, and too many senders wait for it.
-    #[error("the same request is being written, and too many senders of it wait; try again")]
+    /// An identical request is being written, and too many retries are waiting for it.
+    #[error("the same request is being written, and too many retries of it are waiting; try again")]
     RetriesWait,
     /// The process is stopping.
     #[error("the collector is stopping; try again")]
@@ -49,7 +49,7 @@ pub enum IngestError {
 }
 
 impl IngestError {
-    /// Who must act.
+    /// The class of the error, which says who must act.
     pub fn class(&self) -> ErrorClass {
         match self {
             IngestError::Wire(error) => error.class(),
@@ -61,7 +61,7 @@ impl IngestError {
             | IngestError::Stopping => ErrorClass::Overloaded,
             IngestError::Quota(_) => ErrorClass::Quota,
             IngestError::Log(error) => match error.class() {
-                // A request that the log cannot hold will never fit; everything else may pass.
+                // A request too large for the log will never fit; every other error may be temporary.
                 ErrorClass::TooLarge => ErrorClass::TooLarge,
                 ErrorClass::Overloaded | ErrorClass::Quota => ErrorClass::Overloaded,
                 ErrorClass::Invalid
@@ -100,18 +100,18 @@ impl IngestError {
     }
 }
 
-/// What senders and those who run them can do about it. Never a path.
+/// What the sender and its operators can do about the error. Never contains a path.
 fn reason_for_sender(error: &WalError) -> String {
     match error {
         WalError::Full { limit_bytes, .. } => format!(
-            "the write-ahead log is full ({limit_bytes} bytes); try again, and if this does not pass, raise \
+            "the write-ahead log is full ({limit_bytes} bytes); try again, and if this persists, raise \
              collector.wal.budget"
         ),
         WalError::DiskFull => DISK_FULL.to_owned(),
         WalError::Disk { source, .. } if source.kind() == std::io::ErrorKind::StorageFull => DISK_FULL.to_owned(),
-        WalError::Busy { .. } => "too much waits to be written; try again".to_owned(),
+        WalError::Busy { .. } => "too much is waiting to be written; try again".to_owned(),
         WalError::EntryTooLarge { limit_bytes, .. } => {
-            format!("it is larger than the {limit_bytes} bytes that the write-ahead log takes; send smaller batches")
+            format!("it is larger than the {limit_bytes} bytes that the write-ahead log accepts; send smaller batches")
         }
         WalError::Closed => "the collector is stopping; try again".to_owned(),
         WalError::ReadOnly
@@ -119,13 +119,13 @@ fn reason_for_sender(error: &WalError) -> String {
         | WalError::Lost { .. }
         | WalError::TooNew { .. }
         | WalError::State(_)
-        | WalError::Settings(_) => "the disk of the write-ahead log fails; try again".to_owned(),
+        | WalError::Settings(_) => "the disk of the write-ahead log is failing; try again".to_owned(),
     }
 }
 
-const DISK_FULL: &str = "the disk of the write-ahead log is full; try again, and free some of it if this does not pass";
+const DISK_FULL: &str = "the disk of the write-ahead log is full; try again, and free some space if this persists";
 
-/// By the error itself, since a full disk and a broken one are of one class and ask different things of an operator.
+/// Decided by the error rather than its class: a full disk and a broken one share a class, but need different remedies.
 fn refuse_reason_of(error: &WalError) -> RefuseReason {
     match error {
         WalError::EntryTooLarge { .. } => RefuseReason::TooLarge,

@@ -1,8 +1,8 @@
-//! The loss ledger: what came in, and where every record of it is.
+//! The loss ledger: accounts for every record that was received.
 //!
-//! Always true, per tenant and signal: received = stored + rejected + dropped + in_flight. The five are kept apart
-//! (none is computed from the others), so a mistake anywhere shows as a sum that does not hold. Requests refused
-//! whole stand beside the equation, because their sender still has them; so do retries, whose records are in it already.
+//! Always true, per tenant and signal: received = stored + rejected + dropped + in_flight. The five are counted
+//! separately (none is computed from the others), so a bug anywhere shows as a sum that does not hold. Refused requests
+//! are outside the equation, because their sender still has them; so are retries, whose records are already counted.
 
 use crate::refused_requests::RefusedRequests;
 use basics::TenantId;
@@ -26,14 +26,14 @@ impl DropReason {
     }
 }
 
-/// Why a whole request was turned away.
+/// Why a whole request was refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RefuseReason {
-    /// The body is not what its type says.
+    /// The body does not match its content type.
     Malformed,
     /// Over a size or count limit.
     TooLarge,
-    /// Content type or coding that is not taken.
+    /// The content type or coding is not supported.
     Unsupported,
     /// The tenant's quota is used up.
     Quota,
@@ -41,9 +41,9 @@ pub enum RefuseReason {
     Memory,
     /// The write-ahead log is at its budget, or the disk is full.
     LogFull,
-    /// More waits to be written to the write-ahead log than may.
+    /// Too much is waiting to be written to the write-ahead log.
     LogBusy,
-    /// The store is behind: what was acknowledged before must first go from memory to disk.
+    /// The store is behind: records acknowledged earlier must first be written from memory to disk.
     StoreBusy,
     /// The write-ahead log takes no writes after failed syncs.
     ReadOnly,
@@ -75,7 +75,7 @@ impl RefuseReason {
     }
 }
 
-/// Requests turned away whole.
+/// Requests refused as a whole.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Refused {
     /// How many requests.
@@ -91,18 +91,17 @@ pub struct AccountView {
     pub received: u64,
     /// Records that can be searched.
     pub stored: u64,
-    /// Records the sender was told are not taken, by reason.
+    /// Records reported to the sender as rejected, by reason.
     pub rejected: BTreeMap<&'static str, u64>,
-    /// Records lost after a yes, by reason.
+    /// Records lost after they were acknowledged, by reason.
     pub dropped: BTreeMap<&'static str, u64>,
     /// Records acknowledged and durable, on their way to the store.
     pub in_flight: u64,
-    /// Whole requests turned away, by reason; outside the equation.
+    /// Requests refused as a whole, by reason; outside the equation.
     pub refused: BTreeMap<&'static str, Refused>,
-    /// Requests that were answered as the first time, because they had come before; outside the equation.
+    /// Retries, which got the answer of the original request; outside the equation.
     pub retries: u64,
-    /// Records acknowledged while the log of an earlier life was read back. They join the equation as soon as it is known
-    /// whether they came before.
+    /// Records acknowledged during a replay. They join the equation once it is known whether their request was a retry.
     pub doubtful: u64,
 }
 
@@ -125,8 +124,8 @@ impl AccountView {
     }
 }
 
-/// The rejected records of one request, summed by reason. Summing takes a step for each record, so it is done before
-/// anybody waits: the ledger is booked on the log's writer thread, under a lock that every request takes.
+/// The rejected records of one request, summed by reason. Summing takes a step per record, so it is done in advance:
+/// the ledger is updated on the log's writer thread, under a lock that every request takes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct RejectedSums(BTreeMap<&'static str, u64>);
 
@@ -159,12 +158,12 @@ impl Ledger {
         Ledger::default()
     }
 
-    /// The newest of the requests that [`Ledger::refuse`] counts, and of those that came to no account.
+    /// The newest refused requests: those that [`Ledger::refuse`] counts, and those that belong to no account.
     pub fn refused_requests(&self) -> &RefusedRequests {
         &self.refused_requests
     }
 
-    /// Begins an account with records that an earlier life of the process has stored.
+    /// Opens an account with the records that earlier runs have stored.
     pub fn begin_with(&self, tenant: TenantId, signal: Telemetry, stored: u64) {
         let mut accounts = self.lock();
         let account = accounts.entry((tenant, signal)).or_default();
@@ -177,7 +176,7 @@ impl Ledger {
         self.lock().entry((tenant, signal)).or_default().acknowledge(received, rejected);
     }
 
-    /// Counts an acknowledged request of which nobody knows yet whether it came before; [`Ledger::decide`] follows.
+    /// Counts an acknowledged request that may still turn out to be a retry; [`Ledger::decide`] follows.
     pub(crate) fn doubt(&self, tenant: TenantId, signal: Telemetry, received: u32) {
         self.lock().entry((tenant, signal)).or_default().doubtful += u64::from(received);
     }
@@ -201,7 +200,7 @@ impl Ledger {
         }
     }
 
-    /// Counts a request that was answered as the first time.
+    /// Counts a retry that got the answer of the original request.
     pub(crate) fn retry(&self, tenant: TenantId, signal: Telemetry) {
         self.lock().entry((tenant, signal)).or_default().retries += 1;
     }
@@ -222,12 +221,12 @@ impl Ledger {
         account.in_flight = account.in_flight.saturating_sub(records);
     }
 
-    /// Counts a request that was turned away whole.
+    /// Counts a request that was refused as a whole.
     pub fn refuse(&self, tenant: TenantId, signal: Telemetry, bytes: u64, reason: RefuseReason) {
         let mut accounts = self.lock();
         let refused = accounts.entry((tenant, signal)).or_default().refused.entry(reason.name()).or_default();
         refused.requests += 1;
-        // Never a panic over a figure that only informs.
+        // A counter that is only informational must not cause a panic.
         refused.bytes = refused.bytes.saturating_add(bytes);
     }
 
@@ -236,7 +235,7 @@ impl Ledger {
         self.lock().clone()
     }
 
-    /// A panic of another thread while it held the lock leaves plain counters behind; they are still worth showing.
+    /// The counters are still worth showing if another thread panicked while it held the lock.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<(TenantId, Telemetry), AccountView>> {
         self.accounts.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -1,19 +1,21 @@
-//! The order of writing: a request is surveyed, made durable, answered, and only then decoded into the store.
+//! The write path: a request is surveyed, made durable, answered, and only then decoded into the store.
 //!
 //! Always true:
-//! - a sender hears yes only after the entry of its request is durable in the write-ahead log;
-//! - whatever a sender is told about its records is decided before that, from the bytes and the limits alone, and
-//!   stands in the entry: a replay reaches the verdict that was acknowledged;
-//! - records reach the store in the order of their entries, after a restart as before it;
-//! - the memory of a request is reserved before it is admitted, so nothing is refused for memory after the yes;
-//! - a request that is sent again within ten minutes is answered as the first time and stored once;
-//! - a tenant's quota is asked once, at admission; a replay never asks it, since its requests were acknowledged;
+//! - a request is acknowledged only after its entry is durable in the write-ahead log;
+//! - the verdict on its records is decided before that, from the bytes and the limits alone, and is stored in the
+//!   entry, so a replay reaches the verdict that was acknowledged;
+//! - records reach the store in the order of their entries, before and after a restart;
+//! - the memory of a request is reserved before it is admitted, so nothing is refused for memory after the
+//!   acknowledgement;
+//! - a request that is sent again within ten minutes gets the same answer and is stored once;
+//! - a tenant's quota is checked once, at admission; a replay never checks it, since its requests were acknowledged;
 //! - [`Ledger`]: received = stored + rejected + dropped + in_flight, at every moment.
 //!
-//! Logs, spans and metrics share one [`TelemetryLog`], one queue and one [`StoreWriter`]. Each signal has an [`Ingest`], which
-//! validates its requests and paces its senders, and a store with a position in the log ([`LogConsumer`]).
+//! Logs, spans and metrics share one [`TelemetryLog`], one queue and one [`StoreWriter`]. Each signal has an
+//! [`Ingest`], which validates its requests and paces its senders, and a store with a position in the log
+//! ([`LogConsumer`]).
 //!
-//! Nothing here waits for a network: receivers hand in a request and a callback. The threads (the log's writer and
+//! Nothing here waits for a network: receivers submit a request and a callback. The threads (the log's writer and
 //! [`StoreWriter::run`]) are started by `collector`.
 //!
 //! Start at [`Ingest::admit`], then [`StoreWriter::run`].
@@ -41,7 +43,8 @@ mod written_series;
 
 pub use admission::{Format, Ingest, IngestRequest, Receipt};
 pub use backup::{
-    BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, DataPlaces, MetricPlaces, WAL_DIR, seal_metrics,
+    BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, MetricBackupSource, RecordBackupSource, WAL_DIR,
+    seal_metrics,
 };
 pub use collector_id::open_collector_id;
 pub use entry::{EntryError, IngestEntry, entry_kind};

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 /// Largest request body, on the wire and after decompression (the OTLP specification's recommendation).
 pub const REQUEST_BYTES_MAX: u64 = 64 * MIB;
-/// A request may take this share of the memory budget at most: one sender never owns the process.
+/// A request may take at most this share of the memory budget, so that one sender cannot monopolise the process.
 pub const REQUEST_SHARE_OF_BUDGET: u64 = 4;
-/// Of this last part of the memory budget a request may take only as much as it leaves, so large ones leave room for small ones.
+/// Of this last share of the memory budget a request may take only as much as it leaves free, so large requests leave
+/// space for small ones.
 pub const SPARED_SHARE_OF_BUDGET: u64 = 8;
 /// Most records of one request. A record's ordinal must fit the lower 20 bits of its sequence.
 pub const RECORDS_MAX: u32 = 262_144;
@@ -18,16 +19,16 @@ pub const RECORD_BYTES_MAX: u64 = MIB;
 pub const ATTRIBUTES_MAX: u32 = 1_024;
 /// Deepest nesting of a value.
 pub const DEPTH_MAX: u32 = 64;
-/// Records are kept this long unless configured otherwise; older ones are rejected at the door.
+/// Records are kept this long unless configured otherwise; older ones are rejected on arrival.
 pub const RETENTION: Duration = Duration::from_secs(30 * 86_400);
 /// A record may be this far ahead of our clock.
 pub const AHEAD_MAX: Duration = Duration::from_secs(86_400);
-/// How long a replay waits for memory, once: requests and searches that held it are done by then.
+/// How long a replay waits for memory, once. The requests and searches that held it have finished by then.
 pub const REPLAY_MEMORY_WAIT: Duration = Duration::from_secs(2);
-/// How long a replay goes on trying to read what the disk does not give, before it ends the process: longer than a disk
-/// fails for a moment, shorter than an operator waits for a start.
+/// How long a replay retries failed reads before it ends the process: longer than a transient disk error, shorter than
+/// an operator waits for a start.
 pub const REPLAY_READ_PATIENCE: Duration = Duration::from_secs(5);
-/// Beyond the budget a replay may take this share of it.
+/// A replay may exceed the budget by this share of it.
 pub const OVERDRAFT_SHARE_OF_BUDGET: u64 = 4;
 /// Longest text that tells a sender why records were rejected.
 pub const MESSAGE_BYTES_MAX: usize = 4 * 1024;
@@ -36,16 +37,15 @@ pub const WRITER_STEP_BYTES: u64 = 16 * MIB;
 /// Requests of a signal are held back while more than this of its bodies waits for the store writer. Two of its steps,
 /// so that it never runs out of work.
 pub const QUEUE_BYTES: u64 = 2 * WRITER_STEP_BYTES;
-/// A sender hears yes when its records can be searched, as long as no more than this is on its way to the store: what a
-/// person or a script sends by hand. Batches are answered as soon as they are durable; if they waited too, a sender on one
-/// connection would deliver a third less with 50 records a request, and half with 500.
+/// While no more than this is on its way to the store, a request is answered only once its records are searchable. This
+/// covers what a person or a script sends by hand. Batches are answered as soon as they are durable; if they waited
+/// too, a sender on one connection would deliver a third less with 50 records per request, and half with 500.
 pub const SEARCHABLE_FIRST_BYTES: u64 = 4 * KIB;
 /// The same applies only while all signals together have at most this much waiting, a few milliseconds of work.
 pub const SEARCHABLE_FIRST_QUEUE_BYTES: u64 = MIB;
-/// A quota whose burst is not set lets a tenant save up what it earns in this time: senders deliver in batches, some of
-/// them seconds apart.
+/// The default burst of a quota, in seconds of its rate. Senders deliver in batches, sometimes seconds apart.
 pub const QUOTA_BURST_SECONDS: u64 = 10;
-/// Most tenants a data directory knows. Each costs a line in memory; numbers are never reused.
+/// Most tenants in a data directory. Each costs an entry in memory; ids are never reused.
 pub const TENANTS_MAX: usize = 65_536;
 
 /// A store seals when its unsealed entries keep this part of the log's budget in use.
@@ -63,16 +63,16 @@ pub const READERS_EIGHTHS_OF_LOG: u64 = 3;
 /// This last part of the log's budget is refused to the signal that has filled it, so that the others still get in.
 pub const LAST_SHARE_OF_LOG: u64 = 8;
 
-/// A request with the bytes of one that came so short a time before is a retry of it. Senders give up well before that.
+/// A request with the same bytes as one received within this time is a retry of it. Senders give up well before that.
 pub const RETRY_WINDOW: Duration = Duration::from_secs(600);
-/// Most requests that retries are known by, over all tenants and signals: some 200 a second for the whole window. At more the oldest
-/// is forgotten, and a retry of it is stored a second time.
+/// Most requests remembered for recognising retries, over all tenants and signals: about 200 a second for the whole
+/// window. Beyond it the oldest is forgotten, and a retry of it is stored a second time.
 pub const RETRIES_MAX: usize = 131_072;
-/// Most bytes of messages that are kept for retries; at more, requests whose answer had a message are not remembered, and a
-/// retry of them is stored a second time.
+/// Most bytes of messages that are kept for retries. Beyond it requests whose answer had a message are not remembered,
+/// and a retry of them is stored a second time.
 pub const RETRY_MESSAGE_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// Most senders that wait for the answer to a request that they have repeated while the log was at it; others are
-/// refused with a hint.
+/// Most retries that wait for the answer to a request that is still being written; further ones are refused with a
+/// retry hint.
 pub const RETRY_WAITERS_MAX: usize = 64;
 
 const _: () = assert!(READERS_EIGHTHS_OF_LOG + 8 / SEAL_SHARE_OF_LOG < 8 - 8 / LAST_SHARE_OF_LOG);
@@ -80,7 +80,7 @@ const _: () = assert!(RECORDS_MAX <= 1 << 20);
 const _: () = assert!(RECORD_BYTES_MAX <= REQUEST_BYTES_MAX);
 const _: () = assert!(REQUEST_BYTES_MAX < GIB);
 
-/// What an operator may set about admission. `Default` is what stands in the documentation.
+/// The admission settings that an operator may change. `Default` gives the documented defaults.
 #[derive(Debug, Clone)]
 pub struct IngestSettings {
     /// Largest request body in bytes, on the wire and decompressed.
@@ -108,8 +108,8 @@ impl Default for IngestSettings {
 }
 
 impl IngestSettings {
-    /// The request limit in force under a memory budget: a request that could never get its memory must hear
-    /// "too large", not "try again".
+    /// The request limit under a memory budget. A request that could never get its memory must be answered "too large",
+    /// not "try again".
     pub fn effective_request_bytes_max(&self, budget_bytes: u64) -> u64 {
         self.request_bytes_max.min(budget_bytes / REQUEST_SHARE_OF_BUDGET)
     }

@@ -19,9 +19,9 @@ use wire::inflate::Coding;
 /// A request as its sender sent it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SentRequest {
-    /// Its place in the log.
+    /// Its position in the log.
     pub position: u64,
-    /// Whose it is.
+    /// The tenant it belongs to.
     pub tenant: TenantId,
     /// The body's format.
     pub format: Format,

@@ -1,8 +1,8 @@
-//! The write-ahead log as the rooms above see it, none of which may know the log itself.
+//! The state of the write-ahead log, for the crates above, which may not depend on `wal`.
 
 use wal::{RefusalReason, WalState, WalStats};
 
-/// How the log is doing.
+/// A snapshot of the log's condition and statistics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogView {
     /// `ok`, or why entries are refused: `disk_full`, `log_full`, `read_only`.
@@ -24,7 +24,7 @@ pub struct LogView {
 }
 
 impl LogView {
-    /// True when entries are taken.
+    /// True when the log accepts entries.
     pub fn is_ok(&self) -> bool {
         self.condition == "ok"
     }

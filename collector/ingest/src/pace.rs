@@ -1,27 +1,27 @@
 //! Spreads the wait for a store over its senders.
 //!
-//! While a head is written to disk, the next one takes what comes in. If that were let in as fast as it comes, it would be full long before
-//! the disk is done, and everybody would stand still for the rest of that time. So while a head is being written, requests are let in such
-//! that the next one is full just when the disk is done: many short waits instead of a long one.
+//! While a head is written to disk, the next one takes the incoming records. Without pacing it would fill long before
+//! the write ends, and all senders would stall for the rest of that time. So during a write, requests are admitted at a
+//! rate that fills the next head just as the write ends: many short waits instead of one long one.
 //!
-//! Small requests of a tenant that sends little wait for nobody ([`Pacer::exempts`]): they are not what fills the head.
+//! Small requests of a low-volume tenant never wait ([`Pacer::exempts`]), since they are not what fills the head.
 //!
-//! Decides only; whoever has the request waits. Start at [`Pacer::wait`].
+//! Decides only; the caller waits. Start at [`Pacer::wait`].
 
 use basics::TenantId;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// Until the first head was written, the disk is taken to write so many bytes of records a second.
+/// The assumed write rate of records, until the first head has been written.
 const FIRST_BYTES_PER_SECOND: f64 = 32.0 * 1024.0 * 1024.0;
-/// Memory that records take for each byte of their request, until some were taken.
+/// The assumed memory of records per byte of their request, until it has been measured.
 const FIRST_GROWTH: f64 = 1.5;
-/// What one measurement counts for beside all earlier ones.
+/// The weight of the newest measurement in the moving average.
 const NEWEST_SHARE: f64 = 0.5;
-/// A head that takes longer to write than expected is expected to take this part of that time more.
+/// A write that overruns its expected time is assumed to need this share of that time more.
 const OVERTIME_SHARE: f64 = 0.1;
-/// The last part of the room in a head is given out as slowly as this part of it, so that there is always some.
+/// The free space in a head counts as at least this share of it, so that waits stay finite.
 const LAST_SHARE: f64 = 0.05;
 /// A request is small when a head takes this many of them: 256 KiB with the default head.
 const SMALL_REQUESTS_PER_HEAD: u64 = 512;
@@ -29,37 +29,37 @@ const SMALL_REQUESTS_PER_HEAD: u64 = 512;
 const EXEMPT_PER_TENANT: u64 = 4;
 const EXEMPT_OF_ALL: u64 = 16;
 
-/// How the store stands when a request comes.
+/// The state of the store when a request arrives.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct StoreState {
     /// A head is being written to disk.
     pub(crate) is_sealing: bool,
-    /// Rises when one has been written.
+    /// Increases each time a head has been written.
     pub(crate) sealed: u64,
-    /// Memory that the records take that came since.
+    /// The memory of the records that have arrived since.
     pub(crate) head_bytes: f64,
-    /// And may take.
+    /// The limit for that memory.
     pub(crate) head_bytes_max: f64,
 }
 
-/// Lets requests in one after the other.
+/// Schedules requests one after the other.
 #[derive(Debug, Default)]
 pub(crate) struct Pacer {
-    state: Mutex<State>,
+    state: Mutex<PacerState>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct PacerState {
     last: Option<StoreState>,
-    /// Bytes of requests since the last head was put aside.
+    /// Bytes of requests since the last head was frozen.
     taken_bytes: f64,
-    /// Memory for each of them.
+    /// Memory used per byte of request.
     growth: Option<f64>,
-    /// Of the head that is being written: its bytes, and since when.
+    /// The size of the head that is being written, and when the write began.
     writing: Option<(f64, Duration)>,
     /// How fast heads are written.
     bytes_per_second: Option<f64>,
-    /// When the next request may go on.
+    /// When the next request may proceed.
     next_at: Duration,
     exempt: ExemptBytes,
 }
@@ -73,7 +73,7 @@ struct ExemptBytes {
 }
 
 impl Pacer {
-    /// Tells whether a request of `bytes` may pass those that wait, and counts it if so.
+    /// True if a request of `bytes` may bypass the waiting ones; it is then counted.
     pub(crate) fn exempts(&self, (tenant, bytes): (TenantId, u64), head_bytes_max: u64, now: Duration) -> bool {
         let small = head_bytes_max / SMALL_REQUESTS_PER_HEAD;
         let exempt = &mut self.state.lock().unwrap_or_else(PoisonError::into_inner).exempt;
@@ -89,26 +89,26 @@ impl Pacer {
         true
     }
 
-    /// How long a request of `bytes` waits before it goes on.
+    /// How long a request of `bytes` must wait.
     pub(crate) fn wait(&self, bytes: u64, store: StoreState, now: Duration) -> Duration {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        state.look(store, now);
+        state.observe(store, now);
         let bytes = f64::from(u32::try_from(bytes).unwrap_or(u32::MAX));
         state.taken_bytes += bytes;
         let Some((writing_bytes, since)) = state.writing else { return Duration::ZERO };
         let whole = writing_bytes / state.bytes_per_second.unwrap_or(FIRST_BYTES_PER_SECOND);
         let left = (whole - now.saturating_sub(since).as_secs_f64()).max(whole * OVERTIME_SHARE);
-        let room = (store.head_bytes_max - store.head_bytes).max(store.head_bytes_max * LAST_SHARE);
-        let takes = bytes * state.growth.unwrap_or(FIRST_GROWTH) / room * left;
+        let space = (store.head_bytes_max - store.head_bytes).max(store.head_bytes_max * LAST_SHARE);
+        let takes = bytes * state.growth.unwrap_or(FIRST_GROWTH) / space * left;
         let begin = state.next_at.max(now);
         state.next_at = begin + Duration::try_from_secs_f64(takes).unwrap_or_default();
         begin - now
     }
 }
 
-impl State {
-    /// Learns from what has changed since the last request.
-    fn look(&mut self, store: StoreState, now: Duration) {
+impl PacerState {
+    /// Updates the estimates from what has changed since the last request.
+    fn observe(&mut self, store: StoreState, now: Duration) {
         let last = self.last.replace(store).unwrap_or(store);
         let is_written = store.sealed != last.sealed || !store.is_sealing;
         if is_written && let Some((bytes, since)) = self.writing.take() {

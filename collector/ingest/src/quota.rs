@@ -1,13 +1,13 @@
 //! How much a tenant may send: one token bucket for bytes and one for records.
 //!
-//! A quota protects tenants from each other, not the process; what protects the process is the memory budget and the
-//! budget of the log. So only requests at the door are held against it, never a replay, and never tenant `_self`: a
-//! collector that refuses everybody must still be able to say so.
+//! A quota protects tenants from each other; the process is protected by the memory budget and the budget of the log.
+//! So only incoming requests are charged, never a replay, and never tenant `_self`: a collector that refuses all
+//! senders must still be able to report that.
 //!
 //! Always true:
 //! - a request takes from both buckets or from neither;
-//! - time is handed in, and what it earned is computed without rounding;
-//! - buckets live in memory and begin full, so a restart forgives what a tenant owes.
+//! - time is passed in, and refills are computed without rounding;
+//! - buckets live in memory and start full, so a restart cancels a tenant's debt.
 //!
 //! Start at [`Quotas::take`]; the arithmetic is in `bucket`.
 
@@ -21,16 +21,16 @@ use std::num::NonZeroU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// How fast something may come in the long run, and how much of it at once.
+/// A sustained rate and a burst size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Allowance {
-    /// What a tenant earns in a second.
+    /// Tokens added per second.
     pub per_second: NonZeroU64,
-    /// The most that it can have saved up.
+    /// The capacity of the bucket.
     pub burst: u64,
 }
 
-/// What one tenant may send; without an allowance as much as it likes.
+/// What one tenant may send; a missing allowance means no limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Quota {
     /// Bytes of request bodies after decompression.
@@ -39,10 +39,10 @@ pub struct Quota {
     pub records: Option<Allowance>,
 }
 
-/// What all tenants may send. `Default` holds nobody.
+/// The quotas of all tenants. `Default` sets no limits.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct QuotaSettings {
-    /// For each tenant that is not named below, one such quota for each of them.
+    /// The quota of each tenant that is not named below; they do not share it.
     pub each_tenant: Quota,
     /// For these tenants, in place of the one above.
     pub tenants: BTreeMap<TenantName, Quota>,
@@ -58,19 +58,19 @@ pub struct OverQuota {
 }
 
 impl OverQuota {
-    /// From the refusal until the same request would be taken, if the tenant sends nothing else.
+    /// The time until the same request would be accepted, if the tenant sends nothing else.
     pub fn wait(&self) -> Duration {
         self.wait
     }
 }
 
 impl QuotaSettings {
-    /// The quota of a tenant; a tenant without a name is one of many.
+    /// The quota of a tenant; a tenant without a name gets `each_tenant`.
     fn of(&self, name: Option<&TenantName>) -> Quota {
         name.and_then(|name| self.tenants.get(name)).copied().unwrap_or(self.each_tenant)
     }
 
-    fn holds_nobody(&self) -> bool {
+    fn is_unlimited(&self) -> bool {
         self.each_tenant == Quota::default() && self.tenants.values().all(|quota| *quota == Quota::default())
     }
 }
@@ -85,40 +85,40 @@ pub(crate) struct Cost {
 /// The buckets of all tenants that have sent something; at most as many as the directory has names.
 pub(crate) struct Quotas {
     settings: QuotaSettings,
-    holds_nobody: bool,
+    is_unlimited: bool,
     tenants: Arc<TenantDirectory>,
     buckets: Mutex<BTreeMap<TenantId, Buckets>>,
 }
 
 impl Quotas {
     pub(crate) fn new(settings: QuotaSettings, tenants: Arc<TenantDirectory>) -> Quotas {
-        let holds_nobody = settings.holds_nobody();
-        Quotas { settings, holds_nobody, tenants, buckets: Mutex::default() }
+        let is_unlimited = settings.is_unlimited();
+        Quotas { settings, is_unlimited, tenants, buckets: Mutex::default() }
     }
 
-    /// Takes what a request costs from its tenant's buckets, or nothing and says when to come back. `now` is
+    /// Takes the cost of a request from its tenant's buckets, or takes nothing and says when to retry. `now` is
     /// monotonic time.
     pub(crate) fn take(&self, tenant: TenantId, cost: Cost, now: Duration) -> Result<(), OverQuota> {
-        if self.holds_nobody || tenant == TenantId::SELF {
+        if self.is_unlimited || tenant == TenantId::SELF {
             return Ok(());
         }
         if let Some(buckets) = self.lock().get_mut(&tenant) {
             return buckets.take(cost, now);
         }
-        // Outside the lock: nobody holds two.
+        // Done outside the lock, so that two locks are never held at once.
         let name = self.tenants.name_of(tenant);
         let full = Buckets::full(self.settings.of(name.as_ref()), now);
         self.lock().entry(tenant).or_insert(full).take(cost, now)
     }
 
-    /// Puts back what a request took that could not be kept after all.
+    /// Refunds the cost of a request that could not be stored after all.
     pub(crate) fn give_back(&self, tenant: TenantId, cost: Cost) {
         if let Some(buckets) = self.lock().get_mut(&tenant) {
             buckets.give_back(cost);
         }
     }
 
-    /// A panic of another thread while it held the lock leaves plain numbers behind.
+    /// The buckets stay valid even if another thread panicked while it held the lock.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<TenantId, Buckets>> {
         self.buckets.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -141,7 +141,7 @@ impl Buckets {
         for (bucket, unit, cost) in self.charged(cost) {
             bucket.refill(now);
             let wait = bucket.wait_for(cost);
-            // The longer wait is the one that helps.
+            // The sender must wait for the slower of the two buckets.
             if wait > over.as_ref().map_or(Duration::ZERO, OverQuota::wait) {
                 over = Some(OverQuota { unit, per_second: bucket.per_second(), wait });
             }
@@ -161,7 +161,7 @@ impl Buckets {
         }
     }
 
-    /// Each bucket there is, what is counted in it, and how much of that a request costs.
+    /// Each configured bucket, with its unit and the cost of the request in that unit.
     fn charged(&mut self, cost: Cost) -> impl Iterator<Item = (&mut Bucket, &'static str, u64)> {
         let bytes = self.bytes.as_mut().map(|bucket| (bucket, "bytes", cost.bytes));
         let records = self.records.as_mut().map(|bucket| (bucket, "records", cost.records));

@@ -1,42 +1,43 @@
-//! The newest requests that were turned away whole, one by one, for people who look for why nothing arrives.
+//! The newest refused requests, for operators who wonder why nothing arrives.
 //!
-//! The ledger counts them; this says who sent them, where to, and what mends them. A sender tries again and again, so alike
-//! requests stand in one line with the time of the last.
+//! The ledger only counts them; this list has their sender, their path, and the remedy. Senders retry, so identical
+//! requests share one line with the time of the last.
 //!
 //! Always true:
-//! - nothing of a body, of a header with a credential, or of the parameters of an address is kept;
-//! - texts that strangers chose are cut, and at most [`TENANTS_MAX`] tenants have at most [`PER_TENANT_MAX`] lines.
+//! - nothing of a body, a credential header or a query string is kept;
+//! - texts chosen by senders are truncated, and at most [`TENANTS_MAX`] tenants have at most [`PER_TENANT_MAX`] lines
+//!   each.
 
 use crate::admission::Ingest;
 use basics::{TenantName, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// Lines of one tenant; the one that was seen least recently gives way.
+/// Most lines per tenant; the least recently seen is evicted.
 const PER_TENANT_MAX: usize = 50;
-/// Tenants with lines; the one that was refused least recently gives way. Together some 2 MB at most.
+/// Most tenants with lines; the least recently refused is evicted. Together about 2 MB at most.
 const TENANTS_MAX: usize = 64;
 /// Longest path, user agent and message, in characters.
 const TEXT_CHARS_MAX: usize = 200;
 
-/// What is known of a refused request. Requests that are alike in all of it are one line.
+/// The details of a refused request. Requests with identical details share one line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RefusedRequest {
     /// `grpc` or `http`.
     pub protocol: &'static str,
-    /// Where it went, without parameters.
+    /// Its path, without the query string.
     pub path: String,
     /// The address that it came from.
     pub address: String,
-    /// What the sender calls itself; empty when it says nothing.
+    /// The sender's user agent; empty when it sent none.
     pub agent: String,
-    /// As in the ledger, or why it did not get that far.
+    /// The reason as the ledger names it, or why the request did not reach the ledger.
     pub reason: &'static str,
     /// What the sender was told.
     pub message: String,
 }
 
-/// Requests that were refused alike.
+/// Refused requests with identical details.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RefusedLine {
     /// What they have in common.
@@ -52,7 +53,7 @@ pub struct RefusedLine {
 /// The newest refused requests of each tenant, in memory.
 #[derive(Debug, Default)]
 pub struct RefusedRequests {
-    /// The newest stands last.
+    /// Newest last.
     lines: Mutex<BTreeMap<TenantName, Vec<RefusedLine>>>,
 }
 
@@ -86,14 +87,14 @@ impl RefusedRequests {
         lines
     }
 
-    /// A panic of another thread while it held the lock leaves whole lines behind.
+    /// The lines stay valid even if another thread panicked while it held the lock.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<TenantName, Vec<RefusedLine>>> {
         self.lines.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Ingest {
-    /// Notes a request that was refused at this door.
+    /// Records a refused request of this signal.
     pub fn note_refused(&self, tenant: &TenantName, request: RefusedRequest) {
         self.ledger().refused_requests().note(tenant, request, self.log().clock.now());
     }

@@ -1,15 +1,15 @@
-//! Requests that came lately, by their bytes: who sends again because an answer was lost is answered as the first time,
+//! Remembers recent requests by their bytes. A sender that retries because an answer was lost gets the original answer,
 //! and nothing is stored twice.
 //!
 //! Always true:
-//! - a request is known here from the moment it is handed to the write-ahead log; until the log has answered, whoever
-//!   sends the same waits for that answer;
+//! - a request is known here from the moment it is submitted to the write-ahead log; until the log has answered, its
+//!   retries wait for that answer;
 //! - a request with a record that has no time of its own never gets here: sent twice, it means two records;
-//! - what a start must know lies in the log, or in the [file](file) that is written before the log is trimmed.
+//! - everything a start needs is in the log, or in the [file](file) that is written before the log is trimmed.
 //!
-//! Requests are taken before the log of an earlier life is read back. Those of that time are *doubtful*: they are made
-//! durable and answered, and the writer of the store, which comes to them behind the replay, asks
-//! [`Retries::is_repeat`] whether they came before. The entry says that it was doubtful, so the next replay asks too.
+//! Requests are accepted before the replay has finished. These requests are *doubtful*: they are made durable and
+//! answered, and the store writer, which reaches them after the replay, asks [`Retries::is_repeat`] whether they are
+//! retries. The entry is marked as doubtful, so the next replay asks too.
 //!
 //! Start at [`Retries::begin`].
 
@@ -30,13 +30,13 @@ use std::ops::Bound;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-/// Requests that are forgotten at once, so that nobody waits for many: more than come in between.
+/// Requests forgotten per call: few enough to keep the call short, and more than arrive between calls.
 const FORGOTTEN_AT_ONCE: usize = 8;
 
-/// What is called with the answer to a request.
+/// The callback for the answer to a request.
 pub(crate) type Done = Box<dyn FnOnce(Result<Receipt, IngestError>) + Send>;
 
-/// A request by its tenant, its signal and its bytes.
+/// Identifies a request by its tenant, its signal and its bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RequestKey {
     hash: u128,
@@ -44,7 +44,7 @@ pub(crate) struct RequestKey {
 }
 
 impl RequestKey {
-    /// Of the decompressed body: compressed again, the same body may have other bytes, as gzip writes the time.
+    /// Hashes the decompressed body. The compressed bytes of a retry may differ, because gzip includes a timestamp.
     pub(crate) fn of(tenant: TenantId, signal: Telemetry, plain: &[u8]) -> RequestKey {
         RequestKey { hash: xxh3_128_with_seed(plain, entry_kind(signal).into()), tenant }
     }
@@ -52,77 +52,78 @@ impl RequestKey {
 
 /// An acknowledged request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Known {
-    /// Of its entry in the log.
+pub(crate) struct KnownRequest {
+    /// The position of its entry in the log.
     pub(crate) position: u64,
     pub(crate) received_at: Timestamp,
     pub(crate) receipt: Receipt,
 }
 
-impl Known {
+impl KnownRequest {
     fn is_within_reach(&self, time: Timestamp) -> bool {
         self.received_at.0.abs_diff(time.0) <= u64::try_from(RETRY_WINDOW.as_nanos()).unwrap_or(u64::MAX)
     }
 }
 
-/// Somebody who sent a request again while the log was still at it.
+/// A retry that arrived while the original request was still being written.
 pub(crate) struct Waiter {
     pub(crate) done: Done,
     pub(crate) bytes: u64,
 }
 
-/// How a request stands to those that came before.
-pub(crate) enum Standing {
-    /// It is the first. Whether that is certain is said by `is_doubtful`.
+/// Whether a request is new or a retry.
+pub(crate) enum RetryStatus {
+    /// It is new. If `is_doubtful` is set, the replay may still find an earlier copy.
     First { done: Done, is_doubtful: bool },
-    /// It came before, and this was the answer.
+    /// It is a retry, and this was the original answer.
     Answered { done: Done, receipt: Receipt },
-    /// The first one is on its way to the disk; `done` is called with its answer.
+    /// The original is being written; `done` will be called with its answer.
     Waits,
-    /// The same, and too many wait already.
+    /// The original is being written, and too many retries are already waiting.
     Crowded { done: Done },
 }
 
 #[derive(Default)]
-struct State {
-    /// Requests that the log is at, with those who wait for the same.
+struct RetryState {
+    /// Requests that are being written, with the retries that wait for them.
     begun: BTreeMap<RequestKey, Vec<Waiter>>,
-    known: BTreeMap<RequestKey, Known>,
-    /// The same by age.
+    known: BTreeMap<RequestKey, KnownRequest>,
+    /// The acknowledged requests, ordered by age.
     by_time: BTreeSet<(Timestamp, RequestKey)>,
     message_bytes: usize,
-    /// Positions of entries that repeat another one. They are passed over by the next replay.
+    /// Positions of entries that repeat another one. The next replay skips them.
     repeats: BTreeSet<u64>,
-    /// The log of an earlier life is still to be read.
+    /// The entries of the previous run are not all replayed yet.
     is_replaying: bool,
 }
 
 /// The requests of the last minutes.
 #[derive(Default)]
 pub(crate) struct Retries {
-    state: Mutex<State>,
+    state: Mutex<RetryState>,
 }
 
 impl Retries {
-    /// Looks a request up that is not read yet, so that a retry costs next to nothing.
-    pub(crate) fn look_up(&self, key: RequestKey, now: Timestamp, waiter: Waiter) -> Standing {
+    /// Looks up a request before it is parsed, so that a retry costs almost nothing.
+    pub(crate) fn look_up(&self, key: RequestKey, now: Timestamp, waiter: Waiter) -> RetryStatus {
         self.lock().stand(key, now, waiter)
     }
 
-    /// The same for a request that is about to go to the log. When it is the first, [`Retries::end`] must follow.
-    pub(crate) fn begin(&self, key: RequestKey, now: Timestamp, waiter: Waiter) -> Standing {
+    /// Like [`Retries::look_up`], for a request that is about to be appended. If it is new, [`Retries::end`] must
+    /// follow.
+    pub(crate) fn begin(&self, key: RequestKey, now: Timestamp, waiter: Waiter) -> RetryStatus {
         let mut state = self.lock();
-        let standing = state.stand(key, now, waiter);
-        if matches!(standing, Standing::First { .. }) {
+        let status = state.stand(key, now, waiter);
+        if matches!(status, RetryStatus::First { .. }) {
             state.begun.insert(key, Vec::new());
         }
         state.forget(now);
-        standing
+        status
     }
 
-    /// Ends what [`Retries::begin`] began: with what is known of the request now, or nothing when it was refused. Returns
-    /// who waits.
-    pub(crate) fn end(&self, key: RequestKey, known: Option<Known>) -> Vec<Waiter> {
+    /// Completes [`Retries::begin`] with the acknowledged request, or with `None` if it was refused. Returns the
+    /// waiting retries.
+    pub(crate) fn end(&self, key: RequestKey, known: Option<KnownRequest>) -> Vec<Waiter> {
         let mut state = self.lock();
         if let Some(known) = known {
             state.remember(key, known);
@@ -130,12 +131,12 @@ impl Retries {
         state.begun.remove(&key).unwrap_or_default()
     }
 
-    /// Remembers a request of an earlier life.
-    pub(crate) fn remember(&self, key: RequestKey, known: Known) {
+    /// Remembers a request of the previous run.
+    pub(crate) fn remember(&self, key: RequestKey, known: KnownRequest) {
         let mut state = self.lock();
         let now = known.received_at;
         state.remember(key, known);
-        // By the time of the log, so that what follows in it finds what came shortly before it.
+        // Uses the entry's time, so that later entries still find the ones shortly before them.
         state.forget(now);
     }
 
@@ -153,18 +154,19 @@ impl Retries {
         is_repeat
     }
 
-    /// Says whether there are entries of an earlier life that were not remembered yet.
+    /// Sets whether entries of the previous run remain to be remembered.
     pub(crate) fn set_replaying(&self, is_replaying: bool) {
         self.lock().is_replaying = is_replaying;
     }
 
-    /// True while entries of an earlier life are being read back.
+    /// True while the entries of the previous run are replayed.
     pub(crate) fn is_replaying(&self) -> bool {
         self.lock().is_replaying
     }
 
-    /// What a start must know that finds no entry before `trimmed`: requests by age, and repeats behind it.
-    fn kept(&self, trimmed: u64, now: Timestamp) -> (Vec<(RequestKey, Known)>, Vec<u64>) {
+    /// The state that a start needs once the log is trimmed to `trimmed`: the requests by age, and the repeats after
+    /// that position.
+    fn kept(&self, trimmed: u64, now: Timestamp) -> (Vec<(RequestKey, KnownRequest)>, Vec<u64>) {
         const STEP: usize = 1_024;
         let mut requests = Vec::new();
         let mut last: Option<(Timestamp, RequestKey)> = None;
@@ -186,35 +188,35 @@ impl Retries {
         (requests, state.repeats.iter().copied().collect())
     }
 
-    fn restore(&self, requests: Vec<(RequestKey, Known)>, repeats: Vec<u64>) {
+    fn restore(&self, requests: Vec<(RequestKey, KnownRequest)>, repeats: Vec<u64>) {
         let mut state = self.lock();
         requests.into_iter().for_each(|(key, known)| state.remember(key, known));
         state.repeats.extend(repeats);
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, RetryState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
-    fn stand(&mut self, key: RequestKey, now: Timestamp, waiter: Waiter) -> Standing {
+impl RetryState {
+    fn stand(&mut self, key: RequestKey, now: Timestamp, waiter: Waiter) -> RetryStatus {
         if let Some(waiters) = self.begun.get_mut(&key) {
             if waiters.len() >= RETRY_WAITERS_MAX {
-                return Standing::Crowded { done: waiter.done };
+                return RetryStatus::Crowded { done: waiter.done };
             }
             waiters.push(waiter);
-            return Standing::Waits;
+            return RetryStatus::Waits;
         }
         match self.known.get(&key).filter(|known| known.is_within_reach(now)) {
-            Some(known) => Standing::Answered { done: waiter.done, receipt: known.receipt.clone() },
-            None => Standing::First { done: waiter.done, is_doubtful: self.is_replaying },
+            Some(known) => RetryStatus::Answered { done: waiter.done, receipt: known.receipt.clone() },
+            None => RetryStatus::First { done: waiter.done, is_doubtful: self.is_replaying },
         }
     }
 
-    /// Of two within reach of each other the first one stays, of others the later one. A request whose message has no room
-    /// is not remembered.
-    fn remember(&mut self, key: RequestKey, new: Known) {
+    /// Of two identical requests within the retry window the first is kept, otherwise the later one. A request whose
+    /// message does not fit is not remembered.
+    fn remember(&mut self, key: RequestKey, new: KnownRequest) {
         let message_bytes = new.receipt.message.len();
         if message_bytes > 0 && self.message_bytes + message_bytes > RETRY_MESSAGE_BYTES_MAX {
             return;
@@ -242,7 +244,7 @@ impl State {
         }
     }
 
-    /// Forgets some of the oldest that are out of reach or too many.
+    /// Forgets a few of the oldest requests that are outside the retry window or over the limit.
     fn forget(&mut self, now: Timestamp) {
         for _ in 0..FORGOTTEN_AT_ONCE {
             let Some((received_at, key)) = self.by_time.first().copied() else { return };

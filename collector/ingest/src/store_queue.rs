@@ -1,8 +1,8 @@
 //! Acknowledged requests on their way to the store, in the order of the log.
 //!
-//! The queue refuses nothing: each request in it holds a memory reservation taken before it was admitted, so the memory
-//! budget bounds it; and senders of a signal are held back while much of it waits. What a replay reads back does not pass
-//! through here.
+//! The queue refuses nothing. Each request in it holds memory that was reserved before admission, so the memory budget
+//! bounds it, and the senders of a signal are slowed while its backlog is large. Replayed entries do not pass through
+//! here.
 
 use crate::entry_map::index_of;
 use crate::ledger::RejectedSums;
@@ -24,7 +24,7 @@ pub(crate) struct Pending {
     pub(crate) entry_bytes: u64,
     pub(crate) tenant: TenantId,
     pub(crate) received_at: Timestamp,
-    /// The message is one of remote write, and not one of OTLP.
+    /// The message is a remote write request rather than OTLP.
     pub(crate) is_remote_write: bool,
     /// The body as a protobuf message.
     pub(crate) message: Bytes,
@@ -34,15 +34,15 @@ pub(crate) struct Pending {
     pub(crate) records: u32,
     /// What the decoded records will take in the head.
     pub(crate) head_bytes: u64,
-    /// `None` when a replay found no room in the budget.
+    /// `None` when a replay could not reserve the memory.
     pub(crate) reservation: Option<Reservation>,
-    /// Set while it is open whether the request repeats an entry of an earlier life.
+    /// Set until it is known whether the request repeats an entry of the previous run.
     pub(crate) doubt: Option<Doubt>,
-    /// Tells the sender, when it waits until its records can be searched.
+    /// Answers a sender that waits until its records are searchable.
     pub(crate) answer: Option<Box<dyn FnOnce() + Send>>,
 }
 
-/// What is needed to find out, and to count the request then.
+/// What is needed to decide whether a request is a retry, and to count it then.
 pub(crate) struct Doubt {
     pub(crate) key: RequestKey,
     pub(crate) received: u32,
@@ -51,7 +51,7 @@ pub(crate) struct Doubt {
 
 #[derive(Default)]
 pub(crate) struct StoreQueue {
-    state: Mutex<State>,
+    state: Mutex<QueueState>,
     changed: Condvar,
     /// Bytes of the bodies in it, for each signal. Read without the lock.
     bytes: [AtomicU64; Telemetry::ALL.len()],
@@ -60,7 +60,7 @@ pub(crate) struct StoreQueue {
 }
 
 #[derive(Default)]
-struct State {
+struct QueueState {
     pending: VecDeque<Pending>,
     is_closed: bool,
 }
@@ -135,7 +135,7 @@ impl StoreQueue {
         self.bytes[index_of(signal)].load(Ordering::Relaxed)
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, QueueState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

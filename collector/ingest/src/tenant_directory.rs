@@ -1,9 +1,8 @@
-//! Which tenant has which number, for ever. The format is drawn in docs/formats/tenants.md.
+//! The permanent mapping between tenant names and ids. The format is drawn in docs/formats/tenants.md.
 //!
 //! Always true:
-//! - a number that was given to a name is durable before anything is stored under it, and is never given to another
-//!   name;
-//! - looking a name or a number up never waits for the disk.
+//! - an id is durable before anything is stored under it, and is never given to another name;
+//! - looking up a name or an id never waits for the disk.
 
 use crate::limits::TENANTS_MAX;
 use basics::{ByteReader, Disk, ErrorClass, StateError, StateFormat, StateLayout, TenantId, TenantName};
@@ -11,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Number, length, and the longest name.
+/// The id, the length, and the longest name.
 const ENTRY_BYTES_MAX: usize = 4 + 1 + 64;
 const FORMAT: StateFormat = StateFormat {
     magic: *b"OTRTENAN",
@@ -26,10 +25,10 @@ pub enum TenantDirectoryError {
     /// The file is damaged.
     #[error("{0}; restore it from a backup, because without it stored data has no owner")]
     Corrupt(StateError),
-    /// No number is left.
-    #[error("give a number to tenant {name}: {TENANTS_MAX} tenants are the limit of one data directory")]
+    /// No id is left.
+    #[error("assign an id to tenant {name}: {TENANTS_MAX} tenants are the limit of one data directory")]
     Full {
-        /// The name that wanted a number.
+        /// The name that needed an id.
         name: TenantName,
     },
     /// A read or write failed, or the file is of another version.
@@ -47,7 +46,7 @@ impl From<StateError> for TenantDirectoryError {
 }
 
 impl TenantDirectoryError {
-    /// Who must act.
+    /// The class of the error, which says who must act.
     pub fn class(&self) -> ErrorClass {
         match self {
             TenantDirectoryError::Corrupt { .. } => ErrorClass::Corrupt,
@@ -62,11 +61,11 @@ pub struct TenantDirectory {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     names: Mutex<Arc<Names>>,
-    /// Held by who gives a number, over the write: two callers must not give two numbers to one name.
+    /// Held while a new id is written, so that two callers cannot give one name two ids.
     writing: Mutex<()>,
 }
 
-/// Names and numbers as of one moment.
+/// A snapshot of the names and ids.
 struct Names {
     by_name: BTreeMap<TenantName, TenantId>,
     by_number: BTreeMap<TenantId, TenantName>,
@@ -92,18 +91,18 @@ impl TenantDirectory {
         Ok(TenantDirectory { disk, path, names: Mutex::new(Arc::new(Names::new(names))), writing: Mutex::new(()) })
     }
 
-    /// The number of a name, when it has one.
+    /// The id of a name, if it has one.
     pub fn find(&self, name: &TenantName) -> Option<TenantId> {
         self.lock().by_name.get(name).copied()
     }
 
-    /// The name of a number, when it has one.
+    /// The name of an id, if it has one.
     pub fn name_of(&self, tenant: TenantId) -> Option<TenantName> {
         self.lock().by_number.get(&tenant).cloned()
     }
 
-    /// The number of a name; a new name gets one, durable before this returns. That takes as long as the disk takes, so
-    /// callers on an event loop ask [`TenantDirectory::find`] first, and this on a thread that may wait.
+    /// The id of a name. A new name gets one, which is durable before this returns. That waits for the disk, so callers
+    /// on an event loop try [`TenantDirectory::find`] first, and call this on a thread that may block.
     pub fn ensure(&self, name: &TenantName) -> Result<TenantId, TenantDirectoryError> {
         if let Some(id) = self.find(name) {
             return Ok(id);
@@ -163,13 +162,13 @@ fn parse(bytes: &[u8]) -> Result<BTreeMap<TenantName, TenantId>, &'static str> {
         let id = TenantId(id);
         let is_fitting = built_in(&name).map_or(id >= TenantId::FIRST_FREE, |number| id == number);
         if !is_fitting {
-            return Err("a name has a number that it cannot have");
+            return Err("a name has an invalid id");
         }
         if !numbers.insert(id) {
-            return Err("a number stands twice");
+            return Err("an id occurs twice");
         }
         if names.insert(name, id).is_some() {
-            return Err("a name stands twice");
+            return Err("a name occurs twice");
         }
     }
     if !input.0.is_empty() {
@@ -178,7 +177,7 @@ fn parse(bytes: &[u8]) -> Result<BTreeMap<TenantName, TenantId>, &'static str> {
     Ok(names)
 }
 
-/// The number of a name that needs no entry.
+/// The id of a built-in tenant, which needs no entry.
 fn built_in(name: &TenantName) -> Option<TenantId> {
     let both = [(TenantName::default_tenant(), TenantId::DEFAULT), (TenantName::self_tenant(), TenantId::SELF)];
     both.into_iter().find(|(known, _)| known == name).map(|(_, number)| number)

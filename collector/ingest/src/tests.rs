@@ -150,7 +150,7 @@ impl Shop {
         reply
     }
 
-    /// A request as a face would hand it in: paid for.
+    /// A request as a receiver would submit it, with its memory reserved.
     pub(crate) fn request(&self, format: Format, coding: Coding, plain: Vec<u8>) -> IngestRequest {
         let raw = compress(coding, &plain);
         let plain = if coding == Coding::Identity { raw.clone() } else { Bytes::from(plain) };

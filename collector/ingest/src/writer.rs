@@ -1,5 +1,5 @@
-//! From durable entries to searchable records and readable metrics, in the order of the log: first what a restart finds, then
-//! what comes in.
+//! Turns durable entries into searchable records and readable metrics, in log order: first the replay, then new
+//! requests.
 
 use crate::admission::{Format, Ingest, Receipt, json_growth_bytes};
 use crate::entry::{IngestEntry, signal_of};
@@ -8,10 +8,10 @@ use crate::limits::{
     ATTRIBUTES_MAX, DEPTH_MAX, OVERDRAFT_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, REPLAY_READ_PATIENCE,
     REQUEST_BYTES_MAX, WRITER_STEP_BYTES,
 };
-use crate::retries::{Known, RequestKey};
+use crate::retries::{KnownRequest, RequestKey};
 use crate::store_queue::Pending;
 use crate::telemetry_log::{HandledEntry, TelemetryLog};
-use crate::written_series::WrittenSeriesPlaces;
+use crate::written_series::WrittenSeriesCache;
 use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, error_chain};
 use fleet_metrics::FleetMetrics;
 use metric_store::MetricStore;
@@ -23,11 +23,11 @@ use wal::{Position, ReadEntry, WalError};
 use wire::inflate::{Coding, Inflater, snappy_bytes, unsnap};
 use wire::otlp::records::RecordLimits;
 
-/// How long a replay waits for memory before it looks again. Nothing waits for it but searches, which say so.
+/// How often a replay that waits for memory tries again. Only searches wait for the replay, and their answers say so.
 const MEMORY_PAUSE: Duration = Duration::from_millis(100);
-/// How long a replay that cannot read waits before it reads again.
+/// The pause before a replay retries a failed read.
 const READ_PAUSE: Duration = Duration::from_millis(100);
-/// How long a replay waits for a seal before it looks again.
+/// How often a replay that waits for a seal checks again.
 const SEAL_PAUSE: Duration = Duration::from_millis(5);
 /// Bodies are inflated in steps of this size.
 const INFLATE_STEP_BYTES: usize = 64 * 1024;
@@ -35,13 +35,13 @@ const INFLATE_STEP_BYTES: usize = 64 * 1024;
 /// The thread that feeds all stores.
 pub struct StoreWriter {
     log: Arc<TelemetryLog>,
-    routes: Vec<Route>,
+    routes: Vec<SignalRoute>,
     /// Counts spans for the metrics of their services.
     span_counter: Option<Arc<FleetMetrics>>,
 }
 
-/// The way of one signal, from its admission to its store.
-struct Route {
+/// The path of one signal, from its admission to its store.
+struct SignalRoute {
     ingest: Arc<Ingest>,
     destination: Destination,
 }
@@ -51,10 +51,10 @@ enum Destination {
     /// Log records or spans.
     Records(Arc<RecordStore>),
     /// The newest values, and the history of all that were sent.
-    Metrics { fleet: Arc<FleetMetrics>, history: Arc<MetricStore>, written: WrittenSeriesPlaces },
+    Metrics { fleet: Arc<FleetMetrics>, history: Arc<MetricStore>, written: WrittenSeriesCache },
 }
 
-/// Whether a request comes in now or is read back.
+/// Whether a request is new or replayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Origin {
     Sender,
@@ -83,7 +83,7 @@ impl StoreWriter {
     /// Adds the store of logs or spans. It reports that records are missing until [`StoreWriter::replay`] is done.
     pub fn with_records(mut self, ingest: Arc<Ingest>, store: Arc<RecordStore>) -> StoreWriter {
         store.set_replaying(self.log.is_replaying());
-        self.routes.push(Route { ingest, destination: Destination::Records(store) });
+        self.routes.push(SignalRoute { ingest, destination: Destination::Records(store) });
         self
     }
 
@@ -95,8 +95,8 @@ impl StoreWriter {
         history: Arc<MetricStore>,
     ) -> StoreWriter {
         self.span_counter = Some(fleet.clone());
-        let destination = Destination::Metrics { fleet, history, written: WrittenSeriesPlaces::default() };
-        self.routes.push(Route { ingest, destination });
+        let destination = Destination::Metrics { fleet, history, written: WrittenSeriesCache::default() };
+        self.routes.push(SignalRoute { ingest, destination });
         self
     }
 
@@ -110,7 +110,7 @@ impl StoreWriter {
         let mut replay = Replay {
             writer: self,
             report: ReplayReport::default(),
-            step: Step::default(),
+            step: WriteStep::default(),
             step_bytes: 0,
             is_patient: true,
         };
@@ -121,8 +121,8 @@ impl StoreWriter {
                 Ok(Some(entry)) if entry.position < next => entry,
                 Ok(Some(_) | None) => break,
                 Err(error) if error.class() == ErrorClass::Corrupt => {
-                    // How many records were in them nobody can say; the log counts the entries as lost, and the
-                    // ledger, which is recounted from the entries, knows neither side of them.
+                    // The number of records in them is unknown. The log counts the entries as lost; the ledger, which
+                    // is rebuilt from the entries, counts them neither as received nor as dropped.
                     tracing::error!(error = %error, "acknowledged entries are lost");
                     replay.report.damages += 1;
                     continue;
@@ -157,7 +157,7 @@ impl StoreWriter {
         }
         self.log.retries.set_replaying(false);
         if let Err(error) = self.log.wal.end_replay().and_then(|()| self.log.trim()) {
-            // All of it is stored. At worst the next start counts this replay as one that failed.
+            // Everything is stored. At worst the next start counts this replay as failed.
             tracing::warn!(error = %error, "the end of the replay could not be noted");
         }
         Ok(replay.report)
@@ -173,14 +173,14 @@ impl StoreWriter {
     /// Stores requests that were taken from the queue, and answers the senders that wait for that.
     pub(crate) fn store_queued(&self, mut requests: Vec<Pending>) {
         let answers: Vec<_> = requests.iter_mut().filter_map(|pending| pending.answer.take()).collect();
-        self.store_step(Step { requests, handled: Vec::new() }, Origin::Sender);
+        self.store_step(WriteStep { requests, handled: Vec::new() }, Origin::Sender);
         self.log.queue.note_stored();
         answers.into_iter().for_each(|answer| answer());
     }
 
-    /// Decodes requests, makes their records readable, and books them. Returns how many records.
-    fn store_step(&self, step: Step, origin: Origin) -> u64 {
-        let Step { mut requests, mut handled } = step;
+    /// Decodes requests, makes their records readable, and counts them in the ledger. Returns the number of records.
+    fn store_step(&self, step: WriteStep, origin: Origin) -> u64 {
+        let WriteStep { mut requests, mut handled } = step;
         let mut stored = 0;
         for route in &self.routes {
             let own = requests.extract_if(.., |pending| pending.signal == route.ingest.signal());
@@ -194,13 +194,13 @@ impl StoreWriter {
 
     fn store_signal(
         &self,
-        route: &Route,
+        route: &SignalRoute,
         requests: impl Iterator<Item = Pending>,
         origin: Origin,
         handled: &mut Vec<HandledEntry>,
     ) -> u64 {
         let (ledger, signal) = (route.ingest.ledger(), route.ingest.signal());
-        // The counts are in no file, so a replay would add to counts that begin at 0.
+        // The counts are not persisted, so a replay would add to counts that restart at 0.
         let counter = self.span_counter.as_deref().filter(|_| signal == Telemetry::Spans && origin == Origin::Sender);
         let mut booked: Vec<(TenantId, u64)> = Vec::new();
         let mut new = Vec::new();
@@ -217,7 +217,7 @@ impl StoreWriter {
             }
             handled.push(entry);
         }
-        // Redaction belongs here: behind the decoder, before anything is searchable.
+        // Redaction belongs here: after the decoder, before anything is searchable.
         if let Destination::Records(store) = &route.destination {
             store.append(new);
         }
@@ -225,7 +225,7 @@ impl StoreWriter {
         booked.iter().map(|(_, records)| records).sum()
     }
 
-    /// Decides on a request that was admitted during the replay, which is over by now.
+    /// Decides whether a request admitted during the replay, which has now finished, is a retry.
     fn is_repeat(&self, ledger: &Ledger, pending: &mut Pending) -> bool {
         let Some(doubt) = pending.doubt.take() else { return false };
         let is_repeat = self.log.retries.is_repeat(doubt.key, pending.position, pending.received_at);
@@ -236,14 +236,14 @@ impl StoreWriter {
 
 /// Consecutive entries of the log that are stored together.
 #[derive(Default)]
-struct Step {
+struct WriteStep {
     requests: Vec<Pending>,
     /// The entries among them that add nothing to a store.
     handled: Vec<HandledEntry>,
 }
 
 impl Destination {
-    /// Entries before this position are kept elsewhere than in the log.
+    /// Entries before this position are sealed, and no longer need the log.
     fn sealed(&self) -> u64 {
         match self {
             Destination::Records(store) => store.sealed(),
@@ -251,7 +251,7 @@ impl Destination {
         }
     }
 
-    /// Memory in use that the budget had no room for.
+    /// Memory in use beyond the budget.
     fn uncharged_bytes(&self) -> u64 {
         match self {
             Destination::Records(store) => store.stats().uncharged_bytes,
@@ -259,7 +259,7 @@ impl Destination {
         }
     }
 
-    /// Takes nothing of a request, at its place: it is then known how far the store has come.
+    /// Stores nothing of a request, but advances the store's position past it.
     fn pass_over(&self, pending: &Pending, new: &mut Vec<NewRecords>) {
         let (tenant, position, received) = (pending.tenant, pending.position, pending.received_at);
         match self {
@@ -289,7 +289,8 @@ impl Destination {
                 new.push(new_records(pending, batch));
             }
             Destination::Metrics { fleet, history, written } if pending.is_remote_write => {
-                // What an earlier life has acknowledged is tried before anything is taken: a request is stored whole or not at all.
+                // A replayed request is validated before anything is stored, so that it is stored entirely or not at
+                // all.
                 if origin != Origin::Sender {
                     wire::remote_write::read(&pending.message, &pending.rejected, |_, _| {})?;
                 }
@@ -314,11 +315,11 @@ impl Destination {
 struct Replay<'a> {
     writer: &'a StoreWriter,
     report: ReplayReport,
-    /// Entries that are read back and not stored yet.
-    step: Step,
+    /// Entries that are read but not stored yet.
+    step: WriteStep,
     /// Bytes of their bodies, decompressed.
     step_bytes: u64,
-    /// No wait for memory was in vain so far.
+    /// No wait for memory has timed out so far.
     is_patient: bool,
 }
 
@@ -356,7 +357,7 @@ impl Replay<'_> {
     }
 
     /// Turns an entry back into the request that was acknowledged. `None` when it adds nothing to the store.
-    fn request_of(&mut self, route: &Route, entry: &ReadEntry) -> Result<Option<Pending>, Closed> {
+    fn request_of(&mut self, route: &SignalRoute, entry: &ReadEntry) -> Result<Option<Pending>, Closed> {
         let (position, signal) = (entry.position.0, route.ingest.signal());
         let (header, request) = match IngestEntry::decode(&entry.body) {
             Ok(parts) => parts,
@@ -372,9 +373,9 @@ impl Replay<'_> {
         if is_stored && header.has_untimed {
             return Ok(None);
         }
-        let mut paid = Paid { ingest: &route.ingest, reservation: None, bytes: 0 };
-        self.pay(&mut paid, entry.body.len() as u64 + if is_stored { 0 } else { header.head_bytes })?;
-        let plain = self.plain_of(&header, request, &mut paid)?;
+        let mut memory = ReplayMemory { ingest: &route.ingest, reservation: None, bytes: 0 };
+        self.reserve(&mut memory, entry.body.len() as u64 + if is_stored { 0 } else { header.head_bytes })?;
+        let plain = self.plain_of(&header, request, &mut memory)?;
         if self.is_repeat(&header, (signal, position), plain.as_deref()) || is_stored {
             return Ok(None);
         }
@@ -384,7 +385,7 @@ impl Replay<'_> {
         let rejected_count = u32::try_from(header.rejections.len()).unwrap_or(u32::MAX);
         let records = header.received.saturating_sub(rejected_count);
         let message = match plain {
-            Ok(plain) => self.message_of(&header, plain, &mut paid)?,
+            Ok(plain) => self.message_of(&header, plain, &mut memory)?,
             Err(error) => Err(error),
         };
         let message = match message {
@@ -406,7 +407,7 @@ impl Replay<'_> {
             rejected: header.rejections.iter().map(|rejection| rejection.ordinal).collect(),
             records,
             head_bytes: header.head_bytes,
-            reservation: paid.reservation,
+            reservation: memory.reservation,
             doubt: None,
             answer: None,
         }))
@@ -421,7 +422,8 @@ impl Replay<'_> {
         self.report.records += self.writer.store_step(step, Origin::Replay);
     }
 
-    /// Remembers an entry for those who send it again. True when it repeats an entry before it, whose records are there.
+    /// Remembers an entry so that its retries are recognised. True when it repeats an earlier entry, whose records are
+    /// already stored.
     fn is_repeat(
         &self,
         header: &IngestEntry,
@@ -436,24 +438,23 @@ impl Replay<'_> {
         }
         let rejected = u32::try_from(header.rejections.len()).unwrap_or(u32::MAX);
         let receipt = Receipt { received: header.received, rejected, message: header.message.clone() };
-        retries.remember(key, Known { position, received_at: header.received_at, receipt });
+        retries.remember(key, KnownRequest { position, received_at: header.received_at, receipt });
         false
     }
 
-    /// The request of an entry, decompressed. It is paid for while it grows: an entry may have been compressed a
-    /// thousandfold.
+    /// Decompresses the request of an entry. Memory is reserved as it grows, since an entry may expand a thousandfold.
     fn plain_of(
         &mut self,
         header: &IngestEntry,
         request: &[u8],
-        paid: &mut Paid<'_>,
+        memory: &mut ReplayMemory<'_>,
     ) -> Result<Result<Vec<u8>, DecodeError>, Closed> {
         if header.coding == Coding::Snappy {
             let bytes = match snappy_bytes(request, REQUEST_BYTES_MAX) {
                 Ok(bytes) => bytes,
                 Err(error) => return Ok(Err(error.into())),
             };
-            self.pay(paid, paid.bytes + bytes as u64)?;
+            self.reserve(memory, memory.bytes + bytes as u64)?;
             return Ok(unsnap(request, REQUEST_BYTES_MAX).map_err(DecodeError::from));
         }
         let mut plain = Vec::new();
@@ -463,14 +464,14 @@ impl Replay<'_> {
             loop {
                 let before = plain.capacity();
                 match inflater.step(&mut input, &mut plain) {
-                    Ok(wire::inflate::Step::NeedsInput) => break,
-                    Ok(wire::inflate::Step::More) => {}
+                    Ok(wire::inflate::InflateStep::NeedsInput) => break,
+                    Ok(wire::inflate::InflateStep::More) => {}
                     Err(error) => return Ok(Err(error.into())),
                 }
-                // The request itself is paid for, and a body that was not compressed is no longer than it.
+                // Memory for the request itself is reserved, and an uncompressed body is no longer than that.
                 if plain.capacity() > before && plain.len() > request.len() {
-                    let wanted = paid.bytes + (plain.capacity() - before) as u64;
-                    self.pay(paid, wanted)?;
+                    let wanted = memory.bytes + (plain.capacity() - before) as u64;
+                    self.reserve(memory, wanted)?;
                 }
             }
         }
@@ -482,33 +483,33 @@ impl Replay<'_> {
         &mut self,
         header: &IngestEntry,
         plain: Vec<u8>,
-        paid: &mut Paid<'_>,
+        memory: &mut ReplayMemory<'_>,
     ) -> Result<Result<Vec<u8>, DecodeError>, Closed> {
         match header.format {
             Format::Protobuf | Format::RemoteWrite => Ok(Ok(plain)),
             Format::Json => {
-                let growth = json_growth_bytes(paid.ingest.signal(), &plain);
-                self.pay(paid, paid.bytes + growth)?;
+                let growth = json_growth_bytes(memory.ingest.signal(), &plain);
+                self.reserve(memory, memory.bytes + growth)?;
                 let mut message = Vec::with_capacity(usize::try_from(growth).unwrap_or(0) / 2);
-                let read = wire::otlp_json::to_protobuf(&plain, &replay_limits(paid.ingest.signal()), &mut message);
+                let read = wire::otlp_json::to_protobuf(&plain, &replay_limits(memory.ingest.signal()), &mut message);
                 Ok(read.map(|_| message).map_err(DecodeError::from))
             }
         }
     }
 
-    /// Reserves `to_bytes` in all. When the budget has no room, what waits in the step is stored first, which gives
-    /// back the bytes of its bodies; then others get some time to finish.
+    /// Reserves `to_bytes` in total. When the budget is full, the pending step is stored first, which frees the memory
+    /// of its bodies; then other users of the budget get some time to finish.
     ///
-    /// What was acknowledged is never refused: the memory may be held by requests that wait for this replay, or the
-    /// records may have had a place before the restart only because their estimate was too low. So after one wait in
-    /// vain the replay goes on, and what it holds beyond the budget shows as uncharged. It does so up to a share of the
-    /// budget; beyond that it waits, because a process that the system kills would only begin again.
-    fn pay(&mut self, paid: &mut Paid<'_>, to_bytes: u64) -> Result<(), Closed> {
-        let budget: &MemoryBudget = paid.ingest.budget();
-        paid.bytes = to_bytes;
+    /// Acknowledged data is never refused: the memory may be held by requests that wait for this replay, or the records
+    /// may have fitted before the restart only because their estimate was too low. So after one wait has timed out the
+    /// replay continues, and its memory beyond the budget shows as uncharged. It does so up to a share of the budget;
+    /// beyond that it waits, because a process that is killed for memory would only repeat the replay.
+    fn reserve(&mut self, memory: &mut ReplayMemory<'_>, to_bytes: u64) -> Result<(), Closed> {
+        let budget: &MemoryBudget = memory.ingest.budget();
+        memory.bytes = to_bytes;
         let mut waited = Duration::ZERO;
         loop {
-            if paid.try_cover(budget) {
+            if memory.try_cover(budget) {
                 return Ok(());
             }
             if !self.step.requests.is_empty() {
@@ -517,7 +518,7 @@ impl Replay<'_> {
             }
             let uncharged_bytes: u64 = self.writer.routes.iter().map(|route| route.destination.uncharged_bytes()).sum();
             let may_overdraw = uncharged_bytes < budget.limit_bytes() / OVERDRAFT_SHARE_OF_BUDGET;
-            if may_overdraw && (!self.is_patient || waited >= paid.ingest.settings.replay_memory_wait) {
+            if may_overdraw && (!self.is_patient || waited >= memory.ingest.settings.replay_memory_wait) {
                 self.is_patient = false;
                 return Ok(());
             }
@@ -525,7 +526,7 @@ impl Replay<'_> {
                 tracing::warn!(
                     wanted_bytes = to_bytes,
                     limit_bytes = budget.limit_bytes(),
-                    "replay waits for memory; raise memory.budget if this does not pass"
+                    "replay waits for memory; raise memory.budget if this persists"
                 );
             }
             if self.writer.log.queue.pause(MEMORY_PAUSE) {
@@ -536,14 +537,14 @@ impl Replay<'_> {
     }
 }
 
-/// What a request that is read back takes, and the part of it that the budget had room for.
-struct Paid<'a> {
+/// The memory of a replayed request, and the part of it that could be reserved.
+struct ReplayMemory<'a> {
     ingest: &'a Ingest,
     reservation: Option<Reservation>,
     bytes: u64,
 }
 
-impl Paid<'_> {
+impl ReplayMemory<'_> {
     fn try_cover(&mut self, budget: &MemoryBudget) -> bool {
         let wanted = self.bytes.min(budget.limit_bytes());
         match &mut self.reservation {
@@ -603,7 +604,7 @@ fn drop_undecodable(ledger: &Ledger, position: u64, account: (TenantId, Telemetr
     ledger.drop_records(tenant, signal, records, DropReason::Undecodable);
 }
 
-/// Limits of form only: which records are taken was decided when they were acknowledged.
+/// Only structural limits: which records are accepted was decided when they were acknowledged.
 fn replay_limits(signal: Telemetry) -> RecordLimits {
     RecordLimits {
         signal,

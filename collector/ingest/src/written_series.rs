@@ -1,6 +1,6 @@
-//! Series that others write here: where the history has each, by the bytes of its labels.
+//! Caches where the history stores each remote write series, keyed by the bytes of its labels.
 //!
-//! A sender repeats the same labels with each sample. So they are read once, and then known by their hash.
+//! A sender repeats the same labels with each sample, so they are parsed once and then recognised by their hash.
 
 use crate::store_queue::Pending;
 use model::{LabelSet, SeriesNumber, SeriesSink};
@@ -10,22 +10,23 @@ use std::sync::{Arc, Mutex, PoisonError};
 use wire::remote_write::{WrittenSample, WrittenSeries};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-/// Beyond so many the memory of labels begins anew: each costs 24 bytes and is read again when it is needed.
-const PLACES_MAX: usize = 4_000_000;
+/// The cache is cleared at this many series. Each costs 24 bytes, and is parsed again when it is next needed.
+const CACHED_SERIES_MAX: usize = 4_000_000;
 
-/// Where series were found lately.
+/// The locations of recently written series.
 #[derive(Debug, Default)]
-pub(crate) struct WrittenSeriesPlaces {
-    /// Gives each tenant a seed that is hard to guess, so that no one can choose labels that lead to the series of another.
+pub(crate) struct WrittenSeriesCache {
+    /// Gives each tenant an unpredictable seed, so that a sender cannot choose labels that collide with another
+    /// tenant's series.
     seeds: RandomState,
     places: Mutex<HashMap<u128, SeriesNumber>>,
 }
 
-impl WrittenSeriesPlaces {
-    /// Hands all accepted samples of a request on.
+impl WrittenSeriesCache {
+    /// Passes all accepted samples of a request to `sink`.
     pub(crate) fn take(&self, pending: &Pending, sink: &mut dyn SeriesSink) {
         let mut places = self.places.lock().unwrap_or_else(PoisonError::into_inner);
-        if places.len() > PLACES_MAX {
+        if places.len() > CACHED_SERIES_MAX {
             places.clear();
         }
         let seed = self.seeds.hash_one(pending.tenant.0);

@@ -1,7 +1,7 @@
-//! Reading a request body under the memory budget.
+//! Reads a request body under the memory budget.
 //!
-//! Always true: what a body holds of the budget before it is whole is at most twice what has come of it. A length that
-//! is only claimed takes nothing from others.
+//! Always true: an incomplete body reserves at most twice the bytes that have arrived. A length that is only claimed
+//! takes no memory from other requests.
 
 use crate::limits::{
     INFLATERS_PER_TENANT_MIN, INLINE_BYTES_MAX, PIECE_BYTES, STEP_BYTES, SWELLING_BYTES, SWELLING_MAX,
@@ -16,26 +16,27 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use tokio::sync::Semaphore;
 use wire::WireError;
-use wire::inflate::{Coding, Inflater, Step, snappy_bytes, unsnap};
+use wire::inflate::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};
 
-/// What the bodies of one tenant may take. Clones share it.
+/// The resources that the bodies of one tenant may use. Clones share them.
 #[derive(Debug, Clone)]
-pub(crate) struct Allowance {
+pub(crate) struct BodyAllowance {
     pub(crate) body: BodyLimits,
-    /// Long decompressions at once. Each has a thread and, for zstd, a window of up to 8 MiB that is not charged.
+    /// Limits concurrent long decompressions. Each takes a thread and, for zstd, a window of up to 8 MiB that is not
+    /// charged.
     inflaters: Arc<Semaphore>,
 }
 
-impl Allowance {
-    pub(crate) fn new(budget: MemoryBudget, bytes_max: u64) -> Allowance {
+impl BodyAllowance {
+    pub(crate) fn new(budget: MemoryBudget, bytes_max: u64) -> BodyAllowance {
         let workers = tokio::runtime::Handle::try_current().map_or(0, |runtime| runtime.metrics().num_workers());
         let inflaters = Arc::new(Semaphore::new(workers.max(INFLATERS_PER_TENANT_MIN)));
-        Allowance { body: BodyLimits { budget, bytes_max }, inflaters }
+        BodyAllowance { body: BodyLimits { budget, bytes_max }, inflaters }
     }
 }
 
-/// A body as it came, and decompressed; both are paid for.
-pub(crate) struct PaidBody {
+/// A body as received and decompressed, with memory reserved for both.
+pub(crate) struct ReservedBody {
     pub(crate) raw: Vec<Bytes>,
     pub(crate) plain: Bytes,
     pub(crate) reservation: Reservation,
@@ -63,14 +64,14 @@ impl BodyError {
 }
 
 /// A body with a count of the bytes that were read of it.
-pub(crate) struct Counted<B> {
+pub(crate) struct CountedBody<B> {
     body: B,
     read_bytes: u64,
 }
 
-impl<B> Counted<B> {
-    pub(crate) fn new(body: B) -> Counted<B> {
-        Counted { body, read_bytes: 0 }
+impl<B> CountedBody<B> {
+    pub(crate) fn new(body: B) -> CountedBody<B> {
+        CountedBody { body, read_bytes: 0 }
     }
 
     pub(crate) fn read_bytes(&self) -> u64 {
@@ -78,7 +79,7 @@ impl<B> Counted<B> {
     }
 }
 
-impl<B> Body for Counted<B>
+impl<B> Body for CountedBody<B>
 where
     B: Body<Data = Bytes> + Unpin,
 {
@@ -102,13 +103,13 @@ where
     }
 }
 
-/// Reads a whole HTTP body. `claimed_bytes` is its Content-Length, which need not be there and need not be true.
+/// Reads a whole HTTP body. `claimed_bytes` is its Content-Length, which may be missing or wrong.
 pub(crate) async fn read<B>(
     body: B,
     claimed_bytes: Option<u64>,
     coding: Coding,
-    allowance: &Allowance,
-) -> Result<PaidBody, BodyError>
+    allowance: &BodyAllowance,
+) -> Result<ReservedBody, BodyError>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
@@ -122,8 +123,8 @@ where
 pub(crate) async fn read_grpc_message<B>(
     mut body: B,
     coding: Option<Coding>,
-    allowance: &Allowance,
-) -> Result<(PaidBody, Coding), BodyError>
+    allowance: &BodyAllowance,
+) -> Result<(ReservedBody, Coding), BodyError>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
@@ -197,18 +198,18 @@ where
 async fn inflate(
     raw: Bytes,
     coding: Coding,
-    allowance: &Allowance,
+    allowance: &BodyAllowance,
     mut reservation: Reservation,
-) -> Result<PaidBody, BodyError> {
+) -> Result<ReservedBody, BodyError> {
     if coding == Coding::Identity {
-        return Ok(PaidBody { raw: vec![raw.clone()], plain: raw, reservation });
+        return Ok(ReservedBody { raw: vec![raw.clone()], plain: raw, reservation });
     }
     let (limits, raw_bytes) = (&allowance.body, raw.len() as u64);
     if coding == Coding::Snappy {
         let bytes = snappy_bytes(&raw, limits.bytes_max)?;
         limits.grow(&mut reservation, raw_bytes + bytes as u64).await?;
         let plain = off_the_loop(bytes, || unsnap(&raw, limits.bytes_max))?;
-        return Ok(PaidBody { raw: vec![raw], plain: plain.into(), reservation });
+        return Ok(ReservedBody { raw: vec![raw], plain: plain.into(), reservation });
     }
     let mut work = Inflating {
         inflater: Inflater::new(coding, limits.bytes_max),
@@ -222,15 +223,15 @@ async fn inflate(
         if work.is_long() && permit.is_none() {
             permit = allowance.inflaters.acquire().await.ok();
         }
-        // What came out tells how long it takes, however little went in.
+        // The time depends on the size of the output, however small the input is.
         let stop = off_the_loop(raw.len().max(work.plain.len()), || work.run(&mut reservation))?;
         match stop {
-            Stop::End => break,
-            Stop::Long => {}
-            Stop::Memory { wanted_bytes } => limits.grow(&mut reservation, wanted_bytes).await?,
-            // What swells like nothing that a sender of records writes is measured before it is kept, so that a bomb
-            // costs time only. Then its length is known, and it is kept in one piece.
-            Stop::Swelling => {
+            InflatePause::End => break,
+            InflatePause::Long => {}
+            InflatePause::Memory { wanted_bytes } => limits.grow(&mut reservation, wanted_bytes).await?,
+            // A body that expands far more than real telemetry is measured before it is kept, so a decompression bomb
+            // costs only time. Its length is then known, and it is kept in one piece.
+            InflatePause::Swelling => {
                 drop(std::mem::take(&mut work.plain));
                 let bytes = off_the_loop(INLINE_BYTES_MAX + 1, || measure(&raw, coding, limits.bytes_max))?;
                 work.begin_again(Inflater::new(coding, limits.bytes_max), bytes);
@@ -241,11 +242,11 @@ async fn inflate(
     }
     let Inflating { inflater, mut plain, .. } = work;
     inflater.finish(plain.space())?;
-    // Joining copies: for that moment both copies may live.
+    // Joining copies the pieces, so both copies may exist for a moment.
     limits.grow(&mut reservation, raw_bytes + plain.bytes_to_join()).await?;
     let plain = off_the_loop(plain.len(), || plain.into_bytes());
     reservation.shrink_to(raw_bytes + plain.len() as u64);
-    Ok(PaidBody { raw: vec![raw], plain, reservation })
+    Ok(ReservedBody { raw: vec![raw], plain, reservation })
 }
 
 /// A decompression under way.
@@ -258,37 +259,37 @@ struct Inflating<'a> {
 }
 
 /// Why a decompression pauses.
-enum Stop {
+enum InflatePause {
     End,
-    /// It turns out to be no work for the event loop.
+    /// It takes too long for the event loop.
     Long,
-    /// The next step needs so much memory in all.
+    /// The next step needs this much memory in total.
     Memory {
         wanted_bytes: u64,
     },
-    /// It grows out of all proportion.
+    /// The compression ratio is suspiciously high.
     Swelling,
 }
 
 impl Inflating<'_> {
-    /// Goes on until there is a reason to stop. The memory that a step may need is paid for before the step.
-    fn run(&mut self, reservation: &mut Reservation) -> Result<Stop, WireError> {
+    /// Decompresses until there is a reason to pause. The memory that a step may need is reserved before the step.
+    fn run(&mut self, reservation: &mut Reservation) -> Result<InflatePause, WireError> {
         let was_long = self.is_long();
         loop {
             let wanted_bytes = self.raw.len() as u64 + self.plain.bytes_after_step();
             if !reservation.try_grow_to(wanted_bytes) {
-                return Ok(Stop::Memory { wanted_bytes });
+                return Ok(InflatePause::Memory { wanted_bytes });
             }
-            if self.inflater.step(&mut self.input, self.plain.space())? == Step::NeedsInput {
-                return Ok(Stop::End);
+            if self.inflater.step(&mut self.input, self.plain.space())? == InflateStep::NeedsInput {
+                return Ok(InflatePause::End);
             }
             if self.is_long() && !was_long {
-                return Ok(Stop::Long);
+                return Ok(InflatePause::Long);
             }
             let used_bytes = self.raw.len() - self.input.len();
             let plain_bytes = self.plain.len();
             if !self.is_measured && plain_bytes > SWELLING_BYTES && plain_bytes > SWELLING_MAX * used_bytes {
-                return Ok(Stop::Swelling);
+                return Ok(InflatePause::Swelling);
             }
         }
     }
@@ -297,7 +298,7 @@ impl Inflating<'_> {
         self.raw.len().max(self.plain.len()) > INLINE_BYTES_MAX
     }
 
-    /// Begins at the first byte, with room for `plain_bytes` in one piece.
+    /// Restarts at the first byte, with one buffer of `plain_bytes`.
     fn begin_again(&mut self, inflater: Inflater, plain_bytes: usize) {
         self.inflater = inflater;
         self.plain = Inflated::in_pieces_of(plain_bytes + 2 * STEP_BYTES);
@@ -306,7 +307,7 @@ impl Inflating<'_> {
     }
 }
 
-/// How long a body is decompressed, without keeping any of it.
+/// Returns the decompressed length of a body without keeping the output.
 fn measure(raw: &[u8], coding: Coding, bytes_max: u64) -> Result<usize, WireError> {
     let mut inflater = Inflater::new(coding, bytes_max);
     let mut scratch = Vec::with_capacity(STEP_BYTES);
@@ -316,15 +317,15 @@ fn measure(raw: &[u8], coding: Coding, bytes_max: u64) -> Result<usize, WireErro
         let step = inflater.step(&mut input, &mut scratch)?;
         bytes += scratch.len();
         scratch.clear();
-        if step == Step::NeedsInput {
+        if step == InflateStep::NeedsInput {
             return Ok(bytes);
         }
     }
 }
 
-/// What came out of a decompressor so far, in pieces. One buffer that grows would be copied each time it doubles, and
-/// what it leaves behind adds up to several times its length before the allocator gives it back: a few requests that
-/// are refused for their size would cost far more memory than one that is taken.
+/// The output of a decompressor so far, in pieces. A single growing buffer would be copied each time it doubles, and
+/// the freed buffers add up to several times its length before the allocator returns them. A few requests refused for
+/// their size would then cost far more memory than one that is accepted.
 #[derive(Default)]
 struct Inflated {
     piece_bytes: usize,
@@ -356,8 +357,8 @@ impl Inflated {
         &mut self.last
     }
 
-    /// Memory held once the next step has written. A full piece is followed by another; one that has no room for the
-    /// step is copied into one of at most twice its length.
+    /// Memory held after the next step. A full piece is followed by a new one; a piece too small for the step is copied
+    /// into one of at most twice its length.
     fn bytes_after_step(&self) -> u64 {
         let (held, needed) = (self.last.capacity(), self.last.len() + STEP_BYTES);
         let grown = if self.is_last_full() {
@@ -378,7 +379,7 @@ impl Inflated {
         (full + self.last.capacity() + joined) as u64
     }
 
-    /// The whole; pieces are freed as they are copied. One piece is not copied.
+    /// Joins the pieces, freeing each as it is copied. A single piece is not copied.
     fn into_bytes(self) -> Bytes {
         if self.full.is_empty() {
             return Bytes::from(self.last);

@@ -1,10 +1,10 @@
-//! `grpc.health.v1.Health/Check`: load balancers and mesh sidecars ask it.
+//! `grpc.health.v1.Health/Check`, which load balancers and mesh sidecars call.
 //!
-//! It says SERVING whatever service is named. Being asked at all
-//! means that connections are taken; whether the log takes writes is told by each request and by `/readyz`.
+//! It answers SERVING for any service name, since the call itself proves that connections are accepted. Each response
+//! and `/readyz` say whether the log accepts writes.
 
-use crate::otlp_face::ReplyBody;
 use crate::otlp_grpc;
+use crate::otlp_receiver::ReplyBody;
 use bytes::Bytes;
 use http::{Request, Response};
 use http_body::Body;

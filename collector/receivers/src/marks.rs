@@ -1,10 +1,10 @@
-//! Marks: `POST /api/v1/marks` with a text, such as what was deployed. A mark is a log record whose event is `mark`: durable, searched
-//! and forgotten like any other, and drawn on every chart.
+//! Marks: `POST /api/v1/marks` with a text, such as what was deployed. A mark is a log record with the event name
+//! `mark`. It is stored, searched and expired like any other, and drawn on every chart.
 
-use crate::body::{self, PaidBody};
+use crate::body::{self, ReservedBody};
 use crate::limits::MARK_BYTES_MAX;
-use crate::otlp_face::{Refusal, ReplyBody, Shared};
-use crate::refused_requests::{because, telling};
+use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
+use crate::refused_requests::{with_message, with_reason};
 use basics::{ErrorClass, Timestamp};
 use bytes::Bytes;
 use http::header::{ALLOW, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
@@ -18,26 +18,26 @@ use service::Caller;
 use std::fmt::Display;
 use wire::inflate::Coding;
 
-/// Where marks are made.
+/// The path for creating marks.
 pub const PATH: &str = "/api/v1/marks";
 /// The name of the event in its record.
 const EVENT: &str = "mark";
-const EXAMPLE: &str = "send {\"text\": \"checkout 1.8.2\"}; \"service\" and \"time\" may stand beside it";
+const EXAMPLE: &str = "send {\"text\": \"checkout 1.8.2\"}; \"service\" and \"time\" are optional";
 
-/// What is sent.
+/// The request body.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Mark {
     text: String,
     #[serde(default)]
     service: Option<String>,
-    /// As RFC 3339 has it; now without one.
+    /// In RFC 3339; the current time by default.
     #[serde(default)]
     time: Option<String>,
 }
 
 /// Answers one request.
-pub(crate) async fn handle<B>(shared: &Shared, mut request: Request<B>) -> Response<ReplyBody>
+pub(crate) async fn handle<B>(shared: &ReceiverState, mut request: Request<B>) -> Response<ReplyBody>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
@@ -58,10 +58,10 @@ where
     };
     let mut allowance = shared.allowance(tenant);
     allowance.body.bytes_max = allowance.body.bytes_max.min(MARK_BYTES_MAX);
-    let PaidBody { plain, reservation, .. } =
+    let ReservedBody { plain, reservation, .. } =
         match body::read(request.into_body(), None, Coding::Identity, &allowance).await {
             Ok(body) => body,
-            Err(error) => return refused(shared, &Refusal::Body(error)),
+            Err(error) => return refused(shared, &ReceiveError::Body(error)),
         };
     let record = match serde_json::from_slice::<Mark>(&plain)
         .map_err(|error| error.to_string())
@@ -70,7 +70,7 @@ where
         Ok(record) => Bytes::from(record),
         Err(mistake) => return failure(StatusCode::BAD_REQUEST, ErrorClass::Invalid, &format!("{mistake}; {EXAMPLE}")),
     };
-    let body = PaidBody { raw: vec![record.clone()], plain: record, reservation };
+    let body = ReservedBody { raw: vec![record.clone()], plain: record, reservation };
     match shared.admit(Telemetry::Logs, (&caller, tenant), Format::Json, Coding::Identity, body).await {
         Ok(receipt) if receipt.rejected == 0 => reply(StatusCode::CREATED, &json!({ "marked": true })),
         Ok(receipt) => failure(StatusCode::BAD_REQUEST, ErrorClass::Invalid, &receipt.message),
@@ -78,7 +78,7 @@ where
     }
 }
 
-/// The request that a sender of logs would have made.
+/// Builds the equivalent OTLP logs request.
 fn record(mark: &Mark) -> Result<String, String> {
     if mark.text.trim().is_empty() {
         return Err("the text is empty".to_owned());
@@ -88,7 +88,7 @@ fn record(mark: &Mark) -> Result<String, String> {
     });
     if let Some(time) = &mark.time {
         let time = Timestamp::parse_rfc3339(time)
-            .ok_or_else(|| format!("{time:?} is no time such as 2026-12-24T18:00:00Z"))?;
+            .ok_or_else(|| format!("{time:?} is not a time such as 2026-12-24T18:00:00Z"))?;
         record["timeUnixNano"] = json!(time.0.to_string());
     }
     let attributes: Vec<_> = mark
@@ -100,7 +100,7 @@ fn record(mark: &Mark) -> Result<String, String> {
     Ok(json!({ "resourceLogs": [{ "resource": { "attributes": attributes }, "scopeLogs": logs }] }).to_string())
 }
 
-fn refused(shared: &Shared, refusal: &Refusal) -> Response<ReplyBody> {
+fn refused(shared: &ReceiverState, refusal: &ReceiveError) -> Response<ReplyBody> {
     let class = refusal.class();
     let status = match class {
         ErrorClass::Invalid => StatusCode::BAD_REQUEST,
@@ -115,12 +115,12 @@ fn refused(shared: &Shared, refusal: &Refusal) -> Response<ReplyBody> {
     if class.is_retryable() {
         reply.headers_mut().insert(RETRY_AFTER, HeaderValue::from(refusal.retry_seconds(&shared.hints)));
     }
-    because(reply, refusal.reason())
+    with_reason(reply, refusal.reason())
 }
 
-/// An error in the form of the API whose port this is.
+/// An error in the format of the API, which shares this port.
 fn failure(status: StatusCode, class: ErrorClass, message: &str) -> Response<ReplyBody> {
-    telling(reply(status, &json!({ "error": { "class": class.name(), "message": message } })), message)
+    with_message(reply(status, &json!({ "error": { "class": class.name(), "message": message } })), message)
 }
 
 fn reply(status: StatusCode, body: &serde_json::Value) -> Response<ReplyBody> {

@@ -1,12 +1,11 @@
-//! Numbers for tenants that send for the first time.
+//! Assigns ids to tenants that send for the first time.
 //!
-//! A number is durable before it is used, so giving one takes as long as the disk takes. One request at a time waits for
-//! that, on a thread that may; the others wait for their turn, with a deadline, while everybody whose tenant is known
-//! goes on. A credential that may act for any tenant could use up all numbers, which are never given back: so each
-//! credential gets so many in an hour.
+//! An id is durable before it is used, so assigning one waits for the disk. One request at a time does so, on a thread
+//! that may block. The others wait their turn with a deadline, while requests of known tenants proceed. Ids are never
+//! reused, and a credential that may act for any tenant could use them all up, so each credential has an hourly limit.
 
 use crate::limits::{NEW_TENANT_WAIT, NEW_TENANTS_PER_HOUR_MAX};
-use crate::otlp_face::Refusal;
+use crate::otlp_receiver::ReceiveError;
 use basics::{TenantId, error_chain};
 use ingest::TenantDirectory;
 use service::Caller;
@@ -18,47 +17,47 @@ use tokio::time::{Instant, timeout};
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
-/// Who gives the numbers.
+/// Assigns the ids.
 pub(crate) struct NewTenants {
     turn: Semaphore,
-    given: Mutex<Given>,
+    assigned: Mutex<AssignedIds>,
 }
 
 impl NewTenants {
     pub(crate) fn new() -> NewTenants {
-        NewTenants { turn: Semaphore::new(1), given: Mutex::default() }
+        NewTenants { turn: Semaphore::new(1), assigned: Mutex::default() }
     }
 
-    /// The number of the caller's tenant, which had none a moment ago.
-    pub(crate) async fn number_of(&self, tenants: &TenantDirectory, caller: &Caller) -> Result<TenantId, Refusal> {
+    /// Returns the id of the caller's tenant, which had none a moment ago.
+    pub(crate) async fn number_of(&self, tenants: &TenantDirectory, caller: &Caller) -> Result<TenantId, ReceiveError> {
         let Ok(Ok(turn)) = timeout(NEW_TENANT_WAIT, self.turn.acquire()).await else {
-            return Err(Refusal::NewTenantsWait);
+            return Err(ReceiveError::NewTenantsWait);
         };
         if let Some(tenant) = tenants.find(&caller.tenant) {
             return Ok(tenant);
         }
         let now = Instant::now();
-        if let Err(wait) = self.with_given(|given| given.check(&caller.name, now)) {
-            return Err(Refusal::TooManyNewTenants { wait });
+        if let Err(wait) = self.with_assigned(|assigned| assigned.check(&caller.name, now)) {
+            return Err(ReceiveError::TooManyNewTenants { wait });
         }
         let tenant = tokio::task::block_in_place(|| tenants.ensure(&caller.tenant)).map_err(|error| {
-            tracing::error!(tenant = %caller.tenant, error = error_chain(&error), "a new tenant got no number");
-            Refusal::Tenant(error)
+            tracing::error!(tenant = %caller.tenant, error = error_chain(&error), "a new tenant could not be given an id");
+            ReceiveError::Tenant(error)
         })?;
-        self.with_given(|given| given.note(&caller.name, now));
+        self.with_assigned(|assigned| assigned.note(&caller.name, now));
         drop(turn);
         Ok(tenant)
     }
 
-    /// A panic of another thread while it held the lock leaves plain numbers behind.
-    fn with_given<T>(&self, work: impl FnOnce(&mut Given) -> T) -> T {
-        work(&mut self.given.lock().unwrap_or_else(PoisonError::into_inner))
+    /// The counters stay valid even if another thread panicked while it held the lock.
+    fn with_assigned<T>(&self, work: impl FnOnce(&mut AssignedIds) -> T) -> T {
+        work(&mut self.assigned.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
-/// How many numbers each credential got in its running hour. Holds no more of them than numbers were given.
+/// How many ids each credential got in its current hour. There are never more entries than assigned ids.
 #[derive(Default)]
-struct Given {
+struct AssignedIds {
     hours: BTreeMap<Arc<str>, Hour>,
 }
 
@@ -68,8 +67,8 @@ struct Hour {
     numbers: u32,
 }
 
-impl Given {
-    /// Passes when the credential may get another number, else says when.
+impl AssignedIds {
+    /// Succeeds if the credential may get another id; otherwise returns how long it must wait.
     fn check(&self, credential: &str, now: Instant) -> Result<(), Duration> {
         let Some(hour) = self.hours.get(credential) else { return Ok(()) };
         let passed = now.saturating_duration_since(hour.began);
@@ -84,10 +83,10 @@ impl Given {
 
 #[cfg(test)]
 impl NewTenants {
-    /// As if the credential had got all that it may.
+    /// Marks the credential as having reached its limit.
     pub(crate) fn use_up(&self, credential: &Arc<str>) {
         let now = Instant::now();
-        self.with_given(|given| (0..NEW_TENANTS_PER_HOUR_MAX).for_each(|_| given.note(credential, now)));
+        self.with_assigned(|assigned| (0..NEW_TENANTS_PER_HOUR_MAX).for_each(|_| assigned.note(credential, now)));
     }
 }
 

@@ -1,11 +1,11 @@
-//! OTLP over gRPC: three unary calls, answered by hand on HTTP/2.
+//! OTLP over gRPC: three unary calls, implemented directly on HTTP/2.
 //!
-//! Follows "gRPC over HTTP2" (grpc/grpc, PROTOCOL-HTTP2) for frames and trailers, and the OTLP specification's table
-//! of retryable codes for what a refusal says: a retry hint exactly when a retry can help.
+//! Frames and trailers follow "gRPC over HTTP2" (grpc/grpc, PROTOCOL-HTTP2). Refusals follow the OTLP specification's
+//! table of retryable codes, and carry a retry hint exactly when a retry can help.
 
-use crate::body::{self, Counted};
-use crate::otlp_face::{Refusal, ReplyBody, Shared};
-use crate::refused_requests::{because, telling};
+use crate::body::{self, CountedBody};
+use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
+use crate::refused_requests::{with_message, with_reason};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use basics::ErrorClass;
@@ -36,7 +36,7 @@ const GRPC: HeaderValue = HeaderValue::from_static("application/grpc");
 /// A message travels in a header, and clients take 8 KiB of headers; percent-encoding may triple it.
 const MESSAGE_CHARS_MAX: usize = 512;
 
-/// gRPC's status codes, as far as this face says them.
+/// The gRPC status codes that this receiver uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Code {
@@ -63,7 +63,7 @@ fn code_of(class: ErrorClass) -> Code {
 }
 
 /// Answers one call.
-pub(crate) async fn handle<B>(shared: &Shared, request: Request<B>) -> Response<ReplyBody>
+pub(crate) async fn handle<B>(shared: &ReceiverState, request: Request<B>) -> Response<ReplyBody>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
@@ -79,16 +79,16 @@ where
     }
 }
 
-fn answer(shared: &Shared, outcome: Result<Receipt, CallError>) -> Response<ReplyBody> {
+fn answer(shared: &ReceiverState, outcome: Result<Receipt, CallError>) -> Response<ReplyBody> {
     match outcome {
         Ok(receipt) => success(&receipt),
-        Err(refusal) => because(refused(shared, &refusal), refusal.reason()),
+        Err(refusal) => with_reason(refused(shared, &refusal), refusal.reason()),
     }
 }
 
-/// A refusal, or a compression this face does not know (which gRPC answers in its own way).
+/// A refusal, or an unsupported compression, for which gRPC has its own response.
 enum CallError {
-    Refused(Refusal),
+    Refused(ReceiveError),
     UnknownEncoding(String),
 }
 
@@ -101,7 +101,7 @@ impl CallError {
     }
 }
 
-async fn export<B>(shared: &Shared, signal: Telemetry, mut request: Request<B>) -> Result<Receipt, CallError>
+async fn export<B>(shared: &ReceiverState, signal: Telemetry, mut request: Request<B>) -> Result<Receipt, CallError>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
@@ -115,12 +115,12 @@ where
             return Err(error);
         }
     };
-    let mut unread = Counted::new(request.into_body());
+    let mut unread = CountedBody::new(request.into_body());
     let (body, coding) = match body::read_grpc_message(&mut unread, coding, &shared.allowance(tenant)).await {
         Ok(message) => message,
         Err(error) => {
             shared.count_unread(signal, tenant, unread.read_bytes(), &error);
-            return Err(CallError::Refused(Refusal::Body(error)));
+            return Err(CallError::Refused(ReceiveError::Body(error)));
         }
     };
     shared.admit(signal, (&caller, tenant), Format::Protobuf, coding, body).await.map_err(CallError::Refused)
@@ -151,11 +151,12 @@ pub(crate) fn unary(message: &[u8]) -> Response<ReplyBody> {
     reply
 }
 
-fn refused(shared: &Shared, error: &CallError) -> Response<ReplyBody> {
+fn refused(shared: &ReceiverState, error: &CallError) -> Response<ReplyBody> {
     let refusal = match error {
         CallError::Refused(refusal) => refusal,
         CallError::UnknownEncoding(name) => {
-            let mut reply = unimplemented(&format!("grpc-encoding {name} is not taken; use identity, gzip or zstd"));
+            let mut reply =
+                unimplemented(&format!("grpc-encoding {name} is not supported; use identity, gzip or zstd"));
             reply.headers_mut().insert(GRPC_ACCEPT_ENCODING, ACCEPTED_ENCODINGS);
             return reply;
         }
@@ -171,8 +172,8 @@ fn refused(shared: &Shared, error: &CallError) -> Response<ReplyBody> {
     status(code_of(class), &message, hint)
 }
 
-/// A refusal of the front: gRPC says missing credentials and missing rights with codes of its own.
-pub(crate) fn refused_by_front(refusal: &service::Refusal) -> Response<ReplyBody> {
+/// A refusal by the server itself. gRPC has separate codes for missing credentials and missing permissions.
+pub(crate) fn refused_by_server(refusal: &service::Refusal) -> Response<ReplyBody> {
     let code = match refusal.status() {
         StatusCode::UNAUTHORIZED => Code::Unauthenticated,
         StatusCode::FORBIDDEN => Code::PermissionDenied,
@@ -201,7 +202,7 @@ fn status(code: Code, message: &str, detail: Option<Detail>) -> Response<ReplyBo
             headers.insert(GRPC_STATUS_DETAILS, value);
         }
     }
-    telling(reply, message)
+    with_message(reply, message)
 }
 
 fn plain_status(code: StatusCode) -> Response<ReplyBody> {

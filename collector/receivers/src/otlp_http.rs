@@ -3,9 +3,9 @@
 //! Every answer with a status of 400 and above carries a `google.rpc.Status` in the request's own format, JSON when
 //! the request names none (OTLP specification, "OTLP/HTTP Response").
 
-use crate::body::{self, BodyError, Counted};
-use crate::otlp_face::{Refusal, ReplyBody, Shared};
-use crate::refused_requests::{because, telling};
+use crate::body::{self, BodyError, CountedBody};
+use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
+use crate::refused_requests::{with_message, with_reason};
 use basics::ErrorClass;
 use bytes::Bytes;
 use http::header::{ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
@@ -24,7 +24,7 @@ const JSON: &str = "application/json";
 /// A signal that an OTLP path names.
 enum Target {
     Taken(Telemetry),
-    /// A signal of OTLP that this collector does not take.
+    /// An OTLP signal that this collector does not accept.
     NotTaken(&'static str),
 }
 
@@ -33,7 +33,7 @@ fn target_of(path: &str) -> Option<Target> {
     match path {
         "/v1/logs" | "/otlp/v1/logs" => Some(Target::Taken(Telemetry::Logs)),
         "/v1/traces" | "/otlp/v1/traces" => Some(Target::Taken(Telemetry::Spans)),
-        // The last is where Prometheus takes OTLP.
+        // The last is the OTLP path of Prometheus.
         "/v1/metrics" | "/otlp/v1/metrics" | "/api/v1/otlp/v1/metrics" => Some(Target::Taken(Telemetry::Metrics)),
         "/v1development/profiles" => Some(Target::NotTaken("profiles")),
         _ => None,
@@ -67,7 +67,7 @@ fn rpc_code_of(status: StatusCode) -> i32 {
 }
 
 /// Answers one request.
-pub(crate) async fn handle<B>(shared: &Shared, mut request: Request<B>) -> Response<ReplyBody>
+pub(crate) async fn handle<B>(shared: &ReceiverState, mut request: Request<B>) -> Response<ReplyBody>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
@@ -113,12 +113,12 @@ where
         return failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, reply_format, message, None);
     };
     let claimed_bytes = content_length(request.headers());
-    let mut unread = Counted::new(request.into_body());
+    let mut unread = CountedBody::new(request.into_body());
     let body = match body::read(&mut unread, claimed_bytes, coding, &shared.allowance(tenant)).await {
         Ok(body) => body,
         Err(error) => {
             shared.count_unread(signal, tenant, unread.read_bytes(), &error);
-            return refused(shared, format, &Refusal::Body(error));
+            return refused(shared, format, &ReceiveError::Body(error));
         }
     };
     match shared.admit(signal, (&caller, tenant), format, coding, body).await {
@@ -127,8 +127,8 @@ where
     }
 }
 
-/// A refusal of the front, with the status the front chose.
-pub(crate) fn refused_by_front(refusal: &service::Refusal, headers: &HeaderMap) -> Response<ReplyBody> {
+/// A refusal by the server itself, with the status that it chose.
+pub(crate) fn refused_by_server(refusal: &service::Refusal, headers: &HeaderMap) -> Response<ReplyBody> {
     let format = format_of(headers).unwrap_or(Format::Json);
     let mut reply = failure(refusal.status(), format, &refusal.to_string(), None);
     if refusal.status() == StatusCode::UNAUTHORIZED {
@@ -149,7 +149,7 @@ fn format_of(headers: &HeaderMap) -> Option<Format> {
     }
 }
 
-/// The one coding of the body; `None` for an unknown one and for several on top of each other.
+/// The content coding of the body; `None` if it is unknown or there are several.
 fn coding_of(headers: &HeaderMap) -> Option<Coding> {
     let mut values = headers.get_all(CONTENT_ENCODING).iter();
     let coding = match values.next() {
@@ -172,16 +172,16 @@ fn success(signal: Telemetry, format: Format, receipt: &Receipt) -> Response<Rep
     reply(StatusCode::OK, format, body)
 }
 
-fn refused(shared: &Shared, format: Format, refusal: &Refusal) -> Response<ReplyBody> {
-    because(refusal_reply(shared, format, refusal), refusal.reason())
+fn refused(shared: &ReceiverState, format: Format, refusal: &ReceiveError) -> Response<ReplyBody> {
+    with_reason(refusal_reply(shared, format, refusal), refusal.reason())
 }
 
-fn refusal_reply(shared: &Shared, format: Format, refusal: &Refusal) -> Response<ReplyBody> {
+fn refusal_reply(shared: &ReceiverState, format: Format, refusal: &ReceiveError) -> Response<ReplyBody> {
     let class = refusal.class();
     let message = refusal.message();
     let status = match refusal {
-        // HTTP has a status of its own for it, which says that the same request may be repeated.
-        Refusal::Body(BodyError::Collect(CollectError::Incomplete(_))) => StatusCode::REQUEST_TIMEOUT,
+        // HTTP has a separate status for this, which allows the same request to be repeated.
+        ReceiveError::Body(BodyError::Collect(CollectError::Incomplete(_))) => StatusCode::REQUEST_TIMEOUT,
         _ => status_of(class),
     };
     if class.is_retryable() {
@@ -203,7 +203,7 @@ fn failure(status: StatusCode, format: Format, message: &str, detail: Option<Det
         Format::Protobuf | Format::RemoteWrite => rpc_status.to_protobuf(),
         Format::Json => rpc_status.to_json().into_bytes(),
     };
-    telling(reply(status, format, body), message)
+    with_message(reply(status, format, body), message)
 }
 
 fn reply(status: StatusCode, format: Format, body: Vec<u8>) -> Response<ReplyBody> {

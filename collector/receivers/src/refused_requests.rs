@@ -1,10 +1,10 @@
-//! Who sent a request that was refused, and why: noted for people who look for why nothing arrives.
+//! Records the sender and the reason of each refused request, for operators who wonder why nothing arrives.
 //!
-//! A face puts its reason into the extensions of its answer, where [`OtlpFace::handle`] finds it. So the faces need not know
-//! who sent what.
+//! A protocol handler puts its reason into the extensions of its response, where [`OtlpReceiver::handle`] finds it. The
+//! handlers therefore need not know the sender.
 
 use crate::body::BodyError;
-use crate::otlp_face::{OtlpFace, Refusal, ReplyBody};
+use crate::otlp_receiver::{OtlpReceiver, ReceiveError, ReplyBody};
 use basics::{ErrorClass, TenantName};
 use http::header::{HeaderValue, USER_AGENT};
 use http::request::Parts;
@@ -13,22 +13,22 @@ use ingest::{RefuseReason, RefusedRequest};
 use service::{Caller, CollectError, ConnectionInfo};
 use std::net::IpAddr;
 
-/// What the sender was told.
+/// The message that the sender got.
 #[derive(Clone)]
-struct Told(String);
+struct RefusalMessage(String);
 
-/// Why, when that is known better than by the status.
+/// The reason, when it is more specific than the status.
 #[derive(Clone)]
 struct Reason(&'static str);
 
 /// Marks an answer as a refusal.
-pub(crate) fn telling(mut reply: Response<ReplyBody>, message: &str) -> Response<ReplyBody> {
-    reply.extensions_mut().insert(Told(message.to_owned()));
+pub(crate) fn with_message(mut reply: Response<ReplyBody>, message: &str) -> Response<ReplyBody> {
+    reply.extensions_mut().insert(RefusalMessage(message.to_owned()));
     reply
 }
 
-/// Says why the answer is a refusal.
-pub(crate) fn because(mut reply: Response<ReplyBody>, reason: &'static str) -> Response<ReplyBody> {
+/// Attaches the reason for a refusal to its response.
+pub(crate) fn with_reason(mut reply: Response<ReplyBody>, reason: &'static str) -> Response<ReplyBody> {
     reply.extensions_mut().insert(Reason(reason));
     reply
 }
@@ -45,22 +45,24 @@ pub(crate) fn reason_of(error: &BodyError) -> RefuseReason {
     }
 }
 
-impl Refusal {
-    /// As in the ledger, where the ledger has it.
+impl ReceiveError {
+    /// The name of the reason; the ledger's name, if it has one.
     pub(crate) fn reason(&self) -> &'static str {
         match self {
-            Refusal::Body(error) => reason_of(error).name(),
-            Refusal::Ingest(error) => error.refuse_reason().name(),
-            Refusal::NotAllowed => RefuseReason::Forbidden.name(),
-            Refusal::Tenant(_) | Refusal::NewTenantsWait | Refusal::TooManyNewTenants { .. } => "new_tenant",
-            Refusal::NoAnswer => "internal",
+            ReceiveError::Body(error) => reason_of(error).name(),
+            ReceiveError::Ingest(error) => error.refuse_reason().name(),
+            ReceiveError::NotAllowed => RefuseReason::Forbidden.name(),
+            ReceiveError::Tenant(_) | ReceiveError::NewTenantsWait | ReceiveError::TooManyNewTenants { .. } => {
+                "new_tenant"
+            }
+            ReceiveError::NoAnswer => "internal",
         }
     }
 }
 
 /// Where a request came from and where it went, kept while it is answered.
 pub(crate) struct Sender {
-    /// None for those about whom nothing is told: the process itself, and a browser that looks what is here.
+    /// `None` for requests that are not recorded: those of the process itself, and of a browser that opens the address.
     tenant: Option<TenantName>,
     address: Option<IpAddr>,
     agent: Option<HeaderValue>,
@@ -77,9 +79,9 @@ impl Sender {
     ) -> Sender {
         let caller = extensions.get::<Caller>();
         let connection = extensions.get::<ConnectionInfo>();
-        // A request whose tenant is not known is shown where requests without a credential belong.
+        // A request with an unknown tenant is listed under the default tenant.
         let tenant = caller.map_or_else(TenantName::default_tenant, |caller| caller.tenant.clone());
-        // Exporters only post, and never to these.
+        // Exporters only use POST, and never these paths.
         let is_browser = method == Method::GET && matches!(uri.path(), "/" | "/favicon.ico");
         let is_told = !is_browser && !caller.is_some_and(Caller::is_own);
         Sender {
@@ -95,18 +97,18 @@ impl Sender {
     }
 }
 
-impl OtlpFace {
-    /// Answers, in OTLP's own words, a request that the front of the server refuses, and notes it.
+impl OtlpReceiver {
+    /// Builds the OTLP response to a request that the server itself refused, and records the request.
     pub fn refuse(&self, refusal: &service::Refusal, request: &Parts) -> Response<service::ResponseBody> {
-        let is_grpc = crate::otlp_face::is_grpc(&request.headers);
+        let is_grpc = crate::otlp_receiver::is_grpc(&request.headers);
         let sender = Sender::of((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
         self.note(sender, refusal.name(), refusal.to_string());
-        crate::otlp_face::refuse(refusal, request)
+        crate::otlp_receiver::refuse(refusal, request)
     }
 
-    /// Notes a request with OTLP that went to a port which takes none; `message` is what its sender was told.
+    /// Records an OTLP request that was sent to the wrong port; `message` is what its sender was told.
     pub fn note_wrong_port(&self, request: &Parts, message: &str) {
-        let is_grpc = crate::otlp_face::is_grpc(&request.headers);
+        let is_grpc = crate::otlp_receiver::is_grpc(&request.headers);
         let sender = Sender::of((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
         self.note(sender, "wrong_port", message.to_owned());
     }
@@ -114,11 +116,11 @@ impl OtlpFace {
     /// Notes the request when its answer is a refusal.
     pub(crate) fn note_refused(&self, sender: Sender, reply: &mut Response<ReplyBody>) {
         let reason = reply.extensions_mut().remove::<Reason>();
-        let Some(Told(message)) = reply.extensions_mut().remove::<Told>() else { return };
+        let Some(RefusalMessage(message)) = reply.extensions_mut().remove::<RefusalMessage>() else { return };
         let by_status = match reply.status() {
             StatusCode::METHOD_NOT_ALLOWED => "wrong_method",
             StatusCode::UNSUPPORTED_MEDIA_TYPE => RefuseReason::Unsupported.name(),
-            // What gRPC says in a header is a call that is not there, when nobody knows better.
+            // gRPC has its status in a header. Without a more specific reason, it means an unknown method.
             _ => "unknown_path",
         };
         self.note(sender, reason.map_or(by_status, |Reason(reason)| reason), message);

@@ -1,11 +1,11 @@
-//! Remote write 1.0: `POST /api/v1/write`, by which Prometheus, its agent, vmagent and others send series on.
+//! Remote write 1.0: `POST /api/v1/write`, by which Prometheus, its agent, vmagent and others forward series.
 //!
-//! Senders repeat a request after a status of 500 and above, and drop it after any other that is no success. So a quota, which OTLP
-//! answers with 429, is 503 here: Prometheus drops what is answered with 429 unless it is told otherwise.
+//! Senders retry a request after a status of 500 and above, and drop it after any other failure. An exceeded quota, 429
+//! in OTLP, is therefore 503 here: by default Prometheus drops a request that is answered with 429.
 
-use crate::body::{self, Counted};
-use crate::otlp_face::{Refusal, ReplyBody, Shared};
-use crate::refused_requests::{because, telling};
+use crate::body::{self, CountedBody};
+use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
+use crate::refused_requests::{with_message, with_reason};
 use basics::ErrorClass;
 use bytes::Bytes;
 use http::header::{ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
@@ -17,13 +17,13 @@ use service::Caller;
 use std::fmt::Display;
 use wire::inflate::Coding;
 
-/// Where Prometheus takes it, and so every sender is configured.
+/// The path that Prometheus uses, which all senders are configured for.
 pub const PATH: &str = "/api/v1/write";
 
 const SIGNAL: Telemetry = Telemetry::Metrics;
 
 /// Answers one request.
-pub(crate) async fn handle<B>(shared: &Shared, mut request: Request<B>) -> Response<ReplyBody>
+pub(crate) async fn handle<B>(shared: &ReceiverState, mut request: Request<B>) -> Response<ReplyBody>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
@@ -47,23 +47,23 @@ where
         }
     };
     let claimed_bytes = request.headers().get(CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
-    let mut unread = Counted::new(request.into_body());
+    let mut unread = CountedBody::new(request.into_body());
     let body = match body::read(&mut unread, claimed_bytes, coding, &shared.allowance(tenant)).await {
         Ok(body) => body,
         Err(error) => {
             shared.count_unread(SIGNAL, tenant, unread.read_bytes(), &error);
-            return refused(shared, &Refusal::Body(error));
+            return refused(shared, &ReceiveError::Body(error));
         }
     };
     match shared.admit(SIGNAL, (&caller, tenant), Format::RemoteWrite, coding, body).await {
         Ok(receipt) if receipt.rejected == 0 => reply(StatusCode::NO_CONTENT, String::new()),
-        // The others are stored. Senders drop what is answered like this, so nothing comes twice.
+        // The other samples are stored. Senders do not retry after this status, so nothing arrives twice.
         Ok(receipt) => failure(StatusCode::BAD_REQUEST, &receipt.message),
         Err(refusal) => refused(shared, &refusal),
     }
 }
 
-/// How the body is compressed, when it is of version 1.0. Some senders leave out what is always the same.
+/// The compression of a version 1.0 body. Some senders omit headers whose value is always the same.
 fn coding_of(headers: &HeaderMap) -> Result<Coding, &'static str> {
     let text = |name| headers.get(name).map_or("", |value: &HeaderValue| value.to_str().unwrap_or("?"));
     let mut parts = text(CONTENT_TYPE).split(';').map(str::trim);
@@ -85,7 +85,7 @@ fn coding_of(headers: &HeaderMap) -> Result<Coding, &'static str> {
     }
 }
 
-fn refused(shared: &Shared, refusal: &Refusal) -> Response<ReplyBody> {
+fn refused(shared: &ReceiverState, refusal: &ReceiveError) -> Response<ReplyBody> {
     let class = refusal.class();
     let status = match class {
         ErrorClass::Invalid => StatusCode::BAD_REQUEST,
@@ -99,12 +99,12 @@ fn refused(shared: &Shared, refusal: &Refusal) -> Response<ReplyBody> {
     if class.is_retryable() {
         reply.headers_mut().insert(RETRY_AFTER, HeaderValue::from(refusal.retry_seconds(&shared.hints)));
     }
-    because(reply, refusal.reason())
+    with_reason(reply, refusal.reason())
 }
 
 /// Senders print the first line of an answer into their logs.
 fn failure(status: StatusCode, message: &str) -> Response<ReplyBody> {
-    telling(reply(status, format!("{message}\n")), message)
+    with_message(reply(status, format!("{message}\n")), message)
 }
 
 fn reply(status: StatusCode, text: String) -> Response<ReplyBody> {

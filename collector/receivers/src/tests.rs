@@ -1,6 +1,6 @@
-//! The face before a real way in, on a disk in memory: what senders hear, and what they cannot take from others.
+//! The receiver in front of real admission, on a disk in memory: what senders get, and what they cannot take from others.
 
-use crate::OtlpFace;
+use crate::OtlpReceiver;
 use basics::{Clock, Disk, DiskEntry, DiskFile, MIB, MemoryBudget, OpenMode, TenantId, Timestamp};
 use bytes::Bytes;
 use http::{HeaderMap, Request};
@@ -35,22 +35,22 @@ impl Clock for StandingClock {
     }
 }
 
-struct House {
-    face: OtlpFace,
+struct Fixture {
+    receiver: OtlpReceiver,
     ingest: Arc<Ingest>,
     disk: FaultyDisk,
     // The log takes entries as long as its workers live; nothing here is stored.
     _log: Mutex<wal::Opened>,
 }
 
-impl House {
-    fn open() -> House {
+impl Fixture {
+    fn open() -> Fixture {
         let disk = FaultyDisk::new(7);
-        House::on(Arc::new(disk.clone()), disk)
+        Fixture::on(Arc::new(disk.clone()), disk)
     }
 
     /// On a disk, which writes through to `faulty`.
-    fn on(disk: Arc<dyn Disk>, faulty: FaultyDisk) -> House {
+    fn on(disk: Arc<dyn Disk>, faulty: FaultyDisk) -> Fixture {
         let opened = wal::open(disk.clone(), WalSettings::new("/data/wal"), 7).unwrap();
         let tenants = TenantDirectory::open(disk, Path::new("/data")).unwrap();
         let ingest = Arc::new(Ingest::new(
@@ -61,8 +61,8 @@ impl House {
             MemoryBudget::new(256 * MIB),
             IngestSettings::default(),
         ));
-        House {
-            face: OtlpFace::new(ingest.clone(), ingest.clone(), ingest.clone()),
+        Fixture {
+            receiver: OtlpReceiver::new(ingest.clone(), ingest.clone(), ingest.clone()),
             ingest,
             disk: faulty,
             _log: Mutex::new(opened),
@@ -76,7 +76,7 @@ impl House {
         }
         let mut request = request.body(body).unwrap();
         request.extensions_mut().insert(caller);
-        let reply = self.face.handle(request).await;
+        let reply = self.receiver.handle(request).await;
         let (parts, body) = reply.into_parts();
         let body = body.collect().await.unwrap().to_bytes();
         Answer { status: parts.status.as_u16(), headers: parts.headers, body }
@@ -146,19 +146,19 @@ fn caller_of(tenant: &str) -> Caller {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_length_that_is_only_claimed_is_refused_each_time_and_counts_no_bytes() {
-    let house = House::open();
+    let fixture = Fixture::open();
     for _ in 0..3 {
         let claim = [("content-length", "18446744073709551613")];
-        let answer = house.json(caller(), &claim, whole("{}")).await;
+        let answer = fixture.json(caller(), &claim, whole("{}")).await;
         assert_eq!(answer.status, 413);
     }
-    assert_eq!(house.refused("too_large"), Refused { requests: 3, bytes: 0 });
+    assert_eq!(fixture.refused("too_large"), Refused { requests: 3, bytes: 0 });
     let claim = grpc_claim(u32::MAX);
     for _ in 0..3 {
-        let answer = house.grpc(caller(), Frames([Ok(Frame::data(claim.clone()))].into())).await;
+        let answer = fixture.grpc(caller(), Frames([Ok(Frame::data(claim.clone()))].into())).await;
         assert_eq!(answer.header("grpc-status"), "8");
     }
-    assert_eq!(house.refused("too_large"), Refused { requests: 6, bytes: 3 * 5 }, "as far as they were read");
+    assert_eq!(fixture.refused("too_large"), Refused { requests: 6, bytes: 3 * 5 }, "as far as they were read");
 }
 
 fn grpc_claim(bytes: u32) -> Bytes {
@@ -167,45 +167,45 @@ fn grpc_claim(bytes: u32) -> Bytes {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_body_that_comes_too_slowly_or_breaks_off_may_be_sent_again() {
-    let house = House::open();
-    let http = house.json(caller(), &[("content-length", "100")], broken_after(b"{\"resource")).await;
+    let fixture = Fixture::open();
+    let http = fixture.json(caller(), &[("content-length", "100")], broken_after(b"{\"resource")).await;
     assert_eq!(http.status, 408);
     assert!((1..=5).contains(&http.header("retry-after").parse::<u64>().unwrap()));
     let text = String::from_utf8_lossy(&http.body);
     assert!(text.contains("\"code\":14") && text.contains("ended early: came too slowly"), "{text}");
 
     let protobuf = [("content-type", "application/x-protobuf")];
-    let http = house.ask(caller(), "/v1/logs", &protobuf, broken_after(&[0x0a])).await;
+    let http = fixture.ask(caller(), "/v1/logs", &protobuf, broken_after(&[0x0a])).await;
     assert_eq!((http.status, Status::from_protobuf(&http.body).unwrap().code), (408, 14));
 
-    let grpc = house.grpc(caller(), broken_after(&[0, 0, 0, 0, 100, 1])).await;
+    let grpc = fixture.grpc(caller(), broken_after(&[0, 0, 0, 0, 100, 1])).await;
     assert_eq!((grpc.status, grpc.header("grpc-status")), (200, "14"));
     let details = grpc.grpc_details().details;
     assert!(matches!(&details[..], [Detail::RetryInfo(after)] if after.as_secs() >= 1), "{details:?}");
 
-    assert_eq!(house.refused("incomplete"), Refused { requests: 3, bytes: 10 + 1 + 6 });
-    assert_eq!(house.ingest.budget().used_bytes(), 0);
+    assert_eq!(fixture.refused("incomplete"), Refused { requests: 3, bytes: 10 + 1 + 6 });
+    assert_eq!(fixture.ingest.budget().used_bytes(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_tenant_on_a_bad_or_full_disk_is_told_to_come_back_and_is_taken_then() {
     for fault in [Fault::Eio, Fault::Enospc] {
-        let house = House::open();
-        house.disk.fail_from(house.disk.call_count(), fault);
-        let http = house.json(caller_of("shop"), &[], whole("{}")).await;
+        let fixture = Fixture::open();
+        fixture.disk.fail_from(fixture.disk.call_count(), fault);
+        let http = fixture.json(caller_of("shop"), &[], whole("{}")).await;
         assert_eq!(http.status, 503, "{fault:?}");
         assert!((1..=5).contains(&http.header("retry-after").parse::<u64>().unwrap()));
         let text = String::from_utf8_lossy(&http.body);
         assert!(text.contains("could not be written") && !text.contains("/data"), "{text}");
-        let grpc = house.grpc(caller_of("shop"), Frames([Ok(Frame::data(grpc_claim(0)))].into())).await;
+        let grpc = fixture.grpc(caller_of("shop"), Frames([Ok(Frame::data(grpc_claim(0)))].into())).await;
         assert_eq!(grpc.header("grpc-status"), "14");
         assert!(matches!(&grpc.grpc_details().details[..], [Detail::RetryInfo(_)]));
-        let known = house.json(caller(), &[], whole("{}")).await;
+        let known = fixture.json(caller(), &[], whole("{}")).await;
         assert_eq!(known.status, 200, "who has a number does not need the disk for it");
 
-        house.disk.fail_no_more();
-        assert_eq!(house.json(caller_of("shop"), &[], whole("{}")).await.status, 200);
-        assert_eq!(house.ingest.tenants().find(&"shop".parse().unwrap()), Some(TenantId::FIRST_FREE));
+        fixture.disk.fail_no_more();
+        assert_eq!(fixture.json(caller_of("shop"), &[], whole("{}")).await.status, 200);
+        assert_eq!(fixture.ingest.tenants().find(&"shop".parse().unwrap()), Some(TenantId::FIRST_FREE));
     }
 }
 
@@ -263,16 +263,16 @@ async fn everybody_else_is_served_while_the_number_of_a_new_tenant_is_written() 
     let (open_gate, gate) = mpsc::sync_channel(1);
     let inner = FaultyDisk::new(7);
     let disk = Arc::new(SlowDisk { inner: inner.clone(), is_slow: AtomicBool::new(false), gate: Mutex::new(gate) });
-    let house = Arc::new(House::on(disk.clone(), inner));
+    let fixture = Arc::new(Fixture::on(disk.clone(), inner));
     disk.is_slow.store(true, Ordering::Release);
     let new = Handle::current().spawn({
-        let house = house.clone();
-        async move { house.json(caller_of("shop"), &[], whole("{}")).await.status }
+        let fixture = fixture.clone();
+        async move { fixture.json(caller_of("shop"), &[], whole("{}")).await.status }
     });
     let known = Handle::current().spawn({
-        let house = house.clone();
+        let fixture = fixture.clone();
         async move {
-            let status = house.json(caller(), &[], whole("{}")).await.status;
+            let status = fixture.json(caller(), &[], whole("{}")).await.status;
             open_gate.send(()).unwrap();
             status
         }
@@ -282,13 +282,13 @@ async fn everybody_else_is_served_while_the_number_of_a_new_tenant_is_written() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_credential_brings_no_more_new_tenants_than_it_may() {
-    let house = House::open();
-    assert_eq!(house.json(caller_of("first"), &[], whole("{}")).await.status, 200);
-    house.face.shared.new_tenants.use_up(&caller_of("any").name);
-    let refused = house.json(caller_of("second"), &[], whole("{}")).await;
+    let fixture = Fixture::open();
+    assert_eq!(fixture.json(caller_of("first"), &[], whole("{}")).await.status, 200);
+    fixture.receiver.shared.new_tenants.use_up(&caller_of("any").name);
+    let refused = fixture.json(caller_of("second"), &[], whole("{}")).await;
     assert_eq!((refused.status, refused.header("retry-after")), (429, "60"));
-    assert_eq!(house.ingest.tenants().find(&"second".parse().unwrap()), None);
-    assert_eq!(house.json(caller_of("first"), &[], whole("{}")).await.status, 200, "a known tenant is no new one");
+    assert_eq!(fixture.ingest.tenants().find(&"second".parse().unwrap()), None);
+    assert_eq!(fixture.json(caller_of("first"), &[], whole("{}")).await.status, 200, "a known tenant is no new one");
     let other = Caller { name: "other".into(), ..caller_of("second") };
-    assert_eq!(house.json(other, &[], whole("{}")).await.status, 200);
+    assert_eq!(fixture.json(other, &[], whole("{}")).await.status, 200);
 }

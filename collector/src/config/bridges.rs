@@ -1,10 +1,10 @@
-//! The section `collector.bridges`: whose caches and queues the page shows.
+//! The section `collector.bridges`: the caches and queues that the page shows.
 
 use api::{BridgesOfKind, RemoteBridge};
 use http::Uri;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use service::Neighbour;
+use service::LocalService;
 use service::config::Check;
 use std::path::PathBuf;
 
@@ -20,14 +20,14 @@ pub struct BridgesConfig {
     pub queues: Vec<BridgeConfig>,
 }
 
-/// A bridge in another process. It is asked with the token of whoever looks at the page.
+/// A bridge in another process. It is queried with the token of the user who views the page.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BridgeConfig {
-    /// What the page calls it.
+    /// Its name on the page.
     #[schemars(length(min = 1))]
     pub name: String,
-    /// Where its HTTP API is.
+    /// The URL of its HTTP API.
     #[schemars(length(min = 1))]
     pub url: String,
     /// For `https://`: the authorities to trust, in PEM, instead of those of the system.
@@ -36,22 +36,22 @@ pub struct BridgeConfig {
 }
 
 impl BridgesConfig {
-    /// Notes names that are none or stand twice, and addresses that lead nowhere.
+    /// Reports invalid or duplicate names, and invalid addresses.
     pub(super) fn check(&self, check: &mut Check<'_>) {
         for (list, bridges) in [("caches", &self.caches), ("queues", &self.queues)] {
             for (index, bridge) in bridges.iter().enumerate() {
                 let key = format!("{KEY}.{list}[{index}]");
                 let is_taken = bridges.iter().take(index).any(|earlier| earlier.name == bridge.name);
                 if is_taken || !is_name(&bridge.name) {
-                    let what = if is_taken { "stands twice" } else { "is no name" };
-                    let allowed = "letters, digits, - and _, another name for each";
+                    let what = if is_taken { "stands twice" } else { "is not a valid name" };
+                    let allowed = "letters, digits, - and _, a different name for each";
                     check.refuse(&[&format!("{key}.name")], format!("{:?} {what}", bridge.name), allowed);
                 }
                 if !is_address(&bridge.url) {
                     let allowed = "http://host:port or https://host:port, without a user";
                     check.refuse(
                         &[&format!("{key}.url")],
-                        format!("{:?} is no address of a bridge", bridge.url),
+                        format!("{:?} is not a valid bridge address", bridge.url),
                         allowed,
                     );
                 }
@@ -59,13 +59,13 @@ impl BridgesConfig {
         }
     }
 
-    /// Caches and queues after checking, with those in the same process.
-    pub(crate) fn settings(&self, beside: Beside) -> [BridgesOfKind; 2] {
+    /// The checked settings of caches and queues, including those in the same process.
+    pub(crate) fn settings(&self, beside: LocalBridges) -> [BridgesOfKind; 2] {
         let named = |bridges: &[BridgeConfig]| {
             let remote = |bridge: &BridgeConfig| RemoteBridge::new(&bridge.url, bridge.ca_file.clone());
             bridges.iter().map(|bridge| (bridge.name.clone(), remote(bridge))).collect()
         };
-        let Beside { cache, queue } = beside;
+        let LocalBridges { cache, queue } = beside;
         [
             BridgesOfKind { named: named(&self.caches), beside: cache },
             BridgesOfKind { named: named(&self.queues), beside: queue },
@@ -75,11 +75,11 @@ impl BridgesConfig {
 
 /// The bridges that run in the same process.
 #[derive(Clone, Default)]
-pub struct Beside {
+pub struct LocalBridges {
     /// The cache-proxy.
-    pub cache: Option<Neighbour>,
+    pub cache: Option<LocalService>,
     /// The queue-bridge.
-    pub queue: Option<Neighbour>,
+    pub queue: Option<LocalService>,
 }
 
 pub(super) fn is_name(name: &str) -> bool {

@@ -1,4 +1,4 @@
-//! The section `collector.forward`: where else telemetry goes.
+//! The section `collector.forward`: destinations that get a copy of incoming telemetry.
 
 use basics::TenantName;
 use forwarder::{Destination, DestinationError};
@@ -10,24 +10,24 @@ use std::path::PathBuf;
 
 const KEY: &str = "collector.forward";
 
-/// Another place that gets what comes in here.
+/// A destination that gets a copy of incoming telemetry.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ForwardConfig {
-    /// What it is called in the metrics, and by what its position is remembered.
+    /// Its name in the metrics. Its position in the log is saved under this name.
     #[schemars(length(min = 1))]
     pub name: String,
     /// An endpoint for OTLP over HTTP, without `/v1/logs`: `https://central.example:4318`.
     #[schemars(length(min = 1))]
     pub endpoint: String,
-    /// Which signals go there.
+    /// The signals to forward.
     #[serde(default = "all_signals")]
     #[schemars(length(min = 1))]
     pub signals: Vec<ForwardSignal>,
-    /// Only what these tenants send; all when it is left out.
+    /// Forward only the data of these tenants; all tenants by default.
     #[serde(default)]
     pub tenants: Vec<String>,
-    /// A file with the token to show there.
+    /// A file with the token to send to the destination.
     #[serde(default)]
     pub token_file: Option<PathBuf>,
     /// For `https://`: the authorities to trust, in PEM, instead of those of the system.
@@ -35,7 +35,7 @@ pub struct ForwardConfig {
     pub ca_file: Option<PathBuf>,
 }
 
-/// A signal as it is written.
+/// The name of a signal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ForwardSignal {
@@ -51,7 +51,7 @@ fn all_signals() -> Vec<ForwardSignal> {
     vec![ForwardSignal::Logs, ForwardSignal::Traces, ForwardSignal::Metrics]
 }
 
-/// One after checking.
+/// The checked settings of one destination.
 pub(crate) struct ForwardSettings {
     pub(crate) destination: Result<Destination, DestinationError>,
     pub(crate) signals: Vec<Telemetry>,
@@ -73,26 +73,26 @@ impl ForwardConfig {
     }
 }
 
-/// Notes names that are none or stand twice, and addresses that lead nowhere.
+/// Reports invalid or duplicate names, and invalid addresses.
 pub(super) fn check(all: &[ForwardConfig], check: &mut Check<'_>) {
     for (index, one) in all.iter().enumerate() {
         let key = format!("{KEY}[{index}]");
         let is_taken = all.iter().take(index).any(|earlier| earlier.name == one.name);
         if is_taken || !super::bridges::is_name(&one.name) {
-            let what = if is_taken { "stands twice" } else { "is no name" };
+            let what = if is_taken { "stands twice" } else { "is not a valid name" };
             check.refuse(
                 &[&format!("{key}.name")],
                 format!("{:?} {what}", one.name),
-                "letters, digits, - and _, another name for each",
+                "letters, digits, - and _, a different name for each",
             );
         }
         if !super::bridges::is_address(&one.endpoint) {
             let allowed = "http://host:port or https://host:port, without a user";
-            check.refuse(&[&format!("{key}.endpoint")], format!("{:?} is no address", one.endpoint), allowed);
+            check.refuse(&[&format!("{key}.endpoint")], format!("{:?} is not a valid address", one.endpoint), allowed);
         }
         for tenant in one.tenants.iter().filter(|tenant| tenant.parse::<TenantName>().is_err()) {
             let allowed = "1 to 64 of a-z, 0-9, _ and -, beginning with a letter or digit";
-            check.refuse(&[&format!("{key}.tenants")], format!("{tenant:?} is no tenant"), allowed);
+            check.refuse(&[&format!("{key}.tenants")], format!("{tenant:?} is not a valid tenant name"), allowed);
         }
     }
 }

@@ -11,14 +11,14 @@ use std::num::NonZeroU64;
 
 const KEY: &str = "collector.quotas";
 
-/// How much tenants may send. Without it as much as they like; beyond it they are refused with a retry hint.
+/// How much tenants may send; unlimited by default. Requests over a quota are refused with a retry hint.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct QuotasConfig {
-    /// What each tenant may send that is not named under `tenants`.
+    /// The quota of each tenant that is not listed under `tenants`.
     pub each_tenant: QuotaConfig,
-    /// Quotas of single tenants by name, each in place of all of `each_tenant`: `shop: { bytes_per_second: 4MiB }`. An
-    /// empty one, `{}`, lets a tenant send as much as it likes.
+    /// Quotas of individual tenants, each replacing `each_tenant` entirely: `shop: { bytes_per_second: 4MiB }`. An
+    /// empty one, `{}`, means no limit.
     pub tenants: BTreeMap<String, QuotaConfig>,
 }
 
@@ -26,38 +26,38 @@ pub struct QuotasConfig {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct QuotaConfig {
-    /// The most bytes that may come at once, after rest. Ten seconds' worth when it is left out.
+    /// Largest burst in bytes after an idle period. Ten seconds' worth by default.
     #[schemars(extend("x-least" = "1KiB"))]
     pub burst_bytes: Option<ConfigSize>,
-    /// The most records that may come at once, after rest. Ten seconds' worth when it is left out.
+    /// Largest burst in records after an idle period. Ten seconds' worth by default.
     #[schemars(range(min = 1))]
     pub burst_records: Option<u64>,
-    /// Bytes of requests a second, after decompression.
+    /// Request bytes per second, after decompression.
     #[schemars(extend("x-least" = "1KiB"))]
     pub bytes_per_second: Option<ConfigSize>,
-    /// Records a second, log records and spans together.
+    /// Records per second, log records and spans together.
     #[schemars(range(min = 1))]
     pub records_per_second: Option<u64>,
 }
 
 impl QuotasConfig {
-    /// Notes names that are none, and bursts of nothing.
+    /// Reports invalid tenant names, and bursts without a rate.
     pub(super) fn check(&self, check: &mut Check<'_>) {
         self.each_tenant.check(&format!("{KEY}.each_tenant"), check);
         for (name, quota) in &self.tenants {
             let key = format!("{KEY}.tenants.{name}");
             if name == TenantName::self_tenant().as_str() {
-                let message = "the process's own telemetry is never held by a quota";
+                let message = "the process's own telemetry is never limited by a quota";
                 check.refuse(&[&key], message, "any other tenant");
             } else if name.parse::<TenantName>().is_err() {
                 let allowed = "1 to 64 of a-z, 0-9, _ and -, beginning with a letter or digit";
-                check.refuse(&[&key], format!("{name:?} is no tenant"), allowed);
+                check.refuse(&[&key], format!("{name:?} is not a valid tenant name"), allowed);
             }
             quota.check(&key, check);
         }
     }
 
-    /// The same after checking.
+    /// The checked settings.
     pub(super) fn settings(&self) -> QuotaSettings {
         let tenants = self.tenants.iter().filter_map(|(name, quota)| Some((name.parse().ok()?, quota.settings())));
         QuotaSettings { each_tenant: self.each_tenant.settings(), tenants: tenants.collect() }
@@ -89,7 +89,7 @@ impl QuotaConfig {
 }
 
 fn allowance(per_second: u64, burst: Option<u64>) -> Allowance {
-    // The schema refuses a rate of nothing; whoever builds a configuration by hand gets the least there is.
+    // The schema refuses a rate of 0; a configuration built in code gets the lowest rate instead.
     let per_second = NonZeroU64::new(per_second).unwrap_or(NonZeroU64::MIN);
     Allowance { per_second, burst: burst.unwrap_or(per_second.get().saturating_mul(QUOTA_BURST_SECONDS)) }
 }

@@ -1,7 +1,7 @@
-//! The section `collector.rules`: what is asked again and again, and who is alarmed.
+//! The section `collector.rules`: recording and alerting rules, and where alerts are sent.
 
 use crate::rules_file;
-use crate::rules_rooms::RulesSettings;
+use crate::rules_runner::RulesSettings;
 use basics::TenantName;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -11,21 +11,22 @@ use std::time::Duration;
 
 const KEY: &str = "collector.rules";
 
-/// Recording and alerting rules over metrics, in the files that Prometheus has for them.
+/// Recording and alerting rules over metrics, in Prometheus rule files.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RulesConfig {
-    /// Files with rules. They are read again when they change; a file with a mistake changes nothing, and the log names the mistake.
+    /// Rule files. They are reloaded when they change; if one has an error, the error is logged and the old rules stay
+    /// in effect.
     pub files: Vec<PathBuf>,
-    /// How often rules are evaluated whose group does not say.
+    /// The evaluation interval of groups that set none.
     #[schemars(extend("x-least" = "1s"))]
     pub interval: ConfigDuration,
-    /// Whose metrics they are about.
+    /// The tenant whose metrics the rules use.
     #[schemars(length(min = 1))]
     pub tenant: String,
-    /// Alertmanagers that hear of alerts: `http://alertmanager:9093`.
+    /// Alertmanagers to send alerts to: `http://alertmanager:9093`.
     pub alertmanagers: Vec<String>,
-    /// Addresses that get alerts by POST, in the form in which Alertmanager calls its webhooks.
+    /// URLs that receive alerts by POST, in the format of Alertmanager's webhooks.
     pub webhooks: Vec<String>,
 }
 
@@ -42,13 +43,13 @@ impl Default for RulesConfig {
 }
 
 impl RulesConfig {
-    /// Rules may be about the metrics of the process itself, whose tenant no caller can be.
+    /// Rules may use the process's own metrics, although no caller can act as that tenant.
     fn tenant(&self) -> Option<TenantName> {
         let own = TenantName::self_tenant();
         if self.tenant == own.as_str() { Some(own) } else { self.tenant.parse().ok() }
     }
 
-    /// The same after checking.
+    /// The checked settings.
     pub(crate) fn settings(&self) -> RulesSettings {
         RulesSettings {
             files: self.files.clone(),
@@ -59,12 +60,12 @@ impl RulesConfig {
         }
     }
 
-    /// Notes files with mistakes, and addresses that lead nowhere.
+    /// Reports invalid rule files and invalid addresses.
     pub(super) fn check(&self, check: &mut Check<'_>) {
         for (index, file) in self.files.iter().enumerate() {
             if let Err(mistakes) = rules_file::load(file, self.interval.0) {
                 let key = format!("{KEY}.files[{index}]");
-                check.refuse(&[&key], mistakes.trim_end().to_owned(), "a file of rules as Prometheus reads it");
+                check.refuse(&[&key], mistakes.trim_end().to_owned(), "a rule file in the Prometheus format");
             }
         }
         for (list, urls) in [("alertmanagers", &self.alertmanagers), ("webhooks", &self.webhooks)] {
@@ -72,12 +73,12 @@ impl RulesConfig {
                 if !super::bridges::is_address(url) {
                     let key = format!("{KEY}.{list}[{index}]");
                     let allowed = "http://host:port or https://host:port, without a user";
-                    check.refuse(&[&key], format!("{url:?} is no address"), allowed);
+                    check.refuse(&[&key], format!("{url:?} is not a valid address"), allowed);
                 }
             }
         }
         if self.tenant().is_none() {
-            let message = format!("{:?} is no tenant", self.tenant);
+            let message = format!("{:?} is not a valid tenant name", self.tenant);
             check.refuse(&[&format!("{KEY}.tenant")], message, "1 to 64 of a-z, 0-9, _ and -");
         }
     }

@@ -15,32 +15,32 @@ fn log(condition: &'static str, used_bytes: u64) -> LogView {
 
 #[test]
 fn a_log_that_refuses_is_told_once_and_so_is_its_recovery() {
-    let mut watched = Watched::default();
-    assert_eq!(watched.look(&log("ok", 0)), []);
-    assert_eq!(watched.look(&log("disk_full", 0)), [Notice::LogRefuses { condition: "disk_full" }]);
-    assert_eq!(watched.look(&log("disk_full", 0)), []);
-    assert_eq!(watched.look(&log("read_only", 0)), [Notice::LogRefuses { condition: "read_only" }]);
-    assert_eq!(watched.look(&log("ok", 0)), [Notice::LogTakes]);
-    assert_eq!(watched.look(&log("ok", 0)), []);
+    let mut watch = LogWatch::default();
+    assert_eq!(watch.poll(&log("ok", 0)), []);
+    assert_eq!(watch.poll(&log("disk_full", 0)), [Notice::LogRefuses { condition: "disk_full" }]);
+    assert_eq!(watch.poll(&log("disk_full", 0)), []);
+    assert_eq!(watch.poll(&log("read_only", 0)), [Notice::LogRefuses { condition: "read_only" }]);
+    assert_eq!(watch.poll(&log("ok", 0)), [Notice::LogTakes]);
+    assert_eq!(watch.poll(&log("ok", 0)), []);
 }
 
 #[test]
 fn a_limit_that_comes_near_is_told_before_it_is_reached_and_not_again_while_it_hovers() {
     let near = Notice::NearlyFull { used_bytes: 801, limit_bytes: 1_000 };
-    let mut watched = Watched::default();
+    let mut watch = LogWatch::default();
     for (used_bytes, is_told) in [(800, false), (801, true), (750, false), (850, false), (600, false), (801, true)] {
-        let told = watched.look(&log("ok", used_bytes));
+        let told = watch.poll(&log("ok", used_bytes));
         assert_eq!(told, if is_told { vec![near.clone()] } else { Vec::new() }, "{used_bytes}");
     }
 }
 
 #[test]
 fn lost_entries_are_told_whenever_more_are_found() {
-    let mut watched = Watched::default();
+    let mut watch = LogWatch::default();
     let mut damaged = log("ok", 0);
     for lost_entries in [3, 5] {
         damaged.lost_entries = lost_entries;
-        assert_eq!(watched.look(&damaged), [Notice::EntriesLost { lost_entries }]);
-        assert_eq!(watched.look(&damaged), []);
+        assert_eq!(watch.poll(&damaged), [Notice::EntriesLost { lost_entries }]);
+        assert_eq!(watch.poll(&damaged), []);
     }
 }

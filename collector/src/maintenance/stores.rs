@@ -130,7 +130,7 @@ impl MaintainedStore for MaintainedMetrics {
                 tracing::warn!(
                     signal = self.name(),
                     refused,
-                    "new series find no room in memory, and their samples are not kept; raise memory.budget, or send fewer series"
+                    "there is no memory for new series, so their samples are not kept; raise memory.budget, or send fewer series"
                 );
             }
         }
@@ -148,7 +148,7 @@ fn log_limit(reached: &LimitReached) {
         metric = &**metric,
         label = &**label,
         values,
-        "the limit of series is reached, new ones are left out; this metric has most series, and this label most values: \
+        "the limit of series is reached, new ones are left out; this metric has the most series, and this label the most values: \
          drop the label at its sender, or raise collector.metrics.series"
     );
 }

@@ -1,8 +1,8 @@
 use super::*;
 use crate::whole_body::json_of;
 
-fn facts(waiting: &[(&str, &str)]) -> Facts {
-    Facts {
+fn facts(waiting: &[(&str, &str)]) -> ReadinessFacts {
+    ReadinessFacts {
         waiting: waiting.iter().map(|(part, reason)| ((*part).to_owned(), (*reason).to_owned())).collect(),
         free_bytes: Some(basics::GIB),
         is_replaying: true,
@@ -17,7 +17,7 @@ fn a_collector_that_replays_takes_requests_and_says_that_answers_are_not_whole()
     assert_eq!(response.status(), 200);
     let want = json!({
         "status": "degraded",
-        "degraded": { "replay": "what an earlier run acknowledged is still read back; until then searches are cut short" },
+        "degraded": { "replay": "the write-ahead log is still being replayed; until that is done searches are cut short" },
         "replay": { "is_replaying": true, "replayed_entries": 40, "entries": 100 },
     });
     assert_eq!(json_of(response), want);
@@ -25,7 +25,7 @@ fn a_collector_that_replays_takes_requests_and_says_that_answers_are_not_whole()
 
 #[test]
 fn a_disk_without_room_is_told_before_the_first_request_is_refused() {
-    let status = |free_bytes| json_of(answer(&Facts { is_replaying: false, free_bytes, ..facts(&[]) }));
+    let status = |free_bytes| json_of(answer(&ReadinessFacts { is_replaying: false, free_bytes, ..facts(&[]) }));
     let full = status(Some(3 * MIB));
     assert_eq!(full["status"], "degraded");
     assert!(full["degraded"]["disk"].as_str().unwrap().starts_with("3 MiB are free"), "{full}");

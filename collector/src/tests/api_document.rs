@@ -38,7 +38,7 @@ const VARIABLE: [&str; 18] = [
 
 /// Four records of the last hour, two of them in a part.
 async fn stored() -> Harness {
-    let house = Harness::start();
+    let collector = Harness::start();
     let second = 1_000_000_000;
     let base = (SystemClock::new().now().0.cast_unsigned() / second - 1_800) * second;
     let at = |seconds: u64, severity: i32, body: &str, user: &str| LogRecord {
@@ -52,15 +52,15 @@ async fn stored() -> Harness {
         vec![at(3, 17, "disk full on node-3", "bob"), at(4, 13, "payment timeout, took 1200ms", "anna")],
     ];
     for records in halves {
-        assert_eq!(house.post(&[("content-type", PROTOBUF)], encoded_request(records)).await.status, 200);
-        house.wait_until_stored().await;
-        if house.account().await["stored"] == 2 {
-            house.seal_head();
+        assert_eq!(collector.post(&[("content-type", PROTOBUF)], encoded_request(records)).await.status, 200);
+        collector.wait_until_stored().await;
+        if collector.account().await["stored"] == 2 {
+            collector.seal_head();
         }
     }
-    assert_eq!(house.otlp(post("/v1/traces", &[("content-type", JSON)], spans(base))).await.status, 200);
-    house.wait_until_stored().await;
-    house
+    assert_eq!(collector.otlp(post("/v1/traces", &[("content-type", JSON)], spans(base))).await.status, 200);
+    collector.wait_until_stored().await;
+    collector
 }
 
 /// A trace of two services, of which the second failed.
@@ -118,9 +118,9 @@ fn steady_lines(text: &str) -> Vec<Value> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_example_is_answered_as_it_says() {
-    let house = stored().await;
-    let (_, document) = house.get("/api/v1/openapi.json").await;
-    let disk = house.record("disk").await;
+    let collector = stored().await;
+    let (_, document) = collector.get("/api/v1/openapi.json").await;
+    let disk = collector.record("disk").await;
     let id = disk["id"].as_str().unwrap();
     let (mut asked, mut wrong) = (0, String::new());
     let mut seen_paths = std::collections::BTreeSet::new();
@@ -138,8 +138,8 @@ async fn every_example_is_answered_as_it_says() {
                     match kind.as_str() {
                         "application/json" => {
                             let (status, answer) = match example.get("x-body") {
-                                Some(body) => house.ask_by_post(&target, body).await,
-                                None => house.get(&target).await,
+                                Some(body) => collector.ask_by_post(&target, body).await,
+                                None => collector.get(&target).await,
                             };
                             assert_eq!(status, 200, "{label}: {answer}");
                             for mistake in mistakes(&document, &content["schema"], &answer, &label) {
@@ -150,13 +150,13 @@ async fn every_example_is_answered_as_it_says() {
                             }
                         }
                         "text/event-stream" => {
-                            let text = house.first_frames(&target, 2).await;
+                            let text = collector.first_frames(&target, 2).await;
                             if steady_lines(&text) != steady_lines(example["value"].as_str().unwrap_or_default()) {
                                 writeln!(wrong, "EXAMPLE\t{path}\t{name}\t{}", json!(text)).unwrap();
                             }
                         }
                         _ => {
-                            let text = house.get_text(&target).await;
+                            let text = collector.get_text(&target).await;
                             if steady_lines(&text) != steady_lines(example["value"].as_str().unwrap_or_default()) {
                                 writeln!(wrong, "EXAMPLE\t{path}\t{name}\t{}", json!(text)).unwrap();
                             }
@@ -203,10 +203,10 @@ fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_json_answer_fits_the_schema_of_its_operation() {
-    let house = stored().await;
+    let collector = stored().await;
     let samples = [(prometheus::now_ms() - 120_000, 1.0), (prometheus::now_ms() - 60_000, 2.0)];
-    prometheus::write(&house, &prometheus::series(&[("__name__", "up"), ("job", "shop")], &samples)).await;
-    prometheus::ask(&house, "up").await;
+    prometheus::write(&collector, &prometheus::series(&[("__name__", "up"), ("job", "shop")], &samples)).await;
+    prometheus::ask(&collector, "up").await;
     let document = crate::openapi_document();
     let check = |method: &str, path: &str, want: u16, (status, answer): (http::StatusCode, Value)| {
         assert_eq!(status, want, "{method} {path}: {answer}");
@@ -216,14 +216,14 @@ async fn every_json_answer_fits_the_schema_of_its_operation() {
         assert_eq!(mistakes(&document, schema, &answer, path), [""; 0]);
     };
     let view = json!({ "name": "errors", "path": "/ui/logs?q=level:error" });
-    check("post", "/api/v1/views", 200, house.ask_by_post("/api/v1/views", &view).await);
+    check("post", "/api/v1/views", 200, collector.ask_by_post("/api/v1/views", &view).await);
     let delete = json!({ "q": "*", "dry_run": true });
-    check("post", "/api/v1/logs/delete", 200, house.ask_by_post("/api/v1/logs/delete", &delete).await);
-    check("get", "/api/v1/logs/search", 400, house.get("/api/v1/logs/search?q=level:eror").await);
-    check("get", "/api/v1/query", 400, house.get("/api/v1/query").await);
+    check("post", "/api/v1/logs/delete", 200, collector.ask_by_post("/api/v1/logs/delete", &delete).await);
+    check("get", "/api/v1/logs/search", 400, collector.get("/api/v1/logs/search?q=level:eror").await);
+    check("get", "/api/v1/query", 400, collector.get("/api/v1/query").await);
 
-    let span = house.get("/api/v1/spans/search").await.1["records"][0].clone();
-    let ids = [house.record("disk").await, span].map(|record| record["id"].as_str().unwrap().to_owned());
+    let span = collector.get("/api/v1/spans/search").await.1["records"][0].clone();
+    let ids = [collector.record("disk").await, span].map(|record| record["id"].as_str().unwrap().to_owned());
     let mut asked = 0;
     for (path, methods) in document["paths"].as_object().unwrap() {
         // Bridges and forwarding are answered outside the router that this harness has.
@@ -234,7 +234,7 @@ async fn every_json_answer_fits_the_schema_of_its_operation() {
         }
         let target = path.replace("{trace_id}", TRACE_ID).replace("{service}", "bank").replace("{name}", "job");
         for query in query_strings(path, &ids) {
-            check("get", path, 200, house.get(&format!("{target}?{query}")).await);
+            check("get", path, 200, collector.get(&format!("{target}?{query}")).await);
             asked += 1;
         }
     }
@@ -243,7 +243,7 @@ async fn every_json_answer_fits_the_schema_of_its_operation() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_tail_of_spans_understands_the_fields_of_spans() {
-    let house = stored().await;
-    let frames = house.first_frames("/api/v1/spans/tail?q=status:error&after=start", 2).await;
+    let collector = stored().await;
+    let frames = collector.first_frames("/api/v1/spans/tail?q=status:error&after=start", 2).await;
     assert!(frames.contains("\"span_id\":\"00000000000000b1\""), "{frames}");
 }

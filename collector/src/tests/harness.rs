@@ -1,9 +1,8 @@
 //! A collector on a temporary directory, spoken to without sockets.
 
+use crate::components::{self, ComponentSettings, Components, MetricComponents, Resources, StorageSettings, Workers};
 use crate::maintenance::{Maintenance, Sealing};
-use crate::metrics_rooms::OpenMetrics;
 use crate::own_metrics::OwnMetrics;
-use crate::rooms::{self, AllWorkers, KeepingSettings, RoomSettings, Rooms, World};
 use api::ApiSettings;
 use basics::{Disk, GIB, MIB, MemoryBudget, OsDisk};
 use bytes::{BufMut, Bytes, BytesMut};
@@ -34,7 +33,7 @@ pub(crate) const JSON: &str = "application/json";
 pub(crate) const EXPORT: &str = "/opentelemetry.proto.collector.logs.v1.LogsService/Export";
 
 pub(super) struct Harness {
-    pub(super) rooms: Rooms,
+    pub(super) components: Components,
     budget: MemoryBudget,
     threads: Vec<JoinHandle<()>>,
     start_of_replay: Option<SyncSender<()>>,
@@ -141,37 +140,37 @@ impl Harness {
     }
 
     pub(super) fn open(setup: Setup) -> Harness {
-        let house = Harness::open_held(setup);
-        house.begin_replay();
+        let collector = Harness::open_held(setup);
+        collector.begin_replay();
         // What is sent now waits to be readable only behind a replay that is over.
-        while house.rooms.metrics.ingest.is_replaying() {
+        while collector.components.metrics.ingest.is_replaying() {
             std::thread::sleep(Duration::from_millis(1));
         }
-        house
+        collector
     }
 
     /// A collector that serves, and whose replay begins with [`Harness::begin_replay`].
     pub(super) fn open_held(setup: Setup) -> Harness {
         let retention = RetentionSettings { keep: setup.ingest.retention, bytes_max: None };
-        let keeping = KeepingSettings { sealing: setup.sealing, retention };
-        let settings = RoomSettings {
+        let storage = StorageSettings { sealing: setup.sealing, retention };
+        let settings = ComponentSettings {
             data_dir: setup.dir().to_owned(),
             segment_bytes: MIB,
             wal_budget_bytes: setup.wal_budget_bytes,
             ingest: setup.ingest.clone(),
             api: setup.api.clone(),
-            logs: keeping,
-            spans: keeping,
+            logs: storage,
+            spans: storage,
             metrics: fleet_metrics::FleetSettings::default(),
             metrics_retention: retention,
             rules: crate::config::RulesConfig::default().settings(),
             forward: Vec::new(),
         };
         let budget = MemoryBudget::new(setup.memory_bytes);
-        let world =
-            World { disk: setup.disk(), clock: Arc::new(SystemClock::new()), budget: budget.clone(), salt_seed: 7 };
-        let (rooms, workers) = rooms::open(settings, world).unwrap();
-        let AllWorkers { wal_writer, segment_preparer, store_writer, .. } = workers;
+        let resources =
+            Resources { disk: setup.disk(), clock: Arc::new(SystemClock::new()), budget: budget.clone(), salt_seed: 7 };
+        let (components, workers) = components::open(settings, resources).unwrap();
+        let Workers { wal_writer, segment_preparer, store_writer, .. } = workers;
         let (start_of_replay, start) = std::sync::mpsc::sync_channel(1);
         let threads = vec![
             std::thread::spawn(move || wal_writer.run()),
@@ -184,7 +183,7 @@ impl Harness {
             }),
         ];
         let maintenance = Mutex::new(workers.maintenance);
-        Harness { rooms, budget, threads, start_of_replay: Some(start_of_replay), maintenance, setup }
+        Harness { components, budget, threads, start_of_replay: Some(start_of_replay), maintenance, setup }
     }
 
     pub(super) fn begin_replay(&self) {
@@ -203,17 +202,17 @@ impl Harness {
 
     /// Ends the head, which then waits to be sealed.
     pub(super) fn freeze(&self) {
-        assert!(self.rooms.logs.store.freeze());
+        assert!(self.components.logs.store.freeze());
     }
 
     /// Seals the head that was ended.
     pub(super) fn seal(&self) {
-        assert!(self.rooms.logs.store.seal().unwrap().is_some());
+        assert!(self.components.logs.store.seal().unwrap().is_some());
     }
 
     /// Turns requests away, as the first step of a stop does.
     pub(super) fn stop_admission(&self) {
-        self.rooms.log.stop_admission();
+        self.components.log.stop_admission();
     }
 
     /// Bytes in use of the whole memory budget, searches and their answers included.
@@ -223,7 +222,7 @@ impl Harness {
 
     /// Bytes in use of what requests and records may take.
     pub(super) fn used_memory(&self) -> u64 {
-        self.rooms.logs.ingest.budget().used_bytes()
+        self.components.logs.ingest.budget().used_bytes()
     }
 
     /// Sends for somebody else than the local caller.
@@ -231,14 +230,14 @@ impl Harness {
         if let Some(caller) = caller {
             request.extensions_mut().insert(caller);
         }
-        read(self.rooms.otlp.handle(request).await).await
+        read(self.components.otlp.handle(request).await).await
     }
 
     /// Asks for somebody else than the local caller.
     pub(super) async fn get_as(&self, caller: Caller, path_and_query: &str) -> (StatusCode, serde_json::Value) {
         let mut request = Request::get(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller);
-        let answer = read(self.rooms.api.answer(request).await).await;
+        let answer = read(self.components.api.answer(request).await).await;
         let json = serde_json::from_slice(&answer.body).unwrap_or(serde_json::Value::Null);
         (answer.status, json)
     }
@@ -273,7 +272,7 @@ impl Harness {
     ) -> (StatusCode, serde_json::Value) {
         let mut request = post(path, &[("content-type", content_type)], body);
         request.extensions_mut().insert(caller);
-        let answer = read(self.rooms.api.answer(request).await).await;
+        let answer = read(self.components.api.answer(request).await).await;
         (answer.status, answer.json())
     }
 
@@ -281,22 +280,22 @@ impl Harness {
     pub(super) async fn delete(&self, path_and_query: &str) -> (u16, serde_json::Value) {
         let mut request = Request::delete(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.rooms.api.answer(request).await).await;
+        let answer = read(self.components.api.answer(request).await).await;
         (answer.status.as_u16(), answer.json())
     }
 
     /// Refuses a request to the ports for telemetry, as the front of the server does.
     pub(super) fn refuse(&self, refusal: &service::Refusal, request: &http::request::Parts) {
-        self.rooms.otlp.refuse(refusal, request);
+        self.components.otlp.refuse(refusal, request);
     }
 
     /// Refuses a request to the port of the API, as the front of the server does.
     pub(super) fn refuse_on_web(&self, refusal: &service::Refusal, request: &http::request::Parts) {
-        crate::access::refuse_and_note(&self.rooms.otlp, refusal, request);
+        crate::access::refuse_and_note(&self.components.otlp, refusal, request);
     }
 
     pub(super) fn store(&self) -> &signals::RecordStore {
-        &self.rooms.logs.store
+        &self.components.logs.store
     }
 
     /// An answer of the API whose body nobody has read yet.
@@ -307,26 +306,26 @@ impl Harness {
     pub(super) async fn get_unread_as(&self, caller: Caller, path_and_query: &str) -> Response<ResponseBody> {
         let mut request = Request::get(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller);
-        self.rooms.api.answer(request).await
+        self.components.api.answer(request).await
     }
 
     pub(super) async fn get_text(&self, path_and_query: &str) -> String {
         let mut request = Request::get(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.rooms.api.answer(request).await).await;
+        let answer = read(self.components.api.answer(request).await).await;
         String::from_utf8(answer.body.to_vec()).unwrap()
     }
 
     /// Saves the newest metrics, after which their log is trimmed.
     pub(super) fn save_metrics(&self) {
         self.maintenance.lock().unwrap().seal_unlogged();
-        let OpenMetrics { fleet, history, .. } = &self.rooms.metrics;
+        let MetricComponents { fleet, history, .. } = &self.components.metrics;
         assert_eq!(fleet.next(), history.sealed(), "the disk of a test takes parts");
     }
 
     /// Has the process see to it that its own metrics can be saved, and waits until they can.
     pub(super) fn move_log_of_metrics(&self) {
-        let OpenMetrics { fleet, history, ingest, .. } = self.rooms.metrics.clone();
+        let MetricComponents { fleet, history, ingest, .. } = self.components.metrics.clone();
         let (clock, instance) = (Arc::new(SystemClock::new()), "here".to_owned());
         let own = OwnMetrics { registry: Registry::new(), fleet, history, ingest, clock, instance };
         own.move_log();
@@ -345,7 +344,7 @@ impl Harness {
 
     /// Ends the answers that go on for as long as their readers like, as the first step of a stop does.
     pub(super) fn end_streams(&self) {
-        self.rooms.api.end_streams();
+        self.components.api.end_streams();
     }
 
     /// Asks with a JSON body.
@@ -353,7 +352,7 @@ impl Harness {
         let request = Request::post(path).header("content-type", JSON);
         let mut request = request.body(Full::new(Bytes::from(body.to_string()))).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.rooms.api.answer(request).await).await;
+        let answer = read(self.components.api.answer(request).await).await;
         (answer.status, answer.json())
     }
 
@@ -372,7 +371,7 @@ impl Harness {
     pub(super) async fn get_with(&self, path_and_query: &str, name: &str, value: &str) -> Response<ResponseBody> {
         let mut request = Request::get(path_and_query).header(name, value).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller());
-        self.rooms.api.answer(request).await
+        self.components.api.answer(request).await
     }
 
     /// Searches with a JSON body.
@@ -380,7 +379,7 @@ impl Harness {
         let request = Request::post("/api/v1/logs/search").header("content-type", JSON);
         let mut request = request.body(Full::new(Bytes::from(search.to_string()))).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.rooms.api.answer(request).await).await;
+        let answer = read(self.components.api.answer(request).await).await;
         (answer.status, answer.json())
     }
 
@@ -425,7 +424,7 @@ impl Harness {
     pub(super) async fn wait_until_stored(&self) {
         let give_up = Instant::now() + Duration::from_secs(20);
         loop {
-            let view = self.rooms.logs.ingest.ledger().view();
+            let view = self.components.logs.ingest.ledger().view();
             let (_, answer) = self.get("/api/v1/logs/search?limit=1").await;
             if view.values().all(|account| account.in_flight + account.doubtful == 0) && answer["cut_short"].is_null() {
                 return;
@@ -439,15 +438,15 @@ impl Harness {
 /// Every test ends with an orderly stop and a look at the ledger.
 impl Drop for Harness {
     fn drop(&mut self) {
-        self.rooms.log.close();
-        self.rooms.log.close_queue();
+        self.components.log.close();
+        self.components.log.close_queue();
         self.start_of_replay = None;
         for thread in self.threads.drain(..) {
             let ended = thread.join();
-            assert!(ended.is_ok() || std::thread::panicking(), "a thread of the house panicked");
+            assert!(ended.is_ok() || std::thread::panicking(), "a thread of the collector panicked");
         }
         if !std::thread::panicking() {
-            let view = self.rooms.logs.ingest.ledger().view();
+            let view = self.components.logs.ingest.ledger().view();
             assert!(view.values().all(ingest::AccountView::is_balanced), "{view:?}");
         }
     }
@@ -576,6 +575,6 @@ pub(super) fn encoded(text: &str) -> String {
 
 /// Unused by the faces here; names the body that the process kit hands them.
 #[expect(dead_code, reason = "keeps the harness honest about the type that production uses")]
-fn accepts_the_body_of_the_kit(face: &receivers::OtlpFace, request: Request<Body>) -> impl Future {
-    face.handle(request)
+fn accepts_the_body_of_the_kit(receiver: &receivers::OtlpReceiver, request: Request<Body>) -> impl Future {
+    receiver.handle(request)
 }

@@ -26,15 +26,15 @@ fn around(records: &[u8]) -> Vec<u8> {
 
 /// What a hostile request hears, with its memory measured, while a bystander is served.
 struct Attack {
-    house: Harness,
+    collector: Harness,
     runtime: tokio::runtime::Runtime,
 }
 
 impl Attack {
     fn begin() -> Attack {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-        let house = runtime.block_on(async { Harness::start() });
-        Attack { house, runtime }
+        let collector = runtime.block_on(async { Harness::start() });
+        Attack { collector, runtime }
     }
 
     #[track_caller]
@@ -47,24 +47,24 @@ impl Attack {
     /// Sends a body over HTTP: its status.
     #[track_caller]
     fn http(&self, kind: &str, coding: &str, body: Vec<u8>) -> Answer {
-        self.answer(self.house.post(&[("content-type", kind), ("content-encoding", coding)], body))
+        self.answer(self.collector.post(&[("content-type", kind), ("content-encoding", coding)], body))
     }
 
     /// Sends a message over gRPC: its status.
     #[track_caller]
     fn grpc(&self, message: &[u8], encoding: Option<&str>) -> String {
-        self.answer(self.house.export(message, encoding)).grpc_status().to_owned()
+        self.answer(self.collector.export(message, encoding)).grpc_status().to_owned()
     }
 
     /// Others are served, and nothing stays reserved but what the store holds of them.
     fn end(self) {
         self.runtime.block_on(async {
             let bystander = encoded_request(vec![record("bystander")]);
-            assert_eq!(self.house.export(&bystander, None).await.grpc_status(), "0");
-            assert_eq!(self.house.found("bystander").await, ["bystander"]);
-            assert!(self.house.used_memory() < MIB, "{} bytes", self.house.used_memory());
+            assert_eq!(self.collector.export(&bystander, None).await.grpc_status(), "0");
+            assert_eq!(self.collector.found("bystander").await, ["bystander"]);
+            assert!(self.collector.used_memory() < MIB, "{} bytes", self.collector.used_memory());
         });
-        drop(self.house);
+        drop(self.collector);
     }
 }
 
@@ -94,17 +94,17 @@ fn many_attacks_at_once_leave_room_for_others() {
     attack.runtime.block_on(async {
         let hostile = async {
             for _ in 0..8 {
-                assert_eq!(attack.house.export(&packed, Some("gzip")).await.grpc_status(), "8");
+                assert_eq!(attack.collector.export(&packed, Some("gzip")).await.grpc_status(), "8");
             }
         };
         let good = async {
             for number in 0..20 {
                 let request = encoded_request(vec![record(&format!("served {number}"))]);
-                assert_eq!(attack.house.export(&request, None).await.grpc_status(), "0");
+                assert_eq!(attack.collector.export(&request, None).await.grpc_status(), "0");
             }
         };
         tokio::join!(hostile, good);
-        assert_eq!(attack.house.found("served").await.len(), 20);
+        assert_eq!(attack.collector.found("served").await.len(), 20);
     });
     attack.end();
 }
@@ -143,8 +143,8 @@ fn over_long_ids_are_dropped_and_their_records_kept() {
     let answer = attack.http(JSON, "identity", json.into_bytes()).json();
     assert!(answer["partialSuccess"]["errorMessage"].to_string().contains("1 trace ids"), "{answer}");
     attack.runtime.block_on(async {
-        assert_eq!(attack.house.found("odd").await.len(), 5);
-        let account = attack.house.account().await;
+        assert_eq!(attack.collector.found("odd").await.len(), 5);
+        let account = attack.collector.account().await;
         assert_eq!((&account["stored"], &account["rejected"]), (&9.into(), &serde_json::json!({})));
     });
 }
@@ -166,15 +166,15 @@ fn lengths_that_lie_are_invalid_and_reserve_nothing() {
         let mut frame = grpc_frame(b"", false).to_vec();
         frame[1..5].copy_from_slice(&length.to_be_bytes());
         let request = post(EXPORT, &[("content-type", "application/grpc")], frame);
-        assert_eq!(attack.answer(attack.house.otlp(request)).grpc_status(), "3", "{length} bytes are claimed");
+        assert_eq!(attack.answer(attack.collector.otlp(request)).grpc_status(), "3", "{length} bytes are claimed");
     }
     let frame = [&[0, 0xff, 0xff, 0xff, 0xff][..], b"x"].concat();
     let request = post(EXPORT, &[("content-type", "application/grpc")], frame);
-    assert_eq!(attack.answer(attack.house.otlp(request)).grpc_status(), "8");
+    assert_eq!(attack.answer(attack.collector.otlp(request)).grpc_status(), "8");
     let claims = [("content-type", PROTOBUF), ("content-length", "66000000")];
-    assert_eq!(attack.answer(attack.house.post(&claims, "x")).status, 400);
+    assert_eq!(attack.answer(attack.collector.post(&claims, "x")).status, 400);
     let claims = [("content-type", PROTOBUF), ("content-length", "68000000")];
-    assert_eq!(attack.answer(attack.house.post(&claims, "x")).status, 413);
+    assert_eq!(attack.answer(attack.collector.post(&claims, "x")).status, 413);
     attack.end();
 }
 
@@ -191,7 +191,7 @@ fn requests_that_grow_when_they_are_decoded_are_too_large() {
     ] {
         let answer = attack
             .runtime
-            .block_on(attack.house.post(&[("content-type", PROTOBUF), ("content-encoding", "gzip")], gzip(&body)));
+            .block_on(attack.collector.post(&[("content-type", PROTOBUF), ("content-encoding", "gzip")], gzip(&body)));
         assert_eq!(answer.status, 413, "{what}");
     }
     attack.end();
@@ -204,9 +204,9 @@ fn the_most_records_that_are_taken_are_paid_for() {
     assert!(packed.len() < 3_000, "{} bytes", packed.len());
     assert_eq!(attack.grpc(&packed, Some("gzip")), "0");
     attack.runtime.block_on(async {
-        attack.house.wait_until_stored().await;
-        assert_eq!(attack.house.account().await["stored"], 262_144);
-        let used = attack.house.used_memory();
+        attack.collector.wait_until_stored().await;
+        assert_eq!(attack.collector.account().await["stored"], 262_144);
+        let used = attack.collector.used_memory();
         assert!((8 * MIB..48 * MIB).contains(&used), "{used}");
     });
 }
@@ -215,13 +215,13 @@ fn the_most_records_that_are_taken_are_paid_for() {
 fn a_bomb_of_any_coding_takes_a_small_multiple_of_the_limit() {
     // A quarter of what is left to requests is the limit: 6 MiB.
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-    let house = runtime.block_on(async { Harness::with_memory(32 * MIB) });
+    let collector = runtime.block_on(async { Harness::with_memory(32 * MIB) });
     let zeroes = vec![0; 200 << 20];
     for (coding, bomb) in [("gzip", gzip(&zeroes)), ("zstd", zstd::encode_all(&zeroes[..], 3).unwrap())] {
         let headers = [("content-type", PROTOBUF), ("content-encoding", coding)];
-        let (answer, taken) = measure(|| runtime.block_on(house.post(&headers, bomb)));
+        let (answer, taken) = measure(|| runtime.block_on(collector.post(&headers, bomb)));
         assert_eq!(answer.status, 413, "{coding}");
         assert!(taken.peak_bytes < 20 * MIB, "{coding}: {taken:?}");
     }
-    assert_eq!(house.used_memory(), 0);
+    assert_eq!(collector.used_memory(), 0);
 }

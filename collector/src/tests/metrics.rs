@@ -37,16 +37,16 @@ fn now() -> u64 {
     u64::try_from(since.as_nanos()).unwrap()
 }
 
-async fn send(house: &Harness, body: Vec<u8>) {
-    let answer = house.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
+async fn send(collector: &Harness, body: Vec<u8>) {
+    let answer = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
     assert_eq!((answer.status.as_u16(), answer.body.len()), (200, 0));
 }
 
 /// Waits until a sample is served.
-async fn see(house: &Harness, sample: &str) {
+async fn see(collector: &Harness, sample: &str) {
     let mut text = String::new();
     for _ in 0..500 {
-        text = house.get_text("/metrics/fleet").await;
+        text = collector.get_text("/metrics/fleet").await;
         if text.contains(sample) {
             return;
         }
@@ -57,33 +57,33 @@ async fn see(house: &Harness, sample: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn metrics_are_served_to_scrapers_as_soon_as_their_sender_hears_yes() {
-    let house = Harness::start();
-    send(&house, request(vec![step("orders", 3, now())])).await;
-    let text = house.get_text("/metrics/fleet").await;
+    let collector = Harness::start();
+    send(&collector, request(vec![step("orders", 3, now())])).await;
+    let text = collector.get_text("/metrics/fleet").await;
     assert!(text.contains("# TYPE orders_total counter\norders_total{job=\"shop\"} 3\n"), "{text}");
-    let answer = house.get_with("/metrics/fleet", "accept", "application/openmetrics-text").await;
+    let answer = collector.get_with("/metrics/fleet", "accept", "application/openmetrics-text").await;
     assert!(answer.headers()["content-type"].to_str().unwrap().starts_with("application/openmetrics-text"));
     let frame = grpc_frame(&request(vec![step("orders", 4, now())]), false);
-    let answer = house.otlp(post(EXPORT, &[("content-type", "application/grpc")], frame)).await;
+    let answer = collector.otlp(post(EXPORT, &[("content-type", "application/grpc")], frame)).await;
     assert_eq!(answer.grpc_status(), "0");
-    see(&house, "orders_total{job=\"shop\"} 7\n").await;
+    see(&collector, "orders_total{job=\"shop\"} 7\n").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_point_is_judged_alone_and_stands_in_the_ledger() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let nameless = step("", 1, now());
     let old = step("orders", 1, 5);
     let body = request(vec![step("orders", 3, now()), nameless, old]);
-    let answer = house.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
+    let answer = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
     let text = String::from_utf8_lossy(&answer.body).into_owned();
     assert!(text.contains("1 of 3 points rejected: metric has no name"), "{text}");
     let json =
         br#"{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":"load","gauge":{"dataPoints":[{"asDouble":0.5}]}},
         {"name":"h","histogram":{"dataPoints":[{"count":"2","bucketCounts":["1","1"],"explicitBounds":[]}]}}]}]}]}"#;
-    let answer = house.otlp(post("/v1/metrics", &[("content-type", JSON)], &json[..])).await;
+    let answer = collector.otlp(post("/v1/metrics", &[("content-type", JSON)], &json[..])).await;
     assert_eq!((answer.status.as_u16(), &answer.json()["partialSuccess"]["rejectedDataPoints"]), (200, &"1".into()));
-    let (_, page) = house.get("/api/v1/ingest").await;
+    let (_, page) = collector.get("/api/v1/ingest").await;
     let accounts = page["accounts"].as_array().unwrap();
     let account = accounts.iter().find(|account| account["signal"] == "metrics").unwrap();
     assert_eq!((account["received"].as_u64(), account["stored"].as_u64()), (Some(5), Some(2)), "{account}");
@@ -93,54 +93,54 @@ async fn each_point_is_judged_alone_and_stands_in_the_ledger() {
 #[tokio::test(flavor = "multi_thread")]
 async fn sums_go_on_where_they_were_after_a_power_cut_with_and_without_a_snapshot() {
     let disk = FaultyDisk::new(11);
-    let mut house = Harness::open(Setup::on(&disk));
+    let mut collector = Harness::open(Setup::on(&disk));
     let mut sum = 0;
     for round in 0..6 {
         let body = request(vec![step("orders", 2, now()), step(&format!("round.{round}"), 1, now())]);
-        send(&house, body.clone()).await;
+        send(&collector, body.clone()).await;
         // The same once more is a retry, and counts once.
-        send(&house, body).await;
+        send(&collector, body).await;
         sum += 2;
-        see(&house, &format!("orders_total{{job=\"shop\"}} {sum}\n")).await;
+        see(&collector, &format!("orders_total{{job=\"shop\"}} {sum}\n")).await;
         if round % 2 == 1 {
-            house.save_metrics();
+            collector.save_metrics();
         }
         disk.cut_power(Unsynced::Lost);
-        let setup = house.stop();
+        let setup = collector.stop();
         disk.start_again();
-        house = Harness::open(setup);
-        see(&house, &format!("orders_total{{job=\"shop\"}} {sum}\n")).await;
-        see(&house, "round_0_total{job=\"shop\"} 1\n").await;
+        collector = Harness::open(setup);
+        see(&collector, &format!("orders_total{{job=\"shop\"}} {sum}\n")).await;
+        see(&collector, "round_0_total{job=\"shop\"} 1\n").await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn logs_sent_to_the_path_of_metrics_are_told_where_they_belong() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let record = LogRecord { time_unix_nano: now(), ..super::harness::record("hello") };
     let body = super::harness::encoded_request(vec![record]);
-    let answer = house.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
+    let answer = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
     let text = String::from_utf8_lossy(&answer.body).into_owned();
     assert!(answer.status == 400 && text.contains("logs go to /v1/logs"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gauge_without_a_value_is_no_zero() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let data_points = vec![NumberDataPoint { time_unix_nano: now(), ..NumberDataPoint::default() }];
     let gauge =
         Metric { name: "load".to_owned(), data: Some(metric::Data::Gauge(Gauge { data_points })), ..Metric::default() };
-    send(&house, request(vec![gauge, step("orders", 1, now())])).await;
-    see(&house, "orders_total").await;
-    assert!(!house.get_text("/metrics/fleet").await.contains("load"));
+    send(&collector, request(vec![gauge, step("orders", 1, now())])).await;
+    see(&collector, "orders_total").await;
+    assert!(!collector.get_text("/metrics/fleet").await.contains("load"));
 }
 
 /// The log always has a segment, so its size alone is no reason to write all series anew every few seconds.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_small_log_does_not_make_a_snapshot_of_each_request() {
-    let house = Harness::with_wal_budget(4 * MIB);
-    send(&house, request(vec![step("orders", 1, now())])).await;
-    see(&house, "orders_total").await;
-    house.maintenance.lock().unwrap().run_round(&crate::maintenance::StopFlag::default());
-    assert_eq!(house.rooms.metrics.history.sealed(), 0);
+    let collector = Harness::with_wal_budget(4 * MIB);
+    send(&collector, request(vec![step("orders", 1, now())])).await;
+    see(&collector, "orders_total").await;
+    collector.maintenance.lock().unwrap().run_round(&crate::maintenance::StopFlag::default());
+    assert_eq!(collector.components.metrics.history.sealed(), 0);
 }

@@ -41,82 +41,82 @@ fn begun<F: Future>(request: F) -> Pin<Box<F>> {
     request
 }
 
-async fn send_series(house: &Harness, sender: Caller, name: &str, count: usize) -> u16 {
+async fn send_series(collector: &Harness, sender: Caller, name: &str, count: usize) -> u16 {
     let point = |id| {
         let value = json!({ "stringValue": format!("{name}{id:01000}") });
         json!({ "asInt": "1", "attributes": [{ "key": "id", "value": value }] })
     };
     let metrics = json!([{ "name": name, "gauge": { "dataPoints": (0..count).map(point).collect::<Vec<_>>() } }]);
     let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics }] }] }).to_string();
-    let answer = house.otlp_as(Some(sender), post("/v1/metrics", &[("content-type", JSON)], body)).await;
-    house.wait_until_stored().await;
+    let answer = collector.otlp_as(Some(sender), post("/v1/metrics", &[("content-type", JSON)], body)).await;
+    collector.wait_until_stored().await;
     answer.status.as_u16()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn series_of_one_tenant_leave_memory_for_requests_and_for_series_of_others() {
-    let house = Harness::with_memory(32 * MIB);
+    let collector = Harness::with_memory(32 * MIB);
     for round in 0..30 {
-        assert_eq!(send_series(&house, greedy(), &format!("many{round}"), 500).await, 200, "round {round}");
+        assert_eq!(send_series(&collector, greedy(), &format!("many{round}"), 500).await, 200, "round {round}");
     }
-    assert!(house.used_memory() < 18 * MIB, "{} of 24 MiB", house.used_memory() / MIB);
-    assert_eq!(send_series(&house, caller(), "few", 20).await, 200);
-    let (_, answer) = house.get("/api/v1/query?query=count(few)").await;
+    assert!(collector.used_memory() < 18 * MIB, "{} of 24 MiB", collector.used_memory() / MIB);
+    assert_eq!(send_series(&collector, caller(), "few", 20).await, 200);
+    let (_, answer) = collector.get("/api/v1/query?query=count(few)").await;
     assert_eq!(answer["data"]["result"][0]["value"][1], "20", "{answer}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn telemetry_that_one_tenant_never_finishes_leaves_memory_for_others() {
-    let house = Harness::with_memory(32 * MIB);
-    assert_eq!(send_series(&house, greedy(), "known", 1).await, 200);
+    let collector = Harness::with_memory(32 * MIB);
+    assert_eq!(send_series(&collector, greedy(), "known", 1).await, 200);
     let sizes = [1 << 20, 1 << 15, 1 << 10, 1 << 5].into_iter().flat_map(|bytes| [bytes; 32]);
     let _held: Vec<_> =
-        sizes.map(|bytes| begun(house.rooms.otlp.handle(unfinished("/v1/logs", JSON, bytes)))).collect();
-    assert_eq!(house.post(&[("content-type", PROTOBUF)], encoded_request(vec![record("hello")])).await.status, 200);
+        sizes.map(|bytes| begun(collector.components.otlp.handle(unfinished("/v1/logs", JSON, bytes)))).collect();
+    assert_eq!(collector.post(&[("content-type", PROTOBUF)], encoded_request(vec![record("hello")])).await.status, 200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unfinished_questions_and_unread_answers_are_charged() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let mut held = Vec::new();
     for (path, content_type) in [("/api/v1/query", FORM), ("/api/v1/logs/query", JSON), ("/api/v1/views", JSON)] {
-        let before = house.used_memory_in_all();
-        held.push(begun(house.rooms.api.answer(unfinished(path, content_type, 50_000))));
-        assert_eq!(house.used_memory_in_all(), before + 50_000, "{path}");
+        let before = collector.used_memory_in_all();
+        held.push(begun(collector.components.api.answer(unfinished(path, content_type, 50_000))));
+        assert_eq!(collector.used_memory_in_all(), before + 50_000, "{path}");
     }
     let mut unread = Vec::new();
     for path in ["/api/v1/views", "/api/v1/ingest", "/api/v1/ingest/refused"] {
-        let before = house.used_memory_in_all();
-        unread.push(house.get_unread(path).await);
-        assert!(house.used_memory_in_all() > before, "{path}");
+        let before = collector.used_memory_in_all();
+        unread.push(collector.get_unread(path).await);
+        assert!(collector.used_memory_in_all() > before, "{path}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn forms_marks_and_error_messages_have_ceilings() {
-    let house = Harness::start();
-    let ask = |form: String| house.post_as(caller(), "/api/v1/query", FORM, form);
+    let collector = Harness::start();
+    let ask = |form: String| collector.post_as(caller(), "/api/v1/query", FORM, form);
     assert_eq!(ask(format!("query=1{}", "&a".repeat(5_000))).await.1["error"], "a request has at most 1000 parameters");
     let (_, refused) = ask(format!("query=1&time={}", "x".repeat(100_000))).await;
     assert!(refused["error"].as_str().unwrap().len() < 3_000);
     let mark = json!({ "text": "x".repeat(100_000) }).to_string();
-    assert_eq!(house.otlp(post("/api/v1/marks", &[("content-type", JSON)], mark)).await.status, 413);
+    assert_eq!(collector.otlp(post("/api/v1/marks", &[("content-type", JSON)], mark)).await.status, 413);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn regular_expressions_of_searches_are_charged() {
-    let house = Harness::with_memory(32 * MIB);
+    let collector = Harness::with_memory(32 * MIB);
     let (large, parsing) = (r"/\w{8}/ ".repeat(8), format!("*{}", r" | parse regex /(?P<a>\w{8})/".repeat(8)));
     for (route, text) in [("search", &large), ("histogram", &large), ("tail", &large), ("query", &parsing)] {
-        let answer = house.get_unread(&format!("/api/v1/logs/{route}?q={}", encoded(text))).await;
+        let answer = collector.get_unread(&format!("/api/v1/logs/{route}?q={}", encoded(text))).await;
         assert_eq!(answer.status(), 503, "{route}");
     }
-    assert_eq!(house.get(&format!("/api/v1/logs/search?q={}", encoded(r"/\w+ \d+/"))).await.0, 200);
+    assert_eq!(collector.get(&format!("/api/v1/logs/search?q={}", encoded(r"/\w+ \d+/"))).await.0, 200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn exemplars_are_charged_and_only_those_of_the_metric_that_is_asked_for() {
-    let house = Harness::with_memory(32 * MIB);
+    let collector = Harness::with_memory(32 * MIB);
     let exemplar = |value| json!({ "asInt": value, "timeUnixNano": "1000000000", "traceId": "a".repeat(32), "spanId": "b".repeat(16) });
     let point = |id: u32| {
         let label = |key: u32| json!({ "key": format!("k{key}"), "value": { "stringValue": format!("{id:02000}") } });
@@ -128,10 +128,10 @@ async fn exemplars_are_charged_and_only_those_of_the_metric_that_is_asked_for() 
     let histogram = json!({ "aggregationTemporality": 2, "dataPoints": (0..6).map(point).collect::<Vec<_>>() });
     let metrics = json!([{ "name": "wide", "histogram": histogram }]);
     let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics }] }] }).to_string();
-    assert_eq!(house.otlp(post("/v1/metrics", &[("content-type", JSON)], body)).await.status, 200);
-    house.wait_until_stored().await;
+    assert_eq!(collector.otlp(post("/v1/metrics", &[("content-type", JSON)], body)).await.status, 200);
+    collector.wait_until_stored().await;
     for (query, status) in [("wide_bucket{k0=`none`}", 503), ("other", 200)] {
         let path = format!("/api/v1/query_exemplars?start=0&end=4000000000&query={}", encoded(query));
-        assert_eq!(house.get(&path).await.0, status, "{query}");
+        assert_eq!(collector.get(&path).await.0, status, "{query}");
     }
 }

@@ -18,10 +18,10 @@ const PROFILES: &str = "/opentelemetry.proto.collector.profiles.v1development.Pr
 const GOOD_JSON: &str = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"good"}}]}]}]}"#;
 
 /// The same request over HTTP in both formats.
-async fn by_http(house: &Harness, protobuf: Vec<u8>, json: &str) -> [Answer; 2] {
+async fn by_http(collector: &Harness, protobuf: Vec<u8>, json: &str) -> [Answer; 2] {
     [
-        house.post(&[("content-type", PROTOBUF)], protobuf).await,
-        house.post(&[("content-type", JSON)], json.to_owned()).await,
+        collector.post(&[("content-type", PROTOBUF)], protobuf).await,
+        collector.post(&[("content-type", JSON)], json.to_owned()).await,
     ]
 }
 
@@ -69,34 +69,34 @@ fn check_grpc(answer: &Answer, code: i32, has_hint: bool) -> Option<Status> {
 }
 
 /// How often requests were refused for this reason.
-async fn refused(house: &Harness, reason: &str) -> u64 {
-    house.account().await["refused"][reason]["requests"].as_u64().unwrap_or(0)
+async fn refused(collector: &Harness, reason: &str) -> u64 {
+    collector.account().await["refused"][reason]["requests"].as_u64().unwrap_or(0)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn durable_is_ok_and_200_without_a_word_more() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let message = encoded_request(vec![record("durable")]);
-    let grpc = house.export(&message, None).await;
+    let grpc = collector.export(&message, None).await;
     assert_eq!((grpc.grpc_status(), &grpc.body[..]), ("0", &[0; 5][..]));
-    let [protobuf, json] = by_http(&house, message, GOOD_JSON).await;
+    let [protobuf, json] = by_http(&collector, message, GOOD_JSON).await;
     assert_eq!((protobuf.status.as_u16(), protobuf.body.len()), (200, 0));
     assert_eq!((json.status.as_u16(), &json.body[..]), (200, &b"{}"[..]));
-    assert_eq!(house.found("durable OR good").await.len(), 3);
+    assert_eq!(collector.found("durable OR good").await.len(), 3);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn some_records_bad_is_a_success_that_names_them() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let bad = LogRecord { time_unix_nano: 5, ..record("bad") };
     let message = encoded_request(vec![record("good"), bad]);
-    let grpc = house.export(&message, None).await;
+    let grpc = collector.export(&message, None).await;
     assert_eq!(grpc.grpc_status(), "0");
     let response: opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceResponse =
         prost::Message::decode(&grpc.body[5..]).unwrap();
     let json =
         r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"good"}},{"timeUnixNano":"5"}]}]}]}"#;
-    let [protobuf, json] = by_http(&house, message, json).await;
+    let [protobuf, json] = by_http(&collector, message, json).await;
     assert_eq!((protobuf.status.as_u16(), json.status.as_u16()), (200, 200));
     for partial in [response.partial_success.unwrap(), protobuf.protobuf().partial_success.unwrap()] {
         assert_eq!(partial.rejected_log_records, 1);
@@ -106,50 +106,50 @@ async fn some_records_bad_is_a_success_that_names_them() {
         );
     }
     assert_eq!(json.json()["partialSuccess"]["rejectedLogRecords"], "1");
-    assert_eq!(house.found("good OR bad").await, ["good", "good", "good"]);
-    assert_eq!(house.account().await["rejected"]["too_old"], 3);
+    assert_eq!(collector.found("good OR bad").await, ["good", "good", "good"]);
+    assert_eq!(collector.account().await["rejected"]["too_old"], 3);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn not_decodable_is_invalid_and_final_and_names_what_is_wrong() {
-    let house = Harness::start();
-    let details = check_grpc(&house.export(&[0x0a, 0x7f], None).await, 3, false).unwrap();
+    let collector = Harness::start();
+    let details = check_grpc(&collector.export(&[0x0a, 0x7f], None).await, 3, false).unwrap();
     assert!(matches!(&details.details[..], [Detail::BadRequest(violations)] if !violations.is_empty()), "{details:?}");
-    let [protobuf, json] = by_http(&house, vec![0x0a, 0x7f], r#"{"resourceLogs":[{"scopeLogs":}]}"#).await;
+    let [protobuf, json] = by_http(&collector, vec![0x0a, 0x7f], r#"{"resourceLogs":[{"scopeLogs":}]}"#).await;
     let status = check_http(&protobuf, 400, 3, false);
     assert!(matches!(&status.details[..], [Detail::BadRequest(_)]), "{status:?}");
     check_http(&json, 400, 3, false);
     assert!(json.json()["details"][0]["fieldViolations"][0]["field"].as_str().unwrap().contains("scopeLogs"));
-    assert_eq!(refused(&house, "malformed").await, 3);
+    assert_eq!(refused(&collector, "malformed").await, 3);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn garbage_in_a_known_coding_is_invalid() {
-    let house = Harness::start();
+    let collector = Harness::start();
     for coding in ["gzip", "zstd"] {
-        check_grpc(&house.export(b"no such thing", Some(coding)).await, 3, false);
+        check_grpc(&collector.export(b"no such thing", Some(coding)).await, 3, false);
         let headers = [("content-type", PROTOBUF), ("content-encoding", coding)];
-        check_http(&house.post(&headers, "no such thing").await, 400, 3, false);
+        check_http(&collector.post(&headers, "no such thing").await, 400, 3, false);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn too_large_on_the_wire_is_final() {
     // A quarter of what is left to requests is the limit: 3 MiB.
-    let house = Harness::with_memory(16 * MIB);
+    let collector = Harness::with_memory(16 * MIB);
     let long = encoded_request((0..6).map(|_| record(&"x".repeat(900_000))).collect());
-    check_grpc(&house.export(&long, None).await, 8, false);
+    check_grpc(&collector.export(&long, None).await, 8, false);
     let json = format!(r#"{{"x":"{}"}}"#, "x".repeat(5 << 20));
-    for answer in by_http(&house, long, &json).await {
+    for answer in by_http(&collector, long, &json).await {
         check_http(&answer, 413, 8, false);
     }
-    assert_eq!(refused(&house, "too_large").await, 3);
-    assert_eq!(house.used_memory(), 0);
+    assert_eq!(refused(&collector, "too_large").await, 3);
+    assert_eq!(collector.used_memory(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn too_large_after_decompression_is_final() {
-    let house = Harness::with_memory(16 * MIB);
+    let collector = Harness::with_memory(16 * MIB);
     let long = encoded_request((0..6).map(|_| record(&"x".repeat(900_000))).collect());
     let json = format!(r#"{{"x":"{}"}}"#, "x".repeat(5 << 20));
     for (coding, message, json) in [
@@ -157,67 +157,67 @@ async fn too_large_after_decompression_is_final() {
         ("zstd", zstd::encode_all(&long[..], 3).unwrap(), zstd::encode_all(json.as_bytes(), 3).unwrap()),
     ] {
         assert!(message.len() < 100_000);
-        check_grpc(&house.export(&message, Some(coding)).await, 8, false);
+        check_grpc(&collector.export(&message, Some(coding)).await, 8, false);
         for (kind, body) in [(PROTOBUF, message), (JSON, json)] {
-            let answer = house.post(&[("content-type", kind), ("content-encoding", coding)], body).await;
+            let answer = collector.post(&[("content-type", kind), ("content-encoding", coding)], body).await;
             check_http(&answer, 413, 8, false);
         }
     }
-    assert_eq!((refused(&house, "too_large").await, house.used_memory()), (6, 0));
+    assert_eq!((refused(&collector, "too_large").await, collector.used_memory()), (6, 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn more_records_than_a_request_may_hold_are_too_large_and_final() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let message = encoded_request(vec![LogRecord::default(); 262_145]);
-    check_grpc(&house.export(&message, None).await, 8, false);
+    check_grpc(&collector.export(&message, None).await, 8, false);
     let json =
         format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{}]}}]}}]}}"#, vec!["{}"; 262_145].join(","));
-    for answer in by_http(&house, message, &json).await {
+    for answer in by_http(&collector, message, &json).await {
         assert!(check_http(&answer, 413, 8, false).message.contains("262144 records"));
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unknown_content_type_is_415_in_json() {
-    let house = Harness::start();
+    let collector = Harness::start();
     for kind in ["text/plain", "application/xml", "application/x-protobuf2", ""] {
-        let answer = house.post(&[("content-type", kind)], GOOD_JSON).await;
+        let answer = collector.post(&[("content-type", kind)], GOOD_JSON).await;
         check_http(&answer, 415, 3, false);
         assert_eq!(answer.header("content-type"), JSON, "{kind:?}");
     }
-    check_http(&house.post(&[], GOOD_JSON).await, 415, 3, false);
-    assert_eq!(refused(&house, "unsupported").await, 5);
+    check_http(&collector.post(&[], GOOD_JSON).await, 415, 3, false);
+    assert_eq!(refused(&collector, "unsupported").await, 5);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unknown_coding_is_unimplemented_with_the_known_ones_and_415() {
-    let house = Harness::start();
-    let answer = house.export(b"", Some("snappy")).await;
+    let collector = Harness::start();
+    let answer = collector.export(b"", Some("snappy")).await;
     check_grpc(&answer, 12, false);
     assert_eq!(answer.header("grpc-accept-encoding"), "identity,gzip,zstd");
     for (kind, coding) in [(PROTOBUF, "br"), (JSON, "snappy"), (JSON, "gzip, gzip")] {
-        let answer = house.post(&[("content-type", kind), ("content-encoding", coding)], GOOD_JSON).await;
+        let answer = collector.post(&[("content-type", kind), ("content-encoding", coding)], GOOD_JSON).await;
         check_http(&answer, 415, 3, false);
         assert_eq!(answer.header("content-type"), kind);
     }
-    assert_eq!(refused(&house, "unsupported").await, 4);
+    assert_eq!(refused(&collector, "unsupported").await, 4);
 }
 
 /// Sends until nothing more is taken although everything taken is stored, which gives some memory back.
-async fn fill(house: &Harness) {
+async fn fill(collector: &Harness) {
     let filler = encoded_request((0..8).map(|_| record(&"filler ".repeat(10_000))).collect());
     let small = encoded_request(vec![record(&"pressing ".repeat(8_000))]);
     for message in [filler, small] {
         let mut taken = 0;
         loop {
-            if house.export(&message, None).await.grpc_status() == "0" {
+            if collector.export(&message, None).await.grpc_status() == "0" {
                 taken += 1;
                 assert!(taken < 500, "there is a ceiling");
                 continue;
             }
-            house.wait_until_stored().await;
-            if house.export(&message, None).await.grpc_status() != "0" {
+            collector.wait_until_stored().await;
+            if collector.export(&message, None).await.grpc_status() != "0" {
                 break;
             }
         }
@@ -225,34 +225,34 @@ async fn fill(house: &Harness) {
 }
 
 /// Senders must come back later, over both transports and in both formats.
-async fn check_overloaded(house: &Harness, reason: &str) {
-    let before = refused(house, reason).await;
+async fn check_overloaded(collector: &Harness, reason: &str) {
+    let before = refused(collector, reason).await;
     let message = encoded_request(vec![record(&"pressing ".repeat(8_000))]);
-    check_grpc(&house.export(&message, None).await, 14, true);
+    check_grpc(&collector.export(&message, None).await, 14, true);
     let json = GOOD_JSON.replace("good", &"pressing ".repeat(8_000));
-    for answer in by_http(house, message, &json).await {
+    for answer in by_http(collector, message, &json).await {
         check_http(&answer, 503, 14, true);
     }
-    assert_eq!(refused(house, reason).await, before + 3);
+    assert_eq!(refused(collector, reason).await, before + 3);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_log_is_unavailable_with_a_hint_and_searches_go_on() {
-    let house = Harness::with_wal_budget(4 * MIB);
-    fill(&house).await;
-    check_overloaded(&house, "log_full").await;
-    let answer = house.post(&[("content-type", JSON)], GOOD_JSON.replace("good", &"pressing ".repeat(8_000))).await;
+    let collector = Harness::with_wal_budget(4 * MIB);
+    fill(&collector).await;
+    check_overloaded(&collector, "log_full").await;
+    let answer = collector.post(&[("content-type", JSON)], GOOD_JSON.replace("good", &"pressing ".repeat(8_000))).await;
     assert!(answer.json()["message"].to_string().contains("raise collector.wal.budget"), "{}", answer.json());
-    let found = house.found("filler").await;
+    let found = collector.found("filler").await;
     assert!(found.len() > 8, "{}", found.len());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_memory_is_unavailable_with_a_hint_and_searches_go_on() {
-    let house = Harness::with_memory(24 * MIB);
-    fill(&house).await;
-    check_overloaded(&house, "memory").await;
-    let (status, answer) = house.get("/api/v1/logs/search?q=filler&limit=10&start=0").await;
+    let collector = Harness::with_memory(24 * MIB);
+    fill(&collector).await;
+    check_overloaded(&collector, "memory").await;
+    let (status, answer) = collector.get("/api/v1/logs/search?q=filler&limit=10&start=0").await;
     assert_eq!((status.as_u16(), &answer["cut_short"]), (200, &serde_json::Value::Null), "{}", answer["cut_short"]);
     assert_eq!(answer["records"].as_array().unwrap().len(), 10);
 }
@@ -261,13 +261,13 @@ async fn a_full_memory_is_unavailable_with_a_hint_and_searches_go_on() {
 async fn a_broken_or_full_disk_is_unavailable_with_a_hint() {
     for (fault, reason) in [(Fault::Eio, "read_only"), (Fault::Enospc, "log_full")] {
         let disk = FaultyDisk::new(11);
-        let house = Harness::open(Setup::on(&disk));
-        assert_eq!(house.export(&encoded_request(vec![record("before")]), None).await.grpc_status(), "0");
-        house.wait_until_stored().await;
+        let collector = Harness::open(Setup::on(&disk));
+        assert_eq!(collector.export(&encoded_request(vec![record("before")]), None).await.grpc_status(), "0");
+        collector.wait_until_stored().await;
         disk.fail_from(disk.call_count(), fault);
-        check_overloaded(&house, reason).await;
-        assert_eq!(house.found("before").await, ["before"], "searches go on");
-        let (_, page) = house.get("/api/v1/ingest").await;
+        check_overloaded(&collector, reason).await;
+        assert_eq!(collector.found("before").await, ["before"], "searches go on");
+        let (_, page) = collector.get("/api/v1/ingest").await;
         assert_ne!(page["wal"]["state"], "ok");
         disk.fail_no_more();
     }
@@ -275,9 +275,9 @@ async fn a_broken_or_full_disk_is_unavailable_with_a_hint() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_collector_that_stops_is_unavailable_with_a_hint() {
-    let house = Harness::start();
-    house.stop_admission();
-    check_overloaded(&house, "stopping").await;
+    let collector = Harness::start();
+    collector.stop_admission();
+    check_overloaded(&collector, "stopping").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -286,20 +286,20 @@ async fn a_tenant_over_its_quota_is_exhausted_with_a_hint_and_another_is_served(
     let each_tenant = Quota { bytes: Some(allowance), records: None };
     let quotas = QuotaSettings { each_tenant, ..QuotaSettings::default() };
     let ingest = IngestSettings { quotas, ..IngestSettings::default() };
-    let house = Harness::open(Setup { ingest, ..Setup::default() });
+    let collector = Harness::open(Setup { ingest, ..Setup::default() });
     // More than the burst passes once, and leaves a debt of about two seconds.
     let message = encoded_request(vec![record(&"x".repeat(3_000))]);
-    assert_eq!(house.export(&message, None).await.grpc_status(), "0");
-    check_grpc(&house.export(&message, None).await, 8, true);
-    for answer in by_http(&house, message.clone(), GOOD_JSON).await {
+    assert_eq!(collector.export(&message, None).await.grpc_status(), "0");
+    check_grpc(&collector.export(&message, None).await, 8, true);
+    for answer in by_http(&collector, message.clone(), GOOD_JSON).await {
         let status = check_http(&answer, 429, 8, true);
         assert!(status.message.contains("quota of 1000 bytes a second"), "{}", status.message);
     }
     let other = Caller { tenant: "other".parse().unwrap(), ..caller() };
-    let answer = house.otlp_as(Some(other), post("/v1/logs", &[("content-type", PROTOBUF)], message)).await;
+    let answer = collector.otlp_as(Some(other), post("/v1/logs", &[("content-type", PROTOBUF)], message)).await;
     assert_eq!(answer.status, 200);
-    assert_eq!(refused(&house, "quota").await, 3);
-    assert_eq!(house.account().await["received"], 1);
+    assert_eq!(refused(&collector, "quota").await, 3);
+    assert_eq!(collector.account().await["received"], 1);
 }
 
 fn with_scopes(scopes: &[Scope]) -> Caller {
@@ -308,20 +308,20 @@ fn with_scopes(scopes: &[Scope]) -> Caller {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_may_not_send_is_told_so_and_gets_nothing_in() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let message = encoded_request(vec![record("forbidden")]);
     let own = Caller { tenant: TenantName::self_tenant(), ..with_scopes(&[Scope::Ingest]) };
     for caller in [Some(with_scopes(&[Scope::Query])), Some(own), None] {
         let headers = [("content-type", "application/grpc")];
-        let grpc = house.otlp_as(caller.clone(), post(EXPORT, &headers, grpc_frame(&message, false))).await;
+        let grpc = collector.otlp_as(caller.clone(), post(EXPORT, &headers, grpc_frame(&message, false))).await;
         check_grpc(&grpc, 7, false);
         for (kind, body) in [(PROTOBUF, message.clone()), (JSON, GOOD_JSON.into())] {
-            let answer = house.otlp_as(caller.clone(), post("/v1/logs", &[("content-type", kind)], body)).await;
+            let answer = collector.otlp_as(caller.clone(), post("/v1/logs", &[("content-type", kind)], body)).await;
             check_http(&answer, 403, 7, false);
         }
     }
-    assert_eq!(house.found("forbidden OR good").await, [""; 0]);
-    assert_eq!(refused(&house, "forbidden").await, 3);
+    assert_eq!(collector.found("forbidden OR good").await, [""; 0]);
+    assert_eq!(refused(&collector, "forbidden").await, 3);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -346,28 +346,28 @@ async fn who_is_unknown_hears_unauthenticated_and_401() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn profiles_hear_that_they_are_not_taken() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let headers = [("content-type", "application/grpc")];
-    let answer = house.otlp(post(PROFILES, &headers, grpc_frame(&[], false))).await;
+    let answer = collector.otlp(post(PROFILES, &headers, grpc_frame(&[], false))).await;
     check_grpc(&answer, 12, false);
     assert!(answer.header("grpc-message").contains("there is no call"), "{}", answer.header("grpc-message"));
     for kind in [PROTOBUF, JSON] {
-        let answer = house.otlp(post("/v1development/profiles", &[("content-type", kind)], "")).await;
+        let answer = collector.otlp(post("/v1development/profiles", &[("content-type", kind)], "")).await;
         let status = check_http(&answer, 404, 12, false);
         assert_eq!(answer.header("content-type"), kind);
         assert!(status.message.contains("does not take"), "{}", status.message);
     }
-    check_grpc(&house.otlp(post("/x.Y/Z", &[("content-type", "application/grpc")], "")).await, 12, false);
+    check_grpc(&collector.otlp(post("/x.Y/Z", &[("content-type", "application/grpc")], "")).await, 12, false);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stranger_learns_nothing_about_files_from_a_refusal() {
     let disk = FaultyDisk::new(5);
-    let house = Harness::open(Setup::on(&disk));
-    house.export(&encoded_request(vec![record("x")]), None).await;
-    house.wait_until_stored().await;
+    let collector = Harness::open(Setup::on(&disk));
+    collector.export(&encoded_request(vec![record("x")]), None).await;
+    collector.wait_until_stored().await;
     disk.fail_from(disk.call_count(), Fault::Eio);
-    let answer = house.post(&[("content-type", JSON)], GOOD_JSON).await;
+    let answer = collector.post(&[("content-type", JSON)], GOOD_JSON).await;
     let text = String::from_utf8(answer.body.to_vec()).unwrap();
     assert!(!text.contains("/data") && !text.contains(".wal"), "{text}");
     disk.fail_no_more();
@@ -375,14 +375,14 @@ async fn a_stranger_learns_nothing_about_files_from_a_refusal() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_person_at_the_port_for_telemetry_is_told_what_to_do() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let told = |answer: Answer, status, code| check_http(&answer, status, code, false).message;
     let mut visit = post("/", &[], "");
     *visit.method_mut() = http::Method::GET;
-    let browser = told(house.otlp(visit).await, 404, 12);
+    let browser = told(collector.otlp(visit).await, 404, 12);
     assert!(browser.contains("web page is at"), "{browser}");
-    let exporter = told(house.otlp(post("/v1/log", &[("content-type", JSON)], "{}")).await, 404, 12);
+    let exporter = told(collector.otlp(post("/v1/log", &[("content-type", JSON)], "{}")).await, 404, 12);
     assert!(exporter.contains("/v1/logs") && !exporter.contains("web page"), "{exporter}");
-    let curl = told(house.post(&[], "{}").await, 415, 3);
+    let curl = told(collector.post(&[], "{}").await, 415, 3);
     assert!(curl.contains("-H 'content-type: application/json'"), "{curl}");
 }

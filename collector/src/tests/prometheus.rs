@@ -41,18 +41,18 @@ pub(super) fn series(labels: &[(&str, &str)], samples: &[(i64, f64)]) -> Vec<u8>
     .concat()
 }
 
-pub(super) async fn write(house: &Harness, body: &[u8]) -> (u16, String) {
+pub(super) async fn write(collector: &Harness, body: &[u8]) -> (u16, String) {
     let packed = snap::raw::Encoder::new().compress_vec(body).unwrap();
     let headers = [("content-type", "application/x-protobuf"), ("content-encoding", "snappy")];
-    let answer = house.otlp(post("/api/v1/write", &headers, packed)).await;
+    let answer = collector.otlp(post("/api/v1/write", &headers, packed)).await;
     (answer.status.as_u16(), String::from_utf8_lossy(&answer.body).into_owned())
 }
 
 /// The series of an answer with their values; waits until there are some.
-pub(super) async fn ask(house: &Harness, query: &str) -> Value {
+pub(super) async fn ask(collector: &Harness, query: &str) -> Value {
     for _ in 0..500 {
         let (status, answer) =
-            house.get(&format!("/api/v1/query?query={}", testkit::http_client::percent_encoded(query))).await;
+            collector.get(&format!("/api/v1/query?query={}", testkit::http_client::percent_encoded(query))).await;
         assert_eq!(status, 200, "{answer}");
         if answer["data"]["result"].as_array().is_some_and(|result| !result.is_empty()) {
             return answer["data"]["result"].clone();
@@ -65,61 +65,61 @@ pub(super) async fn ask(house: &Harness, query: &str) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn series_that_are_written_here_are_there_after_power_cuts_before_and_after_a_seal() {
     let disk = FaultyDisk::new(12);
-    let mut house = Harness::open(Setup::on(&disk));
+    let mut collector = Harness::open(Setup::on(&disk));
     let begin = now_ms() - 30 * MINUTE_MS;
     for round in 0..4 {
         let samples = [(begin + 2 * round * MINUTE_MS, 1.5), (begin + (2 * round + 1) * MINUTE_MS, 2.5)];
         let body = series(&[("__name__", "up"), ("job", "shop")], &samples);
-        assert_eq!(write(&house, &body).await, (204, String::new()));
+        assert_eq!(write(&collector, &body).await, (204, String::new()));
         // The same once more changes nothing.
-        assert_eq!(write(&house, &body).await.0, 204);
+        assert_eq!(write(&collector, &body).await.0, 204);
         let counted = json!([2 * (round + 1), 4 * (round + 1)]);
         for _ in 0..2 {
-            let found = ask(&house, "{__name__=~\"up\"}[1h]").await;
+            let found = ask(&collector, "{__name__=~\"up\"}[1h]").await;
             let values = found[0]["values"].as_array().unwrap();
             let sum: f64 = values.iter().map(|sample| sample[1].as_str().unwrap().parse::<f64>().unwrap()).sum();
             assert_eq!(json!([values.len(), sum.round()]).to_string().replace(".0", ""), counted.to_string());
             if round % 2 == 1 {
-                house.save_metrics();
+                collector.save_metrics();
             }
             disk.cut_power(Unsynced::Lost);
-            let setup = house.stop();
+            let setup = collector.stop();
             disk.start_again();
-            house = Harness::open(setup);
+            collector = Harness::open(setup);
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bad_sample_is_told_and_costs_no_other() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let now = now_ms();
     let body = [
         series(&[("__name__", "up"), ("job", "shop")], &[(now, 1.0), (5, 1.0)]),
         series(&[("job", "shop")], &[(now, 1.0)]),
     ];
-    let (status, text) = write(&house, &body.concat()).await;
+    let (status, text) = write(&collector, &body.concat()).await;
     assert_eq!(status, 400);
     assert!(text.contains("1 of 3 points rejected: metric has no name (record 2)"), "{text}");
     assert!(text.contains("older than the retention"), "{text}");
-    assert_eq!(ask(&house, "count(up)").await[0]["value"][1], "1");
+    assert_eq!(ask(&collector, "count(up)").await[0]["value"][1], "1");
     // No sender is answered with a 429, after which Prometheus drops what it has.
-    let answer = house.otlp(post("/api/v1/write", &[("content-type", JSON)], "{}")).await;
+    let answer = collector.otlp(post("/api/v1/write", &[("content-type", JSON)], "{}")).await;
     assert_eq!(answer.status, 415);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn answers_have_the_frame_that_grafana_reads() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let (now, name) = (now_ms(), ("__name__", "orders_total"));
     let samples: Vec<(i64, f64)> =
         (0..5).map(|minute| (now - (5 - minute) * MINUTE_MS, minute as f64 * 60.0)).collect();
     for job in ["cart", "stock"] {
-        assert_eq!(write(&house, &series(&[name, ("job", job)], &samples)).await.0, 204);
+        assert_eq!(write(&collector, &series(&[name, ("job", job)], &samples)).await.0, 204);
     }
-    ask(&house, "orders_total{job=\"stock\"}").await;
+    ask(&collector, "orders_total{job=\"stock\"}").await;
     let get = async |path: &str| {
-        let (status, answer) = house.get(path).await;
+        let (status, answer) = collector.get(path).await;
         (status.as_u16(), answer)
     };
     let seconds = (now - MINUTE_MS) / 1_000;
@@ -160,15 +160,15 @@ async fn answers_have_the_frame_that_grafana_reads() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_tenant_that_never_sent_anything_sees_no_series_of_others() {
-    let house = Harness::start();
+    let collector = Harness::start();
     let up = series(&[("__name__", "up"), ("job", "shop")], &[(now_ms(), 1.0)]);
-    assert_eq!(write(&house, &up).await.0, 204);
-    ask(&house, "up").await;
+    assert_eq!(write(&collector, &up).await.0, 204);
+    ask(&collector, "up").await;
     for path in
         ["/api/v1/query?query=up", "/api/v1/series?match%5B%5D=up", "/api/v1/labels", "/api/v1/label/job/values"]
     {
         let stranger = Caller { tenant: "stranger".parse().unwrap(), ..caller() };
-        let (status, answer) = house.get_as(stranger, path).await;
+        let (status, answer) = collector.get_as(stranger, path).await;
         let found = answer["data"].get("result").unwrap_or(&answer["data"]);
         assert_eq!((status.as_u16(), found), (200, &json!([])), "{path}: {answer}");
     }
@@ -176,9 +176,9 @@ async fn a_tenant_that_never_sent_anything_sees_no_series_of_others() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn metrics_go_to_disk_where_no_service_sends_any() {
-    let house = Harness::start();
+    let collector = Harness::start();
     for _ in 0..2 {
-        house.move_log_of_metrics();
-        house.save_metrics();
+        collector.move_log_of_metrics();
+        collector.save_metrics();
     }
 }

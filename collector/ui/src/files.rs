@@ -1,4 +1,4 @@
-//! The built files of the page, as they lie in the program.
+//! The built files of the page, embedded in the binary.
 
 use bytes::Bytes;
 use flate2::Compression;
@@ -35,7 +35,7 @@ pub(crate) fn find(name: &str) -> Option<&'static File> {
 }
 
 impl File {
-    /// As browsers take it; compressed when it is asked for first.
+    /// The content in gzip, compressed on first use.
     pub(crate) fn packed(&self) -> Bytes {
         self.packed.get_or_init(|| gzip(self.bytes)).clone()
     }

@@ -1,19 +1,19 @@
-//! The page: its built files, which lie in the program, and how browsers get them.
+//! Serves the page, whose built files are embedded in the binary.
 //!
-//! What the page does is written in TypeScript (`web`, with its own README). This room hands out files and knows nothing of
-//! what is stored; the page asks the API like everybody else.
+//! The page itself is written in TypeScript (`web`, with its own README). This crate only serves files and knows
+//! nothing about stored data; the page uses the API like any other client.
 //!
 //! Always true:
-//! - a path below `/ui/` that names no file is the page itself, so that every address in it can be opened and shared;
-//! - browsers ask again for each file and hear 304 while it is the same: a new version never mixes with an old one;
-//! - no file holds a script in HTML, since the policy that the process kit puts on pages forbids it.
+//! - a path below `/ui/` that names no file returns the page itself, so that every URL in it can be opened and shared;
+//! - browsers revalidate each file and get 304 while it is unchanged, so a new version never mixes with an old one;
+//! - no HTML file holds an inline script, since the content security policy set by `service` forbids it.
 //!
 //! Start at [`answer`].
 
-mod doors;
+mod endpoints;
 mod files;
 
-pub use doors::Doors;
+pub use endpoints::Endpoints;
 
 use files::File;
 use http::header::{
@@ -26,11 +26,11 @@ use service::{ResponseBody, full};
 /// Where the page lives.
 const BASE: &str = "/ui/";
 
-/// What `/` says besides leading to the page: people without a browser read it too.
+/// The body of the redirect from `/`, for users without a browser.
 const ELSEWHERE: &str = "The page is at /ui/ and the API at /api/v1/openapi.json.\n";
 
 /// Answers a request for the page or one of its files; `None` when it is about something else.
-pub fn answer(request: &Parts, doors: Doors) -> Option<Response<ResponseBody>> {
+pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<ResponseBody>> {
     let path = request.uri.path();
     if path == "/" || path == "/ui" {
         return Some(lead_to_page());
@@ -39,13 +39,13 @@ pub fn answer(request: &Parts, doors: Doors) -> Option<Response<ResponseBody>> {
     if !matches!(request.method, Method::GET | Method::HEAD) {
         return Some(plain(StatusCode::METHOD_NOT_ALLOWED, "the page is read with GET\n"));
     }
-    if name == "doors.json" {
+    if name == "endpoints.json" {
         let host = request.headers.get(HOST).and_then(|host| host.to_str().ok());
-        return Some(json(&doors.shown(host)));
+        return Some(json(&endpoints.shown(host)));
     }
     Some(match files::find(name) {
         Some(file) => send(file, &request.headers),
-        // `/ui/trace/ID` is a place in the page; `/ui/old.js` was a file once.
+        // `/ui/trace/ID` is a route of the page; `/ui/old.js` is a file of an older version.
         None if name.contains('.') => plain(StatusCode::NOT_FOUND, "there is no such file; load the page again\n"),
         None => files::find("index.html").map_or_else(
             || plain(StatusCode::NOT_FOUND, "this program was built without its page\n"),

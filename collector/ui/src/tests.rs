@@ -2,9 +2,9 @@ use super::*;
 use http::Request;
 use http_body_util::BodyExt;
 
-fn doors() -> Doors {
+fn endpoints() -> Endpoints {
     let at = |port| std::net::SocketAddr::from(([127, 0, 0, 1], port));
-    Doors { otlp_grpc: at(4317), otlp_http: at(4318), web: at(7070), has_tls: false, has_credentials: true }
+    Endpoints { otlp_grpc: at(4317), otlp_http: at(4318), web: at(7070), has_tls: false, has_credentials: true }
 }
 
 fn ask(path: &str, headers: &[(&str, &str)]) -> Option<Response<ResponseBody>> {
@@ -12,7 +12,7 @@ fn ask(path: &str, headers: &[(&str, &str)]) -> Option<Response<ResponseBody>> {
     for (name, value) in headers {
         request = request.header(*name, *value);
     }
-    answer(&request.body(()).unwrap().into_parts().0, doors())
+    answer(&request.body(()).unwrap().into_parts().0, endpoints())
 }
 
 async fn text(response: Response<ResponseBody>) -> String {
@@ -59,7 +59,7 @@ fn a_file_of_an_older_version_is_not_mistaken_for_a_page() {
 
 #[tokio::test]
 async fn senders_find_their_ports() {
-    let told = text(ask("/ui/doors.json", &[]).unwrap()).await;
+    let told = text(ask("/ui/endpoints.json", &[]).unwrap()).await;
     assert!(
         told.contains("\"otlp_http\":\"http://127.0.0.1:4318\"") && told.contains("\"has_credentials\":true"),
         "{told}"

@@ -37,7 +37,7 @@ export default defineConfig({
     host: '127.0.0.1',
     proxy: {
       '/api': { target: collector, changeOrigin: true, headers: { origin: collector } },
-      '/ui/doors.json': { target: collector, changeOrigin: true },
+      '/ui/endpoints.json': { target: collector, changeOrigin: true },
     },
   },
   test: { environment: 'happy-dom', include: ['src/**/*.test.{ts,tsx}'] },

@@ -23,7 +23,7 @@ fn without_a_word_everything_starts() {
 }
 
 #[test]
-fn one_house_can_be_started_alone() {
+fn one_service_can_be_started_alone() {
     let Some(Command::Collector(start)) = parse("outrigger collector -c a.yaml").unwrap().command else {
         panic!("no collector")
     };
@@ -35,9 +35,9 @@ fn options_of_a_start_do_not_stand_before_another_command() {
     for (words, command) in [("outrigger --data-dir d logs x", "logs"), ("outrigger --data-dir d data check", "data")] {
         let error = parse(words).expect_err("nobody is to think that logs reads a directory");
         let words: Vec<String> = words.split_whitespace().map(str::to_owned).collect();
-        let told = slips::explained(error, &words).to_string();
+        let told = tips::explained(error, &words).to_string();
         assert!(
-            told.contains(&format!("what `{command}` takes stands behind it: see outrigger {command} --help")),
+            told.contains(&format!("put the options of `{command}` after it: see outrigger {command} --help")),
             "{told}"
         );
     }

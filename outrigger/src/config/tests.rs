@@ -78,9 +78,9 @@ collector:
             "outrigger.yaml:1:11: data_dir: ",
             "outrigger.yaml:2:11: memory.budget: 1MiB is too little; allowed: at least 64MiB",
             "outrigger.yaml:3:1: colector: unknown key, did you mean `collector`?; allowed: cache, collector, ",
-            "outrigger.yaml:4:28: telemetry.log.level: \"loud\" is none of the allowed values; allowed: error, warn, info",
+            "outrigger.yaml:4:28: telemetry.log.level: \"loud\" is not one of the allowed values; allowed: error, warn, info",
             "outrigger.yaml:6:3: security.token_file: cannot read /does/not/exist: ",
-            "outrigger.yaml:7:21: security.allowed_origins[0]: \"grafana\" is no origin; allowed: https://host",
+            "outrigger.yaml:7:21: security.allowed_origins[0]: \"grafana\" is not a valid origin; allowed: https://host",
             "outrigger.yaml:10:21: collector.otlp.grpc.listen: \"localhost\" has no port; allowed: host:port",
             "outrigger.yaml:11:19: collector.otlp.request_size: \"64Mb\" is not a size",
             "outrigger.yaml:12:5: collector.otlp.request_size: ",
@@ -123,9 +123,9 @@ fn halves_of_pairs_are_refused() {
     check(
         "security:\n  client_certificates: [{ subject: 'cn:x', scopes: [ingest], tenants: [Shop] }]\n",
         &[
-            "outrigger.yaml:2:3: security.client_certificates: certificates of clients are not asked for",
-            "outrigger.yaml:2:27: security.client_certificates[0].subject: \"cn:x\" is no subject; allowed: dns:NAME",
-            "outrigger.yaml:2:72: security.client_certificates[0].tenants[0]: \"Shop\" is no tenant",
+            "outrigger.yaml:2:3: security.client_certificates: client certificates are not requested",
+            "outrigger.yaml:2:27: security.client_certificates[0].subject: \"cn:x\" is not a valid subject; allowed: dns:NAME",
+            "outrigger.yaml:2:72: security.client_certificates[0].tenants[0]: \"Shop\" is not a valid tenant name",
         ],
     );
     check(
@@ -161,8 +161,8 @@ collector:
         &[
             "outrigger.yaml:3:38: collector.quotas.each_tenant.bytes_per_second: \"0B\" is out of range; allowed: a size such as 64KiB, 16MiB, 4GiB of at least 1KiB",
             "outrigger.yaml:3:61: collector.quotas.each_tenant.rate: unknown key; allowed: burst_bytes, burst_records, bytes_per_second, records_per_second",
-            "outrigger.yaml:5:7: collector.quotas.tenants.Shop: \"Shop\" is no tenant; allowed: 1 to 64 of",
-            "outrigger.yaml:6:7: collector.quotas.tenants._self: the process's own telemetry is never held",
+            "outrigger.yaml:5:7: collector.quotas.tenants.Shop: \"Shop\" is not a valid tenant name; allowed: 1 to 64 of",
+            "outrigger.yaml:6:7: collector.quotas.tenants._self: the process's own telemetry is never limited",
             "outrigger.yaml:7:15: collector.quotas.tenants.bank.burst_bytes: a burst alone has no effect; allowed: together with bytes_per_second",
             "outrigger.yaml:7:54: collector.quotas.tenants.bank.records_per_second: 0 is out of range; allowed: a whole number of at least 1",
             "outrigger.yaml:8:15: collector.quotas.tenants.mill.burst_records: a burst alone has no effect",

@@ -1,8 +1,8 @@
-//! `outrigger data backup DIR`: a directory that a start can use as its data directory.
+//! `outrigger data backup DIR`: makes a directory that a start can use as its data directory.
 //!
-//! A process that runs has the data directory locked; it is asked to make the backup, which it does in `backups` beside
-//! its data, and this program moves that to where it belongs. Where no process runs, this one takes the lock and makes the
-//! backup itself: second names for the files of parts, which never change, and copies of all else.
+//! A running process holds the lock of the data directory, so it is asked to make the backup. It does so in `backups`
+//! beside its data, and this program moves the result to DIR. If no process runs, this one takes the lock and makes the
+//! backup itself: hard links to the files of parts, which never change, and copies of everything else.
 
 use super::data_dir;
 use crate::command_line::ConfigArgs;
@@ -17,12 +17,12 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Component, Path, PathBuf};
 
-/// Where from, and where to.
+/// The source and the target of a backup.
 #[derive(Debug, Args)]
 pub(crate) struct BackupArgs {
-    /// The directory to make; it must not be there, or be empty
+    /// The directory to create; it must be missing or empty
     to: PathBuf,
-    /// The data directory; without it the one of the configuration
+    /// The data directory; by default the configured one
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
     #[command(flatten)]
@@ -31,18 +31,18 @@ pub(crate) struct BackupArgs {
     connection: ConnectionArgs,
 }
 
-/// Directories whose files never change: a second name is as good as a copy.
+/// Directories whose files never change, so a hard link is as good as a copy.
 const UNCHANGING: [&str; 4] = ["logs/parts", "logs/tombstones", "spans/parts", "spans/tombstones"];
 /// Directories that a running process leaves out of its backup.
 const ONLY_OFFLINE: [&str; 3] = ["queue", "cache", "forward"];
-/// What belongs to the process that has the directory, or is a backup itself.
+/// Entries that belong to the running process, or are backups themselves.
 const LEFT_OUT: [&str; 2] = ["lock", "backups"];
 
 /// Makes a backup and says what it holds.
 pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
     let data_dir = data_dir(args.data_dir.as_ref(), &args.config)?;
     refuse_used(&args.to)?;
-    // A variable is for other calls too: only who was typed is asked and nobody else.
+    // Only an explicit `--url` rules out an offline backup; the variable may be meant for other calls.
     if args.connection.url.is_some() {
         return ask(&args, &data_dir).await;
     }
@@ -60,7 +60,7 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
     }
 }
 
-/// Has the process that runs make it.
+/// Asks the running process to make the backup.
 async fn ask(args: &BackupArgs, data_dir: &Path) -> Result<(), Failure> {
     let connection = args.connection.resolve();
     let url = &connection.url;
@@ -89,7 +89,7 @@ async fn ask(args: &BackupArgs, data_dir: &Path) -> Result<(), Failure> {
     ))
 }
 
-/// A path that stays inside of the directory it is joined to.
+/// The path, if it stays inside the directory it is joined to.
 fn inside(path: &str) -> Option<&Path> {
     let path = Path::new(path);
     let is_plain = path.components().all(|component| matches!(component, Component::Normal(_)));
@@ -109,12 +109,12 @@ fn refuse_used(to: &Path) -> Result<(), Failure> {
     }
 }
 
-/// Gives a finished backup its place; on another file system it is copied there.
+/// Moves a finished backup to its target, or copies it if that is on another file system.
 fn move_to(made: &Path, to: &Path) -> Result<(), Failure> {
     let cannot = |error: io::Error| {
         let made = made.display();
         Failure::unavailable(format!(
-            "the backup is whole, but could not be moved to {}: {error}; it is {made}",
+            "the backup is complete, but could not be moved to {}: {error}; it is {made}",
             to.display()
         ))
     };
@@ -128,12 +128,12 @@ fn move_to(made: &Path, to: &Path) -> Result<(), Failure> {
     }
 }
 
-/// Copies a data directory that nobody uses. What fails half way is removed.
+/// Copies a data directory that is not in use. A partial copy is removed on failure.
 fn copy_offline(data_dir: &Path, to: &Path) -> Result<u64, Failure> {
     let mut bytes = 0;
     let copied = copy(data_dir, to, Path::new(""), &mut bytes).and_then(|()| sync_dir_above(to));
     copied.map(|()| bytes).map_err(|error| {
-        basics::carry_on(fs::remove_dir_all(to), "the error is told, and names the directory");
+        basics::carry_on(fs::remove_dir_all(to), "the error is reported, and names the directory");
         Failure::unavailable(format!("cannot make the backup in {}: {error}", to.display()))
     })
 }
@@ -155,7 +155,7 @@ fn copy(from: &Path, to: &Path, relative: &Path, bytes: &mut u64) -> io::Result<
             *bytes += meta.len();
             let is_linked = is_unchanging && fs::hard_link(entry.path(), &target).is_ok();
             if !is_linked {
-                // On another file system, or on one that knows no second names.
+                // The target is on another file system, or on one without hard links.
                 fs::copy(entry.path(), &target)?;
                 File::open(&target)?.sync_all()?;
             }

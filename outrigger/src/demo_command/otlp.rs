@@ -5,7 +5,7 @@ use basics::Timestamp;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// What sent a record: its service, the release of it, and the machine.
+/// The source of a record: its service, release and machine.
 type Resource = (Service, String, u8);
 
 /// The body of a request to `/v1/traces`. The shop opened at `opened`.
@@ -89,7 +89,7 @@ fn record_of(record: &LogRecord, opened: Timestamp) -> Value {
     })
 }
 
-/// The same shop at another time has other traces.
+/// Mixes in the opening time, so that the same seed gives other trace ids in another run.
 fn trace_id(id: u128, opened: Timestamp) -> String {
     format!("{:032x}", id ^ (u128::from(opened.0.cast_unsigned()) << 64))
 }
@@ -98,7 +98,7 @@ fn span_id(id: u64) -> String {
     format!("{id:016x}")
 }
 
-/// OTLP writes 64 bits as a text.
+/// OTLP/JSON encodes 64-bit integers as strings.
 fn time(since_opened: i64, opened: Timestamp) -> String {
     opened.0.saturating_add(since_opened).to_string()
 }

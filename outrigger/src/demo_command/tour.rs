@@ -1,4 +1,4 @@
-//! What is printed when the last hour is sent: where to look at each incident, on the page and in the terminal.
+//! The text printed after the last hour is sent: where to see each incident, on the page and in the terminal.
 
 use super::shop::incident::{Incident, MINUTE};
 use crate::findings_command::quoted;
@@ -6,41 +6,41 @@ use crate::logs_command::client::encoded;
 use basics::Timestamp;
 use std::time::Duration;
 
-/// Who looks, and at what.
+/// The inputs of the text.
 pub(super) struct Tour<'a> {
     /// When the shop opened.
     pub(super) opened: Timestamp,
-    /// Where the page is.
+    /// The URL of the page.
     pub(super) url: &'a str,
-    /// The same, when it was typed: the commands then need it too.
+    /// The URL, if it was given as an option; the printed commands then need it too.
     pub(super) typed_url: Option<&'a str>,
 }
 
 /// What one incident looks like.
-struct Stop {
+struct TourStop {
     title: &'static str,
-    /// A question about spans.
+    /// A query for its spans.
     spans: &'static str,
-    /// A question about log records.
+    /// A query for its log records.
     records: &'static str,
 }
 
-/// So much time before an incident is shown with it. The one before has ended by then.
+/// The time before an incident that is shown with it. The previous incident has ended by then.
 const BEFORE: Duration = Duration::from_secs(300);
 
-fn stop_at(incident: Incident) -> Stop {
+fn stop_at(incident: Incident) -> TourStop {
     match incident {
-        Incident::SlowDatabase => Stop {
+        Incident::SlowDatabase => TourStop {
             title: "Pages take a second",
             spans: "service:stock duration>500ms db.system.name:postgresql",
             records: "service:stock level:warn took",
         },
-        Incident::FailingRelease => Stop {
+        Incident::FailingRelease => TourStop {
             title: "Orders fail",
             spans: "service:payment status:error kind:server",
             records: "service:payment level:error charge",
         },
-        Incident::RetryStorm => Stop {
+        Incident::RetryStorm => TourStop {
             title: "Carts do not open",
             spans: "service:gateway name=\"GET /cart\" status:error",
             records: "service:cart level:error",
@@ -55,7 +55,7 @@ impl Tour<'_> {
         let typed = self.typed_url.map_or_else(String::new, |url| format!(" --url {}", quoted(url)));
         let mut text = String::new();
         for incident in Incident::ALL {
-            let Stop { title, spans, records } = stop_at(incident);
+            let TourStop { title, spans, records } = stop_at(incident);
             let times = incident.times();
             let at = |since_opened: i64| Timestamp(self.opened.0.saturating_add(since_opened) / MINUTE * MINUTE);
             let (start, end) = (at(times.start).saturating_sub(BEFORE), at(times.end + MINUTE));

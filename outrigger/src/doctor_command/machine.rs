@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 /// Syncs that are timed.
 const SYNCS: usize = 15;
-/// A sender waits for a sync before it hears yes; above this it is felt.
+/// A sender waits for a sync before it is acknowledged; above this the delay is noticeable.
 const SYNC_SLOW: Duration = Duration::from_millis(20);
 /// Each connection and each part takes one.
 const FILES_LEAST: u64 = 4_096;
@@ -46,7 +46,7 @@ pub(super) fn look(config: &OutriggerConfig) -> Vec<Finding> {
 }
 
 fn disk(data_dir: &Path) -> Vec<Finding> {
-    // Before the first start the nearest directory above is what will hold it.
+    // Before the first start the directory does not exist, so its nearest existing ancestor is checked.
     let there = data_dir.ancestors().find(|dir| !dir.as_os_str().is_empty() && dir.is_dir()).unwrap_or(Path::new("."));
     let mut found = Vec::new();
     let shown = data_dir.display();
@@ -54,7 +54,7 @@ fn disk(data_dir: &Path) -> Vec<Finding> {
         Ok(free) if free >= FREE_LEAST => found.push(Finding::good(format!("{shown}: {:.0} GiB are free", free as f64 / GIB as f64))),
         Ok(free) => found.push(Finding::weak(
             format!("{shown}: only {:.0} MiB are free", free as f64 / MIB as f64),
-            "without room for the write-ahead log senders are refused; set retention_bytes for logs, traces and metrics, or use a larger disk",
+            "without space for the write-ahead log senders are refused; set retention_bytes for logs, traces and metrics, or use a larger disk",
         )),
         Err(error) => found.push(Finding::bad(format!("{shown}: {error}"), "choose a data_dir that this user may use")),
     }
@@ -72,7 +72,7 @@ fn disk(data_dir: &Path) -> Vec<Finding> {
     found
 }
 
-/// The median of some syncs, each of one page.
+/// The median time of several syncs of one page each.
 fn sync_time(dir: &Path) -> io::Result<Duration> {
     let path = dir.join(format!(".outrigger-doctor-{}", std::process::id()));
     let timed = || {
@@ -88,7 +88,7 @@ fn sync_time(dir: &Path) -> io::Result<Duration> {
         Ok(times[SYNCS / 2])
     };
     let time = timed();
-    basics::carry_on(OsDisk.remove_file(&path), "it has some kilobytes and says whose it is");
+    basics::carry_on(OsDisk.remove_file(&path), "it is only a few kilobytes, and its name shows where it came from");
     time
 }
 
@@ -96,7 +96,7 @@ fn millis(time: Duration) -> String {
     format!("{:.1} ms", time.as_secs_f64() * 1e3)
 }
 
-/// Where the process listens, and what stands behind its bridges.
+/// Checks the listen addresses, and the backends of the bridges.
 pub(super) fn addresses(config: &OutriggerConfig) -> Vec<Finding> {
     let mut found: Vec<Finding> =
         config.listeners().into_iter().map(|(key, address)| listener(key, &address.to_string())).collect();
@@ -112,12 +112,12 @@ pub(super) fn addresses(config: &OutriggerConfig) -> Vec<Finding> {
     found
 }
 
-/// Free, or taken by an Outrigger that runs.
+/// Checks whether an address is free, or in use, perhaps by a running Outrigger.
 fn listener(key: &str, address: &str) -> Finding {
     match TcpListener::bind(address) {
         Ok(_) => Finding::good(format!("{address} is free for {key}")),
         Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
-            Finding::good(format!("{address} is taken: an Outrigger that runs, or else set {key}"))
+            Finding::good(format!("{address} is in use: if not by a running Outrigger, set {key}"))
         }
         Err(error) => Finding::bad(
             format!("{address} cannot be used for {key}: {error}"),
@@ -127,9 +127,9 @@ fn listener(key: &str, address: &str) -> Finding {
 }
 
 fn backend(key: &str, url: &str, usual_port: u16) -> Finding {
-    // A password in it is nobody's business here.
+    // The URL may hold a password, so it is never printed.
     let Some(uri) = url.parse::<Uri>().ok().filter(|uri| uri.host().is_some()) else {
-        return Finding::bad(format!("{key} is no URL"), "outrigger check says what is allowed");
+        return Finding::bad(format!("{key} is not a URL"), "outrigger check says what is allowed");
     };
     let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(usual_port));
     let target = (host.trim_matches(['[', ']']), port);
@@ -141,7 +141,7 @@ fn backend(key: &str, url: &str, usual_port: u16) -> Finding {
         Ok(_) => Finding::good(format!("{host}:{port} answers ({key})")),
         Err(error) => Finding::bad(
             format!("{host}:{port} does not answer ({key}): {error}"),
-            "start it, or correct the address; until then what needs it is refused or spooled",
+            "start it, or correct the address; until then requests that need it are refused or spooled",
         ),
     }
 }

@@ -1,4 +1,4 @@
-//! What services sent, as far as it makes questions harder to answer.
+//! Finds problems in incoming telemetry that make it harder to query.
 
 use super::Finding;
 use crate::connection::Connection;
@@ -8,18 +8,18 @@ use crate::traces_command::{get, list};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Services that are spoken of one by one.
+/// Most services that are reported individually.
 const SERVICES_MAX: usize = 20;
-/// Seconds for which an event loop may stand still before it is spoken of.
-const STALL_TOLD_S: f64 = 0.5;
-/// Below this many records a share says nothing.
+/// An event loop that has stalled for more seconds than this is reported.
+const STALL_REPORTED_S: f64 = 0.5;
+/// Below this many records a share is meaningless.
 const RECORDS_LEAST: u64 = 20;
 
 pub(super) async fn look(connection: &Connection, since: &str) -> Vec<Finding> {
     let all = match counts(connection, "/api/v1/logs/query", "*", since).await {
         Ok(all) => all,
         Err(problem) => {
-            return vec![Finding::weak(problem, "this part needs a collector that runs: --url names another one")];
+            return vec![Finding::weak(problem, "these checks need a running collector: --url names another one")];
         }
     };
     let with_trace = counts(connection, "/api/v1/logs/query", "trace_id:*", since).await.unwrap_or_default();
@@ -34,7 +34,7 @@ pub(super) async fn look(connection: &Connection, since: &str) -> Vec<Finding> {
         found.insert(
             0,
             Finding::weak(
-                format!("nothing came within {since}"),
+                format!("nothing arrived within {since}"),
                 "the page /ui/welcome has the lines to copy for each kind of sender",
             ),
         );
@@ -42,7 +42,7 @@ pub(super) async fn look(connection: &Connection, since: &str) -> Vec<Finding> {
     if found.is_empty() {
         let count = all.keys().chain(spans.keys()).collect::<std::collections::BTreeSet<_>>().len();
         found.push(Finding::good(format!(
-            "{count} {}, and nothing to remark on",
+            "{count} {}, and no problems found",
             if count == 1 { "service" } else { "services" }
         )));
     }
@@ -63,7 +63,7 @@ async fn counts(
     Ok(list(&answer, "rows").iter().filter_map(row).collect())
 }
 
-/// What a service leaves out of its records.
+/// Finds what each service leaves out of its records.
 fn services(
     all: &BTreeMap<String, u64>,
     with_trace: &BTreeMap<String, u64>,
@@ -99,7 +99,7 @@ fn services(
     found
 }
 
-/// Senders that have more series than they send.
+/// Finds senders whose SDK has hit its cardinality limit.
 async fn overflow(connection: &Connection) -> Vec<Finding> {
     let query = "count by (job) ({otel_metric_overflow=\"true\"})";
     let Ok(answer) = get(connection, "/api/v1/query", &[("query", query.to_owned())], query).await else {
@@ -117,10 +117,10 @@ async fn overflow(connection: &Connection) -> Vec<Finding> {
     jobs.map(finding).collect()
 }
 
-/// Event loops of Outrigger's own processes that stood still. Only callers that may see its tenant hear of them.
+/// Finds stalled event loops of Outrigger's own processes. Only callers that may read its tenant see them.
 async fn stalls(connection: &Connection, since: &str) -> Vec<Finding> {
     let query =
-        format!("sum by (job, loop) (increase(outrigger_event_loop_stall_seconds_sum[{since}])) > {STALL_TOLD_S}");
+        format!("sum by (job, loop) (increase(outrigger_event_loop_stall_seconds_sum[{since}])) > {STALL_REPORTED_S}");
     let own = Connection { tenant: Some("_self".to_owned()), ..connection.clone() };
     let Ok(answer) = get(&own, "/api/v1/query", &[("query", query.clone())], &query).await else { return Vec::new() };
     list(&answer["data"], "result").iter().map(|series| stall(series, since)).collect()
@@ -131,16 +131,16 @@ fn stall(series: &Value, since: &str) -> Finding {
     let seconds: f64 = series["value"][1].as_str().and_then(|text| text.parse().ok()).unwrap_or_default();
     Finding::weak(
         format!(
-            "the event loop `{}` of {} stood still for {seconds:.1} s within {since}; its connections waited",
+            "the event loop `{}` of {} stalled for {seconds:.1} s within {since}; its connections waited",
             label("loop", "main"),
             label("job", "outrigger"),
         ),
-        "give the process more processors, or take away what uses them up; on an idle machine it is a fault of ours: please \
-         report it with the records `event loop stands still` of the tenant _self and those around them",
+        "give the process more processors, or reduce the other load on them; on an idle machine it is a fault of ours: please \
+         report it with the records `event loop stalled` of the tenant _self and those around them",
     )
 }
 
-/// What was not taken, over all time since the start.
+/// Reports what was rejected since the start.
 async fn ledger(connection: &Connection) -> Vec<Finding> {
     let Ok(page) = get(connection, "/api/v1/ingest", &[], "").await else { return Vec::new() };
     let mut found = Vec::new();

@@ -28,7 +28,7 @@ fn a_finding_says_where_since_when_and_what_is_usual_and_ends_with_its_command()
 payment fails since 2026-12-22T03:07:12Z
   POST /charges: 376 of 400 failed; before 1 of 2000 failed
   version 2.14.0 came 24 s before
-  felt by checkout, gateway
+  affects checkout, gateway
   in common: host.name=payment-2
   outrigger traces --start 2026-12-22T03:07:12.25Z --end 2026-12-22T03:16:00Z 'service=payment name=\"it'\\''s\" status:error'
 ";
@@ -54,7 +54,7 @@ fn slow_calls_name_what_is_called() {
     let text = shown(&found, "");
     assert!(text.starts_with("payment: calls to postgresql/stock are slow since"), "{text}");
     assert!(text.contains("200 of 400 took 64ms or more; before 0 of 2000"), "{text}");
-    assert!(text.contains("95 of 100 took up to 1.73s; before 142ms"), "{text}");
+    assert!(text.contains("95 % took up to 1.73s; before 142ms"), "{text}");
 }
 
 #[test]

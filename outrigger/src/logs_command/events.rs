@@ -6,20 +6,20 @@ const EVENT_BYTES_MAX: usize = 16 << 20;
 /// One event.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct Event {
-    /// `message` when the stream does not say.
+    /// `message` when the stream names none.
     pub(super) name: String,
     pub(super) id: Option<String>,
     pub(super) data: String,
 }
 
-/// Bytes that are no whole event yet.
+/// Buffers bytes until they form a complete event.
 #[derive(Debug, Default)]
 pub(super) struct Events {
     rest: Vec<u8>,
 }
 
 impl Events {
-    /// Takes some bytes, and gives the events that they end; `None` when one would be too large. Comments are no events.
+    /// Adds bytes and returns the events they complete; `None` when one would be too large. Comments are skipped.
     pub(super) fn take(&mut self, bytes: &[u8]) -> Option<Vec<Event>> {
         self.rest.extend_from_slice(bytes);
         let mut events = Vec::new();

@@ -1,9 +1,9 @@
-//! `--explain`: what was passed over and what was read, in words.
+//! `--explain`: describes what was skipped and what was read.
 
 use serde_json::Value;
 use std::fmt::Write;
 
-/// Of two answers together.
+/// Adds up the explanations of two answers.
 pub(super) fn sum(left: Option<Value>, right: Option<Value>) -> Option<Value> {
     match (left, right) {
         (Some(left), Some(right)) => Some(added(&left, &right)),
@@ -25,7 +25,7 @@ fn added(left: &Value, right: &Value) -> Value {
 }
 
 /// The explanation as lines.
-pub(crate) fn told(explained: &Value, scanned: u64, took_ms: f64) -> String {
+pub(crate) fn describe(explained: &Value, scanned: u64, took_ms: f64) -> String {
     let parts = |key: &str| explained["parts"][key].as_u64().unwrap_or(0);
     let groups = |key: &str| explained["row_groups"][key].as_u64().unwrap_or(0);
     let bytes = |key: &str| size(explained["bytes_read"][key].as_u64().unwrap_or(0));
@@ -34,10 +34,10 @@ pub(crate) fn told(explained: &Value, scanned: u64, took_ms: f64) -> String {
         out.write_fmt(format_args!("explain: {text}\n")).expect("writing to a String does not fail");
     };
     line(format_args!("{scanned} records were tested in {took_ms:.1} ms"));
-    line(format_args!("in memory: {} batches, all looked at", explained["batches_in_memory"].as_u64().unwrap_or(0)));
-    line(format_args!("on disk: {} parts, {} passed over by their times", parts("all"), parts("skipped_by_time")));
+    line(format_args!("in memory: {} batches, all scanned", explained["batches_in_memory"].as_u64().unwrap_or(0)));
+    line(format_args!("on disk: {} parts, {} skipped by time", parts("all"), parts("skipped_by_time")));
     line(format_args!(
-        "row groups of the others: {}, {} passed over by their times, {} by their words, {} counted in advance, {} not reached",
+        "row groups of the others: {}, {} skipped by time, {} by their words, {} counted in advance, {} not reached",
         groups("all"),
         groups("skipped_by_time"),
         groups("skipped_by_words"),
@@ -55,7 +55,7 @@ pub(crate) fn told(explained: &Value, scanned: u64, took_ms: f64) -> String {
 
 fn size(bytes: u64) -> String {
     const KIB: f64 = 1024.0;
-    // A size for people needs no more digits than a double has.
+    // A displayed size needs no more digits than a double has.
     let bytes_shown = bytes as f64;
     match bytes {
         0..1_024 => format!("{bytes} B"),

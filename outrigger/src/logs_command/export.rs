@@ -9,19 +9,20 @@ use http_body_util::BodyExt;
 use serde_json::Value;
 use std::io::{self, Write};
 
-/// In which form.
+/// The format of an export.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Format {
-    /// One record a line, as the API gives them.
+    /// One record per line, as the API returns them.
     Ndjson,
-    /// A line with the names of the columns, then one record a line.
+    /// A line with the names of the columns, then one record per line.
     Csv,
 }
 
-/// The last line of an export is kept: it may say that it is not whole. Longer ones are records.
+/// The last line of an export is held back, since it may report that the export is incomplete. Longer lines are
+/// records.
 const LAST_LINE_BYTES_MAX: usize = 4_096;
 
-/// Writes all of it.
+/// Writes the whole export.
 pub(super) async fn run(args: &LogsArgs, format: Format) -> Result<(), Failure> {
     let mut body = ApiClient::of(&args.connection.resolve(), &path(args, format))?.open(&args.query).await?;
     let mut end = End::default();
@@ -66,22 +67,22 @@ fn path(args: &LogsArgs, format: Format) -> String {
     path
 }
 
-/// The last line, which is not for the reader of the output.
+/// Holds back the last line, which is not part of the output.
 #[derive(Debug, Default)]
 struct End {
-    /// The bytes behind the last line end but one, as far as they may be what is said at the end.
+    /// The bytes after the second-to-last newline, as long as they may be the final status line.
     held: Vec<u8>,
 }
 
 impl End {
-    /// Takes some bytes, and gives those that are surely records.
+    /// Adds bytes, and returns those that are certainly records.
     fn take(&mut self, bytes: &[u8], format: Format) -> Vec<u8> {
         self.held.extend_from_slice(bytes);
         let mark: &[u8] = match format {
             Format::Ndjson => b"{\"summary\":",
             Format::Csv => b"# cut short: ",
         };
-        // The beginning of the last line, ended or not.
+        // The beginning of the last line, whether or not it is complete.
         let body = self.held.strip_suffix(b"\n").unwrap_or(&self.held);
         let start = body.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
         let line = &self.held[start..];
@@ -90,7 +91,7 @@ impl End {
         self.held.drain(..keep).collect()
     }
 
-    /// What the last line says.
+    /// Fails unless the last line shows that the export is complete.
     fn verdict(self, format: Format) -> Result<(), Failure> {
         let line = String::from_utf8_lossy(&self.held).trim().to_owned();
         let reason = match format {

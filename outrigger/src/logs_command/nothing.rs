@@ -1,4 +1,4 @@
-//! What is told when nothing was found, in words.
+//! Explains why nothing was found.
 
 use super::view::escaped;
 use serde_json::Value;
@@ -10,7 +10,7 @@ pub(crate) fn unknown_fields(nothing: &Value) -> Option<String> {
     has_not(nothing, &|field| {
         let near = field["near"].as_array().map_or(&[][..], Vec::as_slice);
         let near: Vec<String> = near.iter().filter_map(Value::as_str).map(escaped).collect();
-        if near.is_empty() { name_of(field) } else { format!("{} (near to it: {})", name_of(field), near.join(", ")) }
+        if near.is_empty() { name_of(field) } else { format!("{} (similar: {})", name_of(field), near.join(", ")) }
     })
 }
 
@@ -23,8 +23,8 @@ fn name_of(field: &Value) -> String {
     escaped(field["name"].as_str().unwrap_or_default())
 }
 
-/// Why nothing was found, as lines; without an answer to that, what to try.
-pub(crate) fn told(nothing: Option<&Value>) -> String {
+/// Why nothing was found, as lines; if the reason is unknown, what to try.
+pub(crate) fn describe(nothing: Option<&Value>) -> String {
     let lines = reasons(nothing);
     if lines.is_empty() {
         return format!("{NOTHING}; widen --since, or see what came in at /api/v1/ingest\n");
@@ -32,7 +32,7 @@ pub(crate) fn told(nothing: Option<&Value>) -> String {
     format!("{NOTHING}\n{}\n", lines.join("\n"))
 }
 
-/// What is known of why nothing was found, a line each.
+/// The known reasons why nothing was found, one per line.
 pub(crate) fn reasons(nothing: Option<&Value>) -> Vec<String> {
     let mut lines = Vec::new();
     let text = |value: &Value| escaped(value.as_str().unwrap_or("that condition"));
@@ -48,7 +48,7 @@ pub(crate) fn reasons(nothing: Option<&Value>) -> Vec<String> {
                 ));
             }
         }
-        // What is near stands below, in a whole query.
+        // Similar names are suggested below, as complete queries.
         lines.extend(has_not(nothing, &name_of).map(|text| format!("  {text}")));
         if conditions.len() > 1 {
             for condition in conditions.iter().filter(|condition| !is_unmet(condition)) {
@@ -62,10 +62,10 @@ pub(crate) fn reasons(nothing: Option<&Value>) -> Vec<String> {
             let (asked, found) = (text(&near["asked"]), text(&near["found"]));
             lines.push(match near["q"].as_str() {
                 Some(query) if found.starts_with('*') => {
-                    format!("  {asked} stands within longer words; try: {}", escaped(query))
+                    format!("  {asked} occurs within longer words; try: {}", escaped(query))
                 }
-                Some(query) => format!("  {found} is near to {asked}; try: {}", escaped(query)),
-                None => format!("  {found} is near to {asked}"),
+                Some(query) => format!("  {found} is similar to {asked}; try: {}", escaped(query)),
+                None => format!("  {found} is similar to {asked}"),
             });
         }
         if let Some(time) = nothing["last_before"].as_str() {
@@ -78,13 +78,13 @@ pub(crate) fn reasons(nothing: Option<&Value>) -> Vec<String> {
             lines.push(format!("  the first match after this range was at {}; give a later --end", escaped(time)));
         }
         if nothing["cut_short"].is_string() {
-            lines.push("  not all of this was looked through in time".to_owned());
+            lines.push("  not all of this could be checked in time".to_owned());
         }
     }
     lines
 }
 
-/// The id of a trace that somebody looks for as if it were a word.
+/// A trace id that the user searched for as if it were a word.
 fn trace_id_in(condition: &str) -> Option<&str> {
     let word = condition.trim_matches('"');
     (word.len() == 32 && word.bytes().all(|byte| byte.is_ascii_hexdigit())).then_some(word)

@@ -1,14 +1,14 @@
-//! How a record looks in a terminal: time, level, service, text; one record a line, longer ones wrapped under
+//! Renders a record for a terminal: time, level, service, text. Each record takes one line, and longer ones wrap under
 //! their text so that nothing is hidden.
 //!
-//! Everything a sender wrote is made harmless first: no byte of a record can move the cursor, change colours,
-//! reorder text or forge a line.
+//! All text from senders is escaped first: no byte of a record can move the cursor, change colours, reorder text or
+//! forge a line.
 
 use serde_json::Value;
 use std::fmt::Write;
 use unicode_width::UnicodeWidthChar;
 
-/// Widest service name shown before it is cut in the middle of nowhere; the JSON form has it whole.
+/// Longer service names are truncated; the JSON form has them in full.
 const SERVICE_COLUMNS_MAX: usize = 20;
 /// `2026-11-24T10:30:00.123Z`
 const TIME_COLUMNS: usize = 24;
@@ -25,12 +25,12 @@ pub(crate) enum Palette {
 /// A way to show records.
 pub(crate) struct View {
     pub(crate) palette: Palette,
-    /// Columns of the terminal; `None` when the output is no terminal: then a record is one line.
+    /// The width of the terminal; `None` when the output is not a terminal, and each record is then one line.
     pub(crate) columns: Option<usize>,
 }
 
 impl View {
-    /// Appends a record with its line end.
+    /// Appends a record and a newline.
     pub(crate) fn render(&self, record: &Value, out: &mut String) {
         let time = fitted(&milliseconds(text_of(record, "time")), TIME_COLUMNS);
         let level = text_of(record, "level");
@@ -59,11 +59,11 @@ impl View {
             out.push_str(text);
             return;
         };
-        let room = columns.saturating_sub(indent).max(TEXT_COLUMNS_MIN);
+        let available = columns.saturating_sub(indent).max(TEXT_COLUMNS_MIN);
         let mut used = 0;
         for character in text.chars() {
             let character_columns = character.width().unwrap_or(0);
-            if used + character_columns > room {
+            if used + character_columns > available {
                 push(out, format_args!("\n{:indent$}", ""));
                 used = 0;
             }
@@ -73,8 +73,8 @@ impl View {
     }
 }
 
-/// The body, then what is worth a glance: the trace and the record's own attributes. A span has its name in the place of the
-/// body, with how long it took and why it failed.
+/// The body, followed by the trace and the record's own attributes. A span shows its name instead of a body, with its
+/// duration and why it failed.
 fn message(record: &Value) -> String {
     let mut text = match record.get("body").or_else(|| record.get("name")).unwrap_or(&Value::Null) {
         Value::String(body) => escaped(&uncoloured(body)),
@@ -118,8 +118,7 @@ pub(crate) fn json_line(record: &Value, is_for_terminal: bool) -> String {
     line
 }
 
-/// A text without the codes by which its writer coloured it for a terminal: they say nothing. Other codes stay, to be shown
-/// as what they are.
+/// Strips terminal colour codes, which carry no information. Other codes stay, and are shown escaped.
 pub(crate) fn uncoloured(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut pieces = text.split("\x1b[");
@@ -149,7 +148,7 @@ pub(crate) fn escaped(text: &str) -> String {
     out
 }
 
-/// The same in JSON's own escapes. Harmful characters only stand inside strings: JSON's syntax has none.
+/// Like [`escaped`], with JSON's escapes. Harmful characters occur only inside strings, since JSON's syntax has none.
 fn escaped_for_json(line: &str) -> String {
     let mut out = String::with_capacity(line.len());
     for character in line.chars() {
@@ -182,7 +181,7 @@ fn is_harmful(character: char) -> bool {
         )
 }
 
-/// Cuts or pads escaped text to exactly so many columns; a cut shows as `…`.
+/// Truncates or pads escaped text to exactly `columns`; truncation shows as `…`.
 pub(crate) fn fitted(text: &str, columns: usize) -> String {
     let text = escaped(text);
     let total = width(&text);
@@ -212,7 +211,7 @@ fn width(text: &str) -> usize {
     text.chars().map(|character| character.width().unwrap_or(0)).sum()
 }
 
-/// Cuts an RFC 3339 time in UTC to milliseconds, and fills up to them.
+/// Truncates or pads an RFC 3339 time in UTC to milliseconds.
 fn milliseconds(time: &str) -> String {
     let Some(time) = time.strip_suffix('Z') else { return time.to_owned() };
     let (seconds, fraction) = time.split_once('.').unwrap_or((time, ""));

@@ -1,4 +1,4 @@
-//! Curves of dots in a terminal: each character holds two columns and four rows of them.
+//! Draws curves in a terminal with Braille characters, each of which holds two columns and four rows of dots.
 
 use std::fmt::Write;
 
@@ -10,16 +10,16 @@ pub(super) struct Line {
     pub(super) samples: Vec<(f64, f64)>,
 }
 
-/// Rows of characters that the curves take: the steps of a scale have equally many.
+/// The height of the chart in characters, chosen so that all steps of a scale get the same number of rows.
 const ROWS: usize = 13;
-/// Steps that a scale may have; of two that fit equally well, the first.
+/// The numbers of steps that a scale may have; of two that fit equally well, the first is used.
 const STEPS: [usize; 3] = [4, 3, 2];
-/// Columns of the scale to their left.
+/// The width of the scale at the left.
 const SCALE: usize = 9;
 /// Each dot of a character, by column and row.
 const DOTS: [[u32; 4]; 2] = [[0x01, 0x02, 0x04, 0x40], [0x08, 0x10, 0x20, 0x80]];
 const BLANK: u32 = 0x2800;
-/// Figures behind a name.
+/// The width of the figures after a name.
 const FIGURES: usize = 3 * 11;
 
 /// Draws all lines on one scale, and lists them with their figures.
@@ -47,17 +47,17 @@ pub(super) fn drawn(lines: &[Line], columns: usize) -> String {
         let gap = wide.saturating_sub(from.len() + to.len()).max(1);
         push(&mut text, format_args!("{:SCALE$} {from}{:gap$}{to}\n\n", "", ""));
     }
-    let room = columns.saturating_sub(FIGURES).max(20);
-    push(&mut text, format_args!("{:room$}{:>11}{:>11}{:>11}\n", "", "last", "lowest", "highest"));
+    let available = columns.saturating_sub(FIGURES).max(20);
+    push(&mut text, format_args!("{:available$}{:>11}{:>11}{:>11}\n", "", "last", "lowest", "highest"));
     for Line { name, samples } in lines {
         let values = || samples.iter().map(|sample| sample.1);
         let figures = [samples.last().map(|sample| sample.1), values().reduce(f64::min), values().reduce(f64::max)];
-        let name: String = if name.chars().count() > room {
-            name.chars().take(room - 1).chain(['…']).collect()
+        let name: String = if name.chars().count() > available {
+            name.chars().take(available - 1).chain(['…']).collect()
         } else {
             name.clone()
         };
-        push(&mut text, format_args!("{name:room$}"));
+        push(&mut text, format_args!("{name:available$}"));
         for value in figures {
             push(&mut text, format_args!("{:>11}", value.map_or_else(|| "-".to_owned(), figure)));
         }
@@ -76,20 +76,20 @@ struct Scale {
 }
 
 impl Scale {
-    /// The one that leaves the least room above and below.
+    /// The scale that leaves the least space above and below.
     fn over(low: f64, high: f64) -> Scale {
         let fitting = |steps: usize| {
             let power = ((high - low) / steps as f64).log10().floor();
-            // A scale that begins at a whole step may need a longer one than the distance does.
+            // A scale starts at a whole step, so it may need a larger step than the range alone does.
             let sizes = [1.0, 2.0, 3.0, 4.0, 5.0, 10.0, 20.0].map(|size| size * 10f64.powf(power));
             let scales = sizes.map(|step| Scale { from: (low / step + 1e-6).floor(), step, steps });
-            // What is a hair beyond the end is drawn at the end.
+            // A value just beyond the end is drawn at the end.
             scales.into_iter().find(|scale| scale.at(steps) >= high - scale.step * 1e-6)
         };
         let length = |scale: &Scale| scale.step * scale.steps as f64;
         let all = STEPS.into_iter().filter_map(fitting);
         let nearest = all.min_by(|left, right| length(left).total_cmp(&length(right)));
-        // Numbers at the end of what can be written have no round ones beside them.
+        // Values near the limits of a double have no round numbers around them.
         nearest.unwrap_or(Scale { from: 0.0, step: high, steps: 2 })
     }
 
@@ -115,7 +115,7 @@ impl Scale {
 }
 
 /// The dots of each character, row by row.
-// A place is a part from 0 to 1 of a small number.
+// Each position is a fraction between 0 and 1 of a small number, so the casts are safe.
 #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
 fn dots(lines: &[Line], (first, last): (f64, f64), (low, high): (f64, f64), wide: usize) -> Vec<u32> {
     let mut picture = vec![0u32; wide * ROWS];
@@ -130,7 +130,7 @@ fn dots(lines: &[Line], (first, last): (f64, f64), (low, high): (f64, f64), wide
             let part = if last > first { (time - first) / (last - first) } else { 0.0 };
             let (x, y) = (place(part, wide * 2), place((high - value) / (high - low), ROWS * 4));
             let (old_x, old_y) = before.filter(|(old, ..)| time - old <= joined).map_or((x, y), |(_, x, y)| (x, y));
-            // A dot for each column and row on the way from the one to the other.
+            // One dot for each column and row between the two points.
             let dots = x.abs_diff(old_x).max(y.abs_diff(old_y)).max(1);
             for dot in 0..=dots {
                 let between = |from: usize, to: usize| (from * (dots - dot) + to * dot + dots / 2) / dots;
@@ -142,7 +142,7 @@ fn dots(lines: &[Line], (first, last): (f64, f64), (low, high): (f64, f64), wide
     picture
 }
 
-/// Three digits that count, with a letter for thousands.
+/// Three significant digits, with a suffix for thousands.
 fn figure(value: f64) -> String {
     let size = value.abs();
     let (unit, letter) = unit_of(size);
@@ -160,15 +160,15 @@ fn figure(value: f64) -> String {
     }
 }
 
-/// What large numbers are counted in, and its letter.
+/// The unit for large numbers, and its suffix.
 fn unit_of(size: f64) -> (f64, &'static str) {
     let units = [(1e12, 1e12, "T"), (1e9, 1e9, "G"), (1e6, 1e6, "M"), (1e4, 1e3, "k")];
     let found = units.into_iter().find(|(from, ..)| size >= *from);
     found.map_or((1.0, ""), |(_, unit, letter)| (unit, letter))
 }
 
-/// The time of day, in UTC as all times of this command line.
-// The cast stops at the ends of its range.
+/// The time of day, in UTC like all times of this command line.
+// The cast saturates.
 #[allow(clippy::cast_possible_truncation)]
 fn clock(seconds: f64) -> String {
     let of_day = (seconds as i64).rem_euclid(86_400);

@@ -15,7 +15,7 @@ fn a_table_is_aligned_with_numbers_at_the_right() {
 #[test]
 fn a_table_without_values_is_followed_by_the_reason() {
     let unknown = json!([{ "name": "usr", "near": ["user"] }]);
-    let line = "no record in this range has the field usr (near to it: user)";
+    let line = "no record in this range has the field usr (similar: user)";
     assert_eq!(why_nothing(&json!({ "conditions": [], "unknown_fields": unknown })), format!("note: {line}\n"));
     let of_query = json!({ "conditions": [{ "q": "usr:x", "matched": 0 }], "unknown_fields": unknown });
     assert_eq!(

@@ -11,7 +11,7 @@ pub(super) fn list<'a>(answer: &'a Value, name: &str) -> &'a [Value] {
     answer[name].as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
-/// A text, made harmless.
+/// A text, escaped for a terminal.
 pub(super) fn text(value: &Value) -> String {
     escaped(value.as_str().unwrap_or_default())
 }
@@ -21,7 +21,7 @@ pub(super) fn lines(values: &[Value]) -> String {
     values.iter().map(|value| format!("{value}\n")).collect()
 }
 
-/// Topics with their subscriptions. A topic that nobody subscribes to has a line too.
+/// Topics with their subscriptions. A topic without subscriptions gets a line too.
 pub(super) fn topics(topics: &[Value]) -> String {
     let mut rows = vec![["TOPIC", "SUBSCRIPTION", "WAITING", "IN FLIGHT", "DEAD", "OLDEST"].map(str::to_owned)];
     for topic in topics {
@@ -47,7 +47,7 @@ pub(super) fn topics(topics: &[Value]) -> String {
     table(&rows)
 }
 
-/// Dead letters, with what the last consumer said.
+/// Dead letters, with the error from their last consumer.
 pub(super) fn dead_letters(letters: &[Value]) -> String {
     if letters.is_empty() {
         return String::new();

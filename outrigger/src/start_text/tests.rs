@@ -7,7 +7,7 @@ fn facts() -> StartFacts {
             otlp_http: "127.0.0.1:4318".parse().unwrap(),
             web: "127.0.0.1:7070".parse().unwrap(),
         },
-        room_left_days: None,
+        storage_left_days: None,
         wal_budget_bytes: 4 * basics::GIB,
         request_bytes_max: 64 * basics::MIB,
         keeps_own_logs: true,
@@ -56,11 +56,11 @@ Open http://127.0.0.1:7070 in a browser.
 Send a first record from another terminal, and find it:
   curl -sS http://127.0.0.1:4318/v1/logs -H 'content-type: application/json' -d '{FIRST_RECORD}'
   target/release/outrigger logs hello
-Nothing to send yet? `target/release/outrigger demo` sends what a small shop would.
+Nothing to send yet? `target/release/outrigger demo` sends the telemetry of a small shop.
 
 Prometheus finds the metrics of all services at http://127.0.0.1:7070/metrics/fleet
 
-Ctrl-C stops it. What was acknowledged is there again at the next start.
+Ctrl-C stops it. Acknowledged data is kept for the next start.
 
 "#
     );
@@ -76,16 +76,17 @@ fn check(facts: &StartFacts, wanted: &[&str]) {
 }
 
 #[test]
-fn how_long_the_room_lasts_is_told_where_it_ends() {
+fn how_long_the_space_lasts_is_shown_where_it_ends() {
     let told = |days| {
-        let collector = facts().collector.map(|collector| CollectorFacts { room_left_days: Some(days), ..collector });
+        let collector =
+            facts().collector.map(|collector| CollectorFacts { storage_left_days: Some(days), ..collector });
         StartFacts { collector, ..facts() }
     };
-    let row = "  room for parts   for about 12 days at this rate       collector.logs.retention_bytes";
+    let row = "  space for parts  for about 12 days at this rate       collector.logs.retention_bytes";
     check(&told(12.4), &[row]);
     check(&told(1.5), &["for about 36 hours at this rate"]);
     check(&told(0.01), &["for less than an hour at this rate"]);
-    check(&told(40_000.0), &["for years at the present rate"]);
+    check(&told(40_000.0), &["for years at this rate"]);
 }
 
 #[test]

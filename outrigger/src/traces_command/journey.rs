@@ -1,4 +1,4 @@
-//! The way of a request as lines: each place with its share of the whole.
+//! Renders the path of a request: one line per step, with its share of the total time.
 
 use super::{duration, list};
 use crate::logs_command::view::escaped;

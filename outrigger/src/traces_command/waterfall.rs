@@ -1,5 +1,5 @@
-//! One trace as a waterfall: a span a line, indented below the span that it is part of, with a bar that shows when it ran. What
-//! was logged within a span stands below it.
+//! Renders a trace as a waterfall: one span per line, indented below its parent, with a bar that shows when it ran. The
+//! log records of a span follow it.
 
 use super::{duration, list, text};
 use crate::logs_command::view::{Palette, View, fitted};
@@ -10,7 +10,7 @@ use std::collections::HashMap;
 const INDENT_LEVELS_MAX: usize = 24;
 /// `250.12ms`
 const DURATION_COLUMNS: usize = 9;
-/// Narrowest that names and bars become.
+/// The minimum widths of names and bars.
 const NAME_COLUMNS_MIN: usize = 24;
 const BAR_COLUMNS_MIN: usize = 16;
 
@@ -19,12 +19,12 @@ pub(super) fn drawn(answer: &Value, columns: usize) -> String {
     let (spans, logs) = (list(answer, "spans"), list(answer, "logs"));
     let mut out = headline(answer, logs.len());
     let drawing = Drawing::of(spans, logs, columns);
-    // Those whose parent is not there stand at the left: each begins what is known of its branch.
+    // Spans whose parent is missing are not indented: each is the root of a partial branch.
     let mut is_drawn = vec![false; spans.len()];
     for root in drawing.children.get("").into_iter().flatten() {
         drawing.span(*root, &mut is_drawn, &mut out);
     }
-    // Spans that are each other's parents hang below no beginning.
+    // Spans in a cycle of parents are below no root.
     for number in 0..spans.len() {
         drawing.span(number, &mut is_drawn, &mut out);
     }
@@ -61,9 +61,9 @@ fn counted(count: u64, what: &str) -> String {
 
 struct Drawing<'a> {
     spans: &'a [Value],
-    /// Places of spans by the id of the span that they are part of; without one, or where that is not there, by "".
+    /// Indexes of spans by the id of their parent; under "" when there is none or it is missing.
     children: HashMap<&'a str, Vec<usize>>,
-    /// Log records by the id of their span; by "" where that is not there.
+    /// Log records by the id of their span; under "" when that span is missing.
     logs: HashMap<&'a str, Vec<&'a Value>>,
     start: i64,
     length: i64,
@@ -104,7 +104,7 @@ impl<'a> Drawing<'a> {
         let mut children: HashMap<&str, Vec<usize>> = HashMap::new();
         for (number, span) in spans.iter().enumerate() {
             let (own, parent) = (id_of(span, "span_id"), place(id_of(span, "parent_span_id")));
-            // A span that names itself as its parent is a beginning.
+            // A span that names itself as its parent is a root.
             children.entry(if parent == own { "" } else { parent }).or_default().push(number);
         }
         let mut logs_by_span: HashMap<&str, Vec<&Value>> = HashMap::new();
@@ -120,7 +120,7 @@ impl<'a> Drawing<'a> {
         Drawing { spans, children, logs: logs_by_span, start, length, name_columns, bar_columns, view }
     }
 
-    /// A span and all below it, but for those that were drawn before.
+    /// Draws a span and its descendants, except those already drawn.
     fn span(&self, first: usize, is_drawn: &mut [bool], out: &mut String) {
         let mut waiting = vec![(first, 0)];
         while let Some((number, level)) = waiting.pop() {
@@ -150,7 +150,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    /// When it ran, within the whole trace. What is too short to be seen is one mark.
+    /// The bar that shows when a span ran within the trace. A span too short to see gets one mark.
     fn bar(&self, start: i64, length: i64) -> String {
         let columns = i128::try_from(self.bar_columns).unwrap_or(i128::MAX);
         let scaled = |nanos: i64| {

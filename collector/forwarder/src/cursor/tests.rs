@@ -1,4 +1,4 @@
-use super::Cursor;
+use super::PositionFile;
 use basics::OsDisk;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -19,8 +19,8 @@ impl Case {
         case
     }
 
-    fn open(&self, first: u64, next: u64) -> (Cursor, u64) {
-        Cursor::open(Arc::new(OsDisk), &self.path, first..next)
+    fn open(&self, first: u64, next: u64) -> (PositionFile, u64) {
+        PositionFile::open(Arc::new(OsDisk), &self.path, first..next)
     }
 }
 

@@ -11,9 +11,9 @@ fn request(position: u64, format: Format, coding: Coding, body: &'static [u8]) -
     SentRequest { position, tenant: TenantId::DEFAULT, format, coding, body: Bytes::from_static(body) }
 }
 
-fn kept(position: u64, refused_at_s: i64, body_bytes: u64) -> Kept {
+fn kept(position: u64, refused_at_s: i64, body_bytes: u64) -> KeptMetadata {
     let refused_at = Timestamp(refused_at_s * 1_000_000_000);
-    Kept { position, tenant: "shop".to_owned(), refused_at, reason: "400 Bad Request".to_owned(), body_bytes }
+    KeptMetadata { position, tenant: "shop".to_owned(), refused_at, reason: "400 Bad Request".to_owned(), body_bytes }
 }
 
 #[test]
@@ -42,7 +42,7 @@ fn a_reason_cannot_forge_a_header() {
     let dir = tempfile::tempdir().unwrap();
     let reason = "400 no\r\noutrigger-tenant: other\r\n\r\nbody".to_owned();
     let body = request(1, Format::Json, Coding::Identity, b"{}");
-    store(dir.path()).keep(&body, Kept { reason, ..kept(1, 7, 2) }).unwrap();
+    store(dir.path()).keep(&body, KeptMetadata { reason, ..kept(1, 7, 2) }).unwrap();
     let found = store(dir.path());
     let found = found.kept().front().unwrap();
     assert_eq!((found.tenant.as_str(), found.reason.as_str()), ("shop", "400 no outrigger-tenant: other body"));

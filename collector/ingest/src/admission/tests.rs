@@ -76,7 +76,7 @@ fn a_value_that_cannot_be_read_is_told_and_its_record_and_neighbours_are_stored(
     assert!(receipt.message.contains("values that cannot be read: 1 (first in field doubleValue)"), "{receipt:?}");
     assert_eq!(shop.bodies(), ["neighbour", "api_request"]);
     let reply = shop.send_json(r#"{"message":"Incoming request"}"#);
-    assert!(reply.receipt().message.contains("no log record was found: field message is none of OTLP's"));
+    assert!(reply.receipt().message.contains("no log record was found: field message is not an OTLP field"));
 }
 
 #[test]
@@ -230,7 +230,7 @@ fn half_a_surrogate_pair_is_told_although_its_record_is_taken() {
     );
     shop.sync();
     shop.feed();
-    let want = "1 texts held half a surrogate pair, which is no character; it is replaced by U+FFFD";
+    let want = "1 texts held half a surrogate pair, which is not a character; it is replaced by U+FFFD";
     assert_eq!(reply.receipt(), Receipt { received: 2, rejected: 0, message: want.to_owned() });
     assert_eq!(shop.bodies(), ["half \u{fffd}", "whole \u{1f600}"]);
 }
@@ -357,7 +357,7 @@ fn tenants_have_accounts_of_their_own() {
     assert_eq!(shop.bodies(), ["mine"]);
 }
 
-/// A house that lets each tenant send so many bytes a second, and as many at once.
+/// A pipeline that lets each tenant send this many bytes a second, and as many at once.
 fn setup_with_quota(bytes_per_second: u64) -> Setup {
     let per_second = NonZeroU64::new(bytes_per_second).unwrap();
     let each_tenant = Quota { bytes: Some(Allowance { per_second, burst: bytes_per_second }), records: None };

@@ -57,7 +57,7 @@ fn flood(store: &mut Store, senders: usize, begin: Duration) -> (Duration, usize
                 *since = *now;
                 taken += 1;
             }
-            // As a sender waits at the door.
+            // As a sender waits before admission.
             None => *now += at(5),
         }
     }

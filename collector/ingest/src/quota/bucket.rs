@@ -1,14 +1,14 @@
 //! A token bucket: time fills it, requests empty it.
 //!
 //! Always true:
-//! - it begins full and never holds more than its burst;
-//! - of requests no larger than the burst, what is let through is at most the burst and what the time since its
-//!   beginning has earned;
-//! - a larger request is let through when the bucket is full, since more than full it never gets. It leaves a debt, and
-//!   nothing passes until that is paid back: in the long run the rate holds for such requests too.
+//! - it starts full and never holds more than its burst;
+//! - for requests no larger than the burst, the total admitted is at most the burst plus the rate times the elapsed
+//!   time;
+//! - a larger request is admitted when the bucket is full, since it can never hold more. That leaves a debt, and
+//!   nothing passes until it is repaid, so the long-term rate holds for such requests too.
 //!
-//! The level is counted in billionths of a token, because that is what a nanosecond earns at one token a second: whole
-//! numbers are then exact.
+//! The level is counted in billionths of a token, which is what a nanosecond adds at one token per second, so integer
+//! arithmetic is exact.
 
 use super::Allowance;
 use std::time::Duration;
@@ -16,13 +16,13 @@ use std::time::Duration;
 /// Parts of a token.
 const PARTS: i128 = 1_000_000_000;
 
-/// What a tenant has saved up of one thing.
+/// The tokens of one tenant, for bytes or for records.
 #[derive(Debug)]
 pub(super) struct Bucket {
     allowance: Allowance,
     /// In billionths of a token; below zero it is a debt.
     level: i128,
-    /// Up to when the level counts what was earned.
+    /// The time of the last refill.
     filled_at: Duration,
 }
 
@@ -35,8 +35,7 @@ impl Bucket {
         self.allowance.per_second.get()
     }
 
-    /// Adds what was earned since the last time. An earlier time than that, as a thread may bring that was held up,
-    /// earns nothing.
+    /// Adds the tokens earned since the last refill. An earlier time, as a delayed thread may pass, adds nothing.
     pub(super) fn refill(&mut self, now: Duration) {
         let elapsed = now.saturating_sub(self.filled_at).as_nanos();
         let earned = i128::try_from(elapsed).unwrap_or(i128::MAX).saturating_mul(self.rate());
@@ -44,14 +43,14 @@ impl Bucket {
         self.filled_at = self.filled_at.max(now);
     }
 
-    /// How long it takes until a request passes; zero when it passes at once. What costs nothing always does.
+    /// The wait until a request passes; zero if it passes now. A request that costs nothing always passes.
     pub(super) fn wait_for(&self, cost: u64) -> Duration {
         if cost == 0 {
             return Duration::ZERO;
         }
         let needed = (i128::from(cost) * PARTS).min(self.burst());
         let missing = needed.saturating_sub(self.level).max(0);
-        // Rounded up, so that whoever waits as long as this is let through.
+        // Rounded up, so that a sender that waits this long is admitted.
         let nanos = missing / self.rate() + i128::from(missing % self.rate() != 0);
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
     }

@@ -1,9 +1,9 @@
-//! What is known of requests whose entries the write-ahead log no longer has. Drawn in docs/formats/retries.md.
+//! Saves the recent requests whose entries are trimmed from the write-ahead log. Drawn in docs/formats/retries.md.
 //!
-//! The file is written whole, before the log is trimmed. Without it nothing is lost: a sender that repeats a request of
-//! the minutes before a restart is then stored twice, as everywhere else.
+//! The file is written whole, before the log is trimmed. Losing it loses no data: a retry of a request from the minutes
+//! before a restart is then stored twice, as in other collectors.
 
-use super::{Known, RequestKey, Retries};
+use super::{KnownRequest, RequestKey, Retries};
 use crate::admission::Receipt;
 use crate::limits::{MESSAGE_BYTES_MAX, RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX};
 use basics::{ByteReader, Disk, StateError, StateFormat, StateLayout, TenantId, Timestamp};
@@ -14,12 +14,12 @@ use std::sync::Arc;
 const HEADER_BYTES: usize = 8;
 /// A request without its message.
 const REQUEST_BYTES: usize = 46;
-/// Beyond the ceilings in memory there may be what came since some was forgotten last.
+/// Allows for the requests that arrived since the limits in memory were last enforced.
 const STATE_BYTES_MAX: usize = HEADER_BYTES + 2 * (RETRIES_MAX * (REQUEST_BYTES + 8) + RETRY_MESSAGE_BYTES_MAX);
 const FORMAT: StateFormat =
     StateFormat { magic: *b"OTRRETRY", version: 2, bytes_max: STATE_BYTES_MAX as u64, layout: StateLayout::Single };
 
-/// Where it lies.
+/// The location of the file.
 pub(crate) struct RetriesFile {
     disk: Arc<dyn Disk>,
     path: PathBuf,
@@ -38,14 +38,14 @@ impl RetriesFile {
         Ok(())
     }
 
-    /// Writes what a start must know once the log has no entry before `trimmed`.
+    /// Writes the state that a start needs once the log is trimmed to `trimmed`.
     pub(crate) fn save(&self, retries: &Retries, trimmed: u64, now: Timestamp) -> Result<(), StateError> {
         let (requests, repeats) = retries.kept(trimmed, now);
         FORMAT.write(&*self.disk, &self.path, &[&render(&requests, &repeats)])
     }
 }
 
-fn render(requests: &[(RequestKey, Known)], repeats: &[u64]) -> Vec<u8> {
+fn render(requests: &[(RequestKey, KnownRequest)], repeats: &[u64]) -> Vec<u8> {
     let count = |length: usize| u32::try_from(length).expect("requests are limited").to_le_bytes();
     let mut bytes = Vec::with_capacity(HEADER_BYTES + requests.len() * REQUEST_BYTES + repeats.len() * 8);
     bytes.extend_from_slice(&count(requests.len()));
@@ -65,7 +65,7 @@ fn render(requests: &[(RequestKey, Known)], repeats: &[u64]) -> Vec<u8> {
     bytes
 }
 
-type Content = (Vec<(RequestKey, Known)>, Vec<u64>);
+type Content = (Vec<(RequestKey, KnownRequest)>, Vec<u64>);
 
 fn parse(bytes: &[u8]) -> Result<Content, &'static str> {
     const SHORT: &str = "it is cut short";
@@ -83,7 +83,7 @@ fn parse(bytes: &[u8]) -> Result<Content, &'static str> {
     if input.0.is_empty() { Ok((requests, repeats)) } else { Err("bytes follow its last entry") }
 }
 
-fn take_request(input: &mut ByteReader<'_>) -> Option<(RequestKey, Known)> {
+fn take_request(input: &mut ByteReader<'_>) -> Option<(RequestKey, KnownRequest)> {
     let hash = input.u128()?;
     let tenant = TenantId(input.u32()?);
     let position = input.u64()?;
@@ -93,7 +93,7 @@ fn take_request(input: &mut ByteReader<'_>) -> Option<(RequestKey, Known)> {
     let message = input.text().filter(|message| message.len() <= MESSAGE_BYTES_MAX)?.to_owned();
     Some((
         RequestKey { hash, tenant },
-        Known { position, received_at, receipt: Receipt { received, rejected, message } },
+        KnownRequest { position, received_at, receipt: Receipt { received, rejected, message } },
     ))
 }
 

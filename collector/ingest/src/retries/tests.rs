@@ -7,8 +7,8 @@ fn key(number: u64) -> RequestKey {
     RequestKey::of(TenantId(16), Telemetry::Logs, &number.to_le_bytes())
 }
 
-fn known(position: u64, received_at: Timestamp) -> Known {
-    Known { position, received_at, receipt: Receipt { received: 1, rejected: 0, message: String::new() } }
+fn known(position: u64, received_at: Timestamp) -> KnownRequest {
+    KnownRequest { position, received_at, receipt: Receipt { received: 1, rejected: 0, message: String::new() } }
 }
 
 fn waiter() -> Waiter {
@@ -16,7 +16,7 @@ fn waiter() -> Waiter {
 }
 
 fn is_first(retries: &Retries, key: RequestKey, now: Timestamp) -> bool {
-    matches!(retries.look_up(key, now, waiter()), Standing::First { .. })
+    matches!(retries.look_up(key, now, waiter()), RetryStatus::First { .. })
 }
 
 #[test]
@@ -43,7 +43,10 @@ fn at_the_ceiling_the_oldest_are_forgotten() {
     let long = "x".repeat(4_096);
     for number in 0..2_000 {
         let receipt = Receipt { received: 1, rejected: 0, message: long.clone() };
-        retries.remember(key(1 << 40 | number), Known { receipt, ..known(1 << 40, NOW.saturating_add(RETRY_WINDOW)) });
+        retries.remember(
+            key(1 << 40 | number),
+            KnownRequest { receipt, ..known(1 << 40, NOW.saturating_add(RETRY_WINDOW)) },
+        );
     }
     assert_eq!(retries.lock().message_bytes, RETRY_MESSAGE_BYTES_MAX, "no message beyond the ceiling is kept");
 }
@@ -51,11 +54,11 @@ fn at_the_ceiling_the_oldest_are_forgotten() {
 #[test]
 fn no_more_than_some_wait_for_one_answer() {
     let retries = Retries::default();
-    assert!(matches!(retries.begin(key(1), NOW, waiter()), Standing::First { is_doubtful: false, .. }));
+    assert!(matches!(retries.begin(key(1), NOW, waiter()), RetryStatus::First { is_doubtful: false, .. }));
     for _ in 0..RETRY_WAITERS_MAX {
-        assert!(matches!(retries.begin(key(1), NOW, waiter()), Standing::Waits));
+        assert!(matches!(retries.begin(key(1), NOW, waiter()), RetryStatus::Waits));
     }
-    assert!(matches!(retries.look_up(key(1), NOW, waiter()), Standing::Crowded { .. }));
+    assert!(matches!(retries.look_up(key(1), NOW, waiter()), RetryStatus::Crowded { .. }));
     assert_eq!(retries.end(key(1), None).len(), RETRY_WAITERS_MAX);
     assert!(is_first(&retries, key(1), NOW), "the log did not take it");
 }

@@ -38,8 +38,8 @@ impl Body for Untouched {
     }
 }
 
-fn limits(budget_bytes: u64, bytes_max: u64) -> Allowance {
-    Allowance::new(MemoryBudget::new(budget_bytes), bytes_max)
+fn limits(budget_bytes: u64, bytes_max: u64) -> BodyAllowance {
+    BodyAllowance::new(MemoryBudget::new(budget_bytes), bytes_max)
 }
 
 fn gzip(plain: &[u8]) -> Vec<u8> {
@@ -57,17 +57,26 @@ fn run<F: Future>(future: F) -> F::Output {
     tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_time().build().unwrap().block_on(future)
 }
 
-fn read_all(body: Frames, claimed: Option<u64>, coding: Coding, limits: &Allowance) -> Result<PaidBody, BodyError> {
+fn read_all(
+    body: Frames,
+    claimed: Option<u64>,
+    coding: Coding,
+    limits: &BodyAllowance,
+) -> Result<ReservedBody, BodyError> {
     run(read(body, claimed, coding, limits))
 }
 
-fn read_grpc(body: Frames, coding: Option<Coding>, limits: &Allowance) -> Result<(PaidBody, Coding), BodyError> {
+fn read_grpc(
+    body: Frames,
+    coding: Option<Coding>,
+    limits: &BodyAllowance,
+) -> Result<(ReservedBody, Coding), BodyError> {
     run(read_grpc_message(body, coding, limits))
 }
 
 /// The error, once it is seen that nothing stays reserved.
 #[track_caller]
-fn refused<T>(result: Result<T, BodyError>, limits: &Allowance) -> BodyError {
+fn refused<T>(result: Result<T, BodyError>, limits: &BodyAllowance) -> BodyError {
     let error = result.err().unwrap();
     assert_eq!(limits.body.budget.used_bytes(), 0, "memory came back");
     error

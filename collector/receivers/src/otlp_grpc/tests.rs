@@ -77,6 +77,6 @@ fn the_front_says_who_is_unknown_and_who_may_not() {
         (service::Refusal::Path, "3"),
         (service::Refusal::Internal, "13"),
     ] {
-        assert_eq!(refused_by_front(&refusal).headers()[GRPC_STATUS], want, "{refusal:?}");
+        assert_eq!(refused_by_server(&refusal).headers()[GRPC_STATUS], want, "{refusal:?}");
     }
 }

@@ -82,13 +82,13 @@ fn paths_are_those_of_the_specification_and_known_aliases() {
 
 #[test]
 fn a_refusal_of_the_front_is_a_status_in_the_format_of_the_request() {
-    let json = refused_by_front(&service::Refusal::NoCredential, &headers(CONTENT_TYPE, &["application/json"]));
+    let json = refused_by_server(&service::Refusal::NoCredential, &headers(CONTENT_TYPE, &["application/json"]));
     assert_eq!(json.status(), 401);
     assert_eq!(json.headers()[WWW_AUTHENTICATE], "Bearer");
     assert_eq!(json.headers()[CONTENT_TYPE], JSON);
-    let protobuf = refused_by_front(&service::Refusal::Tenant, &headers(CONTENT_TYPE, &["application/x-protobuf"]));
+    let protobuf = refused_by_server(&service::Refusal::Tenant, &headers(CONTENT_TYPE, &["application/x-protobuf"]));
     assert_eq!(protobuf.status(), 403);
     assert_eq!(protobuf.headers()[CONTENT_TYPE], PROTOBUF);
     assert!(!protobuf.headers().contains_key(WWW_AUTHENTICATE));
-    assert_eq!(refused_by_front(&service::Refusal::Path, &HeaderMap::new()).headers()[CONTENT_TYPE], JSON);
+    assert_eq!(refused_by_server(&service::Refusal::Path, &HeaderMap::new()).headers()[CONTENT_TYPE], JSON);
 }

@@ -1,7 +1,7 @@
 //! What goes wrong in the shop, and when.
 //!
-//! Each hour has the same three incidents, the next one with the next release, so that a shop that goes on always has something
-//! to find.
+//! Every hour has the same three incidents, each time with the next release, so that a running shop always has
+//! something to find.
 
 use std::ops::Range;
 
@@ -13,24 +13,24 @@ pub(in super::super) const HOUR: i64 = 60 * MINUTE;
 /// Something that goes wrong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum Incident {
-    /// One of the two databases of the stock takes a second for what takes milliseconds.
+    /// One of the two stock databases takes a second instead of milliseconds.
     SlowDatabase,
     /// A release of the payment service cannot charge most cards.
     FailingRelease,
-    /// The cache has no connection left, and the gateway asks again and again, which keeps it so.
+    /// The cache has no connection left, and the gateway's retries keep it that way.
     RetryStorm,
 }
 
-/// When the failing release comes, and when the one that mends it.
+/// When the failing release is deployed, and when its fix is.
 const RELEASED: i64 = 30 * MINUTE;
 const MENDED: i64 = 38 * MINUTE;
 
 impl Incident {
-    /// In the order of an hour.
+    /// In the order they occur within an hour.
     pub(in super::super) const ALL: [Incident; 3] =
         [Incident::SlowDatabase, Incident::FailingRelease, Incident::RetryStorm];
 
-    /// From when to when, within an hour of the shop.
+    /// Its start and end within an hour of the shop.
     pub(in super::super) fn times(self) -> Range<i64> {
         match self {
             Incident::SlowDatabase => 12 * MINUTE..19 * MINUTE,

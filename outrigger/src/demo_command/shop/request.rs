@@ -1,7 +1,7 @@
-//! What services do for a request: one function for each piece of work, which says when it was done.
+//! What services do for a request: one function for each piece of work, which returns when it ended.
 
+use super::emitted::{Emitted, LogRecord, Service, Severity, Span, SpanKind};
 use super::incident::{Incident, MILLISECOND};
-use super::told::{LogRecord, Service, Severity, Span, SpanKind, Told};
 use fastrand::Rng;
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 #[derive(Debug)]
 struct Ended {
     at: i64,
-    /// What an answer says of a failure: its status, and why.
+    /// The status and reason of a failure.
     failed: Option<(u16, String)>,
 }
 
@@ -23,10 +23,10 @@ impl Ended {
     }
 }
 
-/// Names the span that is worked in: its place among those that are told.
-type Place = usize;
+/// Identifies a span by its index among the generated spans.
+type SpanIndex = usize;
 
-/// What one service asks another.
+/// A call from one service to another.
 struct Route {
     to: Service,
     method: &'static str,
@@ -42,7 +42,7 @@ const CHECKOUT: Route = Route { to: Service::Checkout, method: "POST", name: "PO
 const RESERVE: Route = Route { to: Service::Stock, method: "POST", name: "POST /reservations", route: "/reservations" };
 const CHARGE: Route = Route { to: Service::Payment, method: "POST", name: "POST /charges", route: "/charges" };
 
-/// Something that sends no spans itself.
+/// A dependency that sends no spans itself.
 struct Peer {
     name: &'static str,
     attributes: &'static [(&'static str, &'static str)],
@@ -75,39 +75,39 @@ const SMTP: Peer = Peer { name: "send", attributes: &[("server.address", "smtp.e
 
 /// The databases of the stock. The second one gets slow.
 const STOCK_DATABASES: [&str; 2] = ["stock-db-1", "stock-db-2"];
-/// How often the gateway asks in all.
+/// The total number of attempts by the gateway.
 const ATTEMPTS: u32 = 5;
-/// The way between two services.
-const WAY: i64 = 300_000;
+/// The network latency between two services.
+const LATENCY: i64 = 300_000;
 
 /// A request from outside, and all that follows from it.
 pub(super) struct Request<'s> {
-    chance: &'s mut Rng,
-    told: &'s mut Told,
+    rng: &'s mut Rng,
+    emitted: &'s mut Emitted,
     trace_id: u128,
-    /// Which machine of each service is in it.
+    /// The machine of each service that handles it.
     hosts: u8,
     client: String,
 }
 
 impl<'s> Request<'s> {
-    pub(super) fn new(chance: &'s mut Rng, told: &'s mut Told) -> Request<'s> {
-        // An id of zeros is none.
-        let trace_id = chance.u128(1..);
-        let hosts = chance.u8(..);
-        let client = format!("203.0.113.{}", chance.u8(1..255));
-        Request { chance, told, trace_id, hosts, client }
+    pub(super) fn new(rng: &'s mut Rng, emitted: &'s mut Emitted) -> Request<'s> {
+        // An id of all zeros is invalid.
+        let trace_id = rng.u128(1..);
+        let hosts = rng.u8(..);
+        let client = format!("203.0.113.{}", rng.u8(1..255));
+        Request { rng, emitted, trace_id, hosts, client }
     }
 
     pub(super) fn look_at_product(&mut self, at: i64) {
-        let sku = self.chance.u32(1_000..6_000);
+        let sku = self.rng.u32(1_000..6_000);
         self.answer("GET /products/{sku}", "/products/{sku}", &format!("GET /products/{sku}"), at, |own, root, at| {
             own.call(root, &GET_PRODUCT, at, |own, span, at| own.read_stock(span, at, sku))
         });
     }
 
     pub(super) fn look_at_cart(&mut self, at: i64) {
-        let cart = self.chance.u32(10_000..99_999);
+        let cart = self.rng.u32(10_000..99_999);
         self.answer("GET /cart", "/cart", "GET /cart", at, |own, root, at| {
             let mut at = at;
             for attempt in 1..=ATTEMPTS {
@@ -118,20 +118,20 @@ impl<'s> Request<'s> {
                 if attempt == ATTEMPTS {
                     return ended;
                 }
-                at = ended.at + WAY;
+                at = ended.at + LATENCY;
             }
             Ended::well(at)
         });
     }
 
     pub(super) fn order(&mut self, at: i64, order: u64) {
-        let (cart, items) = (self.chance.u32(10_000..99_999), self.chance.u32(1..5));
-        let price = format!("{},{:03} KRW", self.chance.u32(9..240), self.chance.u32(1..10) * 100);
+        let (cart, items) = (self.rng.u32(10_000..99_999), self.rng.u32(1..5));
+        let price = format!("{},{:03} KRW", self.rng.u32(9..240), self.rng.u32(1..10) * 100);
         self.answer("POST /checkout", "/checkout", "POST /checkout", at, |own, root, at| {
             own.call(root, &CHECKOUT, at, |own, span, at| {
                 let about = || vec![("order.id", json!(order))];
                 own.log(span, at, Severity::Info, format!("order {order} opened with {items} items, {price}"), about());
-                let read = own.call(span, &GET_CART, at + WAY, |own, span, at| own.read_cart(span, at, cart));
+                let read = own.call(span, &GET_CART, at + LATENCY, |own, span, at| own.read_cart(span, at, cart));
                 let steps = [(&RESERVE, "stock"), (&CHARGE, "payment")];
                 let mut ended =
                     Ended { failed: read.failed.map(|(status, _)| (502, format!("cart answered {status}"))), ..read };
@@ -139,7 +139,7 @@ impl<'s> Request<'s> {
                     if ended.failed.is_some() {
                         break;
                     }
-                    ended = own.call(span, route, ended.at + WAY, |own, span, at| match route.to {
+                    ended = own.call(span, route, ended.at + LATENCY, |own, span, at| match route.to {
                         Service::Stock => own.reserve(span, at, order, items),
                         _ => own.charge(span, at, order, &price),
                     });
@@ -149,10 +149,10 @@ impl<'s> Request<'s> {
                     own.log(span, ended.at, Severity::Error, format!("order {order} not placed: {why}"), about());
                     return ended;
                 }
-                let written = own.ask(span, &WRITE_ORDER, ended.at + WAY, 4 * MILLISECOND);
-                let published = own.publish(span, written + WAY, order);
+                let written = own.ask(span, &WRITE_ORDER, ended.at + LATENCY, 4 * MILLISECOND);
+                let published = own.publish(span, written + LATENCY, order);
                 own.log(span, published, Severity::Info, format!("order {order} placed"), about());
-                Ended::well(published + WAY)
+                Ended::well(published + LATENCY)
             })
         });
     }
@@ -164,11 +164,11 @@ impl<'s> Request<'s> {
         route: &'static str,
         asked: &str,
         at: i64,
-        work: impl FnOnce(&mut Self, Place, i64) -> Ended,
+        work: impl FnOnce(&mut Self, SpanIndex, i64) -> Ended,
     ) {
         let root = self.open(Service::Gateway, SpanKind::Server, name, None, at);
-        let ended = work(self, root, at + WAY);
-        let (status, end) = (ended.status(), ended.at + WAY);
+        let ended = work(self, root, at + LATENCY);
+        let (status, end) = (ended.status(), ended.at + LATENCY);
         let client = self.client.clone();
         self.set(root, "http.route", route);
         self.set(root, "http.response.status_code", status);
@@ -179,18 +179,18 @@ impl<'s> Request<'s> {
         self.close(root, end, ended.failed.map(|(_, why)| why));
     }
 
-    /// One service asks another, which does the work.
+    /// One service calls another, which does the work.
     fn call(
         &mut self,
-        parent: Place,
+        parent: SpanIndex,
         route: &Route,
         at: i64,
-        work: impl FnOnce(&mut Self, Place, i64) -> Ended,
+        work: impl FnOnce(&mut Self, SpanIndex, i64) -> Ended,
     ) -> Ended {
-        let service = self.told.spans[parent].service;
+        let service = self.emitted.spans[parent].service;
         let caller = self.open(service, SpanKind::Client, route.method, Some(parent), at);
-        let answer = self.open(route.to, SpanKind::Server, route.name, Some(caller), at + WAY);
-        let ended = work(self, answer, at + 2 * WAY);
+        let answer = self.open(route.to, SpanKind::Server, route.name, Some(caller), at + LATENCY);
+        let ended = work(self, answer, at + 2 * LATENCY);
         let status = ended.status();
         for span in [caller, answer] {
             self.set(span, "http.request.method", route.method);
@@ -198,47 +198,51 @@ impl<'s> Request<'s> {
         }
         self.set(caller, "server.address", route.to.name());
         self.set(answer, "http.route", route.route);
-        self.close(answer, ended.at + WAY, ended.failed.as_ref().map(|(_, why)| why.clone()));
-        self.close(caller, ended.at + 2 * WAY, ended.failed.as_ref().map(|(status, _)| format!("answered {status}")));
-        Ended { at: ended.at + 2 * WAY, ..ended }
+        self.close(answer, ended.at + LATENCY, ended.failed.as_ref().map(|(_, why)| why.clone()));
+        self.close(
+            caller,
+            ended.at + 2 * LATENCY,
+            ended.failed.as_ref().map(|(status, _)| format!("answered {status}")),
+        );
+        Ended { at: ended.at + 2 * LATENCY, ..ended }
     }
 
-    /// A service asks what sends no spans itself. Returns when that was done.
-    fn ask(&mut self, parent: Place, peer: &Peer, at: i64, usual: i64) -> i64 {
+    /// A service calls a dependency that sends no spans. Returns the time when the call ended.
+    fn ask(&mut self, parent: SpanIndex, peer: &Peer, at: i64, usual: i64) -> i64 {
         let end = at + self.about(usual);
         self.asked(parent, peer, at, end, None);
         end
     }
 
-    fn asked(&mut self, parent: Place, peer: &Peer, at: i64, end: i64, error: Option<String>) -> Place {
-        let service = self.told.spans[parent].service;
+    fn asked(&mut self, parent: SpanIndex, peer: &Peer, at: i64, end: i64, error: Option<String>) -> SpanIndex {
+        let service = self.emitted.spans[parent].service;
         let span = self.open(service, SpanKind::Client, peer.name, Some(parent), at);
         peer.attributes.iter().for_each(|(key, value)| self.set(span, key, *value));
         self.close(span, end, error);
         span
     }
 
-    fn read_stock(&mut self, span: Place, at: i64, sku: u32) -> Ended {
+    fn read_stock(&mut self, span: SpanIndex, at: i64, sku: u32) -> Ended {
         let end = self.query_stock(span, &READ_STOCK, at, 5 * MILLISECOND);
         if self.happens(10) {
             self.log(span, end, Severity::Warn, format!("item {sku} is sold out"), Vec::new());
         }
-        Ended::well(end + WAY)
+        Ended::well(end + LATENCY)
     }
 
-    fn reserve(&mut self, span: Place, at: i64, order: u64, items: u32) -> Ended {
+    fn reserve(&mut self, span: SpanIndex, at: i64, order: u64, items: u32) -> Ended {
         let read = self.query_stock(span, &READ_STOCK, at, 6 * MILLISECOND);
-        let written = self.query_stock(span, &WRITE_STOCK, read + WAY, 9 * MILLISECOND);
+        let written = self.query_stock(span, &WRITE_STOCK, read + LATENCY, 9 * MILLISECOND);
         let text = format!("주문 {order}: 상품 {items}개 예약됨");
         self.log(span, written, Severity::Info, text, vec![("order.id", json!(order))]);
-        Ended::well(written + WAY)
+        Ended::well(written + LATENCY)
     }
 
-    /// Asks one of the databases of the stock, and tells of it when that took long.
-    fn query_stock(&mut self, span: Place, peer: &Peer, at: i64, usual: i64) -> i64 {
-        let database = usize::from(self.chance.bool());
+    /// Queries one of the stock databases, and logs it if that was slow.
+    fn query_stock(&mut self, span: SpanIndex, peer: &Peer, at: i64, usual: i64) -> i64 {
+        let database = usize::from(self.rng.bool());
         let is_slow = database == 1 && Incident::SlowDatabase.is_on(at);
-        let took = if is_slow { self.chance.i64(900..1_400) * MILLISECOND } else { self.about(usual) };
+        let took = if is_slow { self.rng.i64(900..1_400) * MILLISECOND } else { self.about(usual) };
         let asked = self.asked(span, peer, at, at + took, None);
         let server = || vec![("server.address", json!(STOCK_DATABASES[database]))];
         self.set(asked, "server.address", STOCK_DATABASES[database]);
@@ -250,23 +254,23 @@ impl<'s> Request<'s> {
         at + took
     }
 
-    fn read_cart(&mut self, span: Place, at: i64, cart: u32) -> Ended {
+    fn read_cart(&mut self, span: SpanIndex, at: i64, cart: u32) -> Ended {
         if !(Incident::RetryStorm.is_on(at) && self.happens(850)) {
             let end = self.ask(span, &READ_CART, at, MILLISECOND);
             if self.happens(30) {
                 self.log(span, end, Severity::Debug, format!("cart {cart} is not in the cache"), Vec::new());
             }
-            return Ended::well(end + WAY);
+            return Ended::well(end + LATENCY);
         }
         let end = at + 250 * MILLISECOND;
         let why = "no connection to the cache in 250 ms: all 64 are in use";
         self.asked(span, &READ_CART, at, end, Some(why.to_owned()));
         let about = vec![("server.address", json!("cache")), ("exception.type", json!("PoolExhausted"))];
         self.log(span, end, Severity::Error, format!("cart {cart} not read: {why}"), about);
-        Ended { at: end + WAY, failed: Some((503, why.to_owned())) }
+        Ended { at: end + LATENCY, failed: Some((503, why.to_owned())) }
     }
 
-    fn charge(&mut self, span: Place, at: i64, order: u64, price: &str) -> Ended {
+    fn charge(&mut self, span: SpanIndex, at: i64, order: u64, price: &str) -> Ended {
         let about = || vec![("order.id", json!(order))];
         if Incident::FailingRelease.is_on(at) && self.happens(900) {
             let end = at + self.about(3 * MILLISECOND);
@@ -276,7 +280,7 @@ impl<'s> Request<'s> {
             attributes.push(("exception.stacktrace", json!(STACK)));
             let text = format!("charge of {price} for order {order} failed: {why}");
             self.log(span, end, Severity::Error, text, attributes);
-            return Ended { at: end + WAY, failed: Some((500, why.to_owned())) };
+            return Ended { at: end + LATENCY, failed: Some((500, why.to_owned())) };
         }
         let mut at = at;
         if self.happens(5) {
@@ -284,7 +288,7 @@ impl<'s> Request<'s> {
             self.asked(span, &CARDS, at, end, Some("no answer in 400 ms".to_owned()));
             let text = format!("cards.example gave no answer for order {order} in 400 ms, asked again");
             self.log(span, end, Severity::Warn, text, about());
-            at = end + WAY;
+            at = end + LATENCY;
         }
         let end = self.ask(span, &CARDS, at, 48 * MILLISECOND);
         if self.happens(20) {
@@ -297,11 +301,11 @@ impl<'s> Request<'s> {
             );
         }
         self.log(span, end, Severity::Info, format!("charged {price} for order {order}"), about());
-        Ended::well(end + WAY)
+        Ended::well(end + LATENCY)
     }
 
-    /// Hands an order to the queue, from which the mail service takes it a little later.
-    fn publish(&mut self, span: Place, at: i64, order: u64) -> i64 {
+    /// Publishes an order to the queue, from which the mail service consumes it a little later.
+    fn publish(&mut self, span: SpanIndex, at: i64, order: u64) -> i64 {
         let end = at + self.about(MILLISECOND);
         let sent = self.open(Service::Checkout, SpanKind::Producer, "send orders", Some(span), at);
         let taken_at = end + self.about(15 * MILLISECOND);
@@ -311,7 +315,7 @@ impl<'s> Request<'s> {
             self.set(span, "messaging.destination.name", "orders");
         }
         self.close(sent, end, None);
-        let mailed = self.ask(taken, &SMTP, taken_at + WAY, 80 * MILLISECOND);
+        let mailed = self.ask(taken, &SMTP, taken_at + LATENCY, 80 * MILLISECOND);
         self.log(
             taken,
             mailed,
@@ -319,17 +323,24 @@ impl<'s> Request<'s> {
             format!("confirmation of order {order} sent"),
             vec![("order.id", json!(order))],
         );
-        self.close(taken, mailed + WAY, None);
+        self.close(taken, mailed + LATENCY, None);
         end
     }
 
-    fn open(&mut self, service: Service, kind: SpanKind, name: &'static str, parent: Option<Place>, at: i64) -> Place {
-        let parent = parent.map(|parent| self.told.spans[parent].id);
-        self.told.spans.push(Span {
+    fn open(
+        &mut self,
+        service: Service,
+        kind: SpanKind,
+        name: &'static str,
+        parent: Option<SpanIndex>,
+        at: i64,
+    ) -> SpanIndex {
+        let parent = parent.map(|parent| self.emitted.spans[parent].id);
+        self.emitted.spans.push(Span {
             service,
             host: (self.hosts >> (service as u8)) & 1,
             trace_id: self.trace_id,
-            id: self.chance.u64(1..),
+            id: self.rng.u64(1..),
             parent,
             name,
             kind,
@@ -338,39 +349,39 @@ impl<'s> Request<'s> {
             attributes: Vec::new(),
             error: None,
         });
-        self.told.spans.len() - 1
+        self.emitted.spans.len() - 1
     }
 
-    fn set(&mut self, span: Place, key: &'static str, value: impl Into<Value>) {
-        self.told.spans[span].attributes.push((key, value.into()));
+    fn set(&mut self, span: SpanIndex, key: &'static str, value: impl Into<Value>) {
+        self.emitted.spans[span].attributes.push((key, value.into()));
     }
 
-    fn close(&mut self, span: Place, end: i64, error: Option<String>) {
-        let span = &mut self.told.spans[span];
+    fn close(&mut self, span: SpanIndex, end: i64, error: Option<String>) {
+        let span = &mut self.emitted.spans[span];
         (span.end, span.error) = (end, error);
     }
 
     fn log(
         &mut self,
-        span: Place,
+        span: SpanIndex,
         time: i64,
         severity: Severity,
         body: String,
         attributes: Vec<(&'static str, Value)>,
     ) {
-        let Span { service, host, trace_id, id: span_id, .. } = self.told.spans[span];
-        self.told.records.push(LogRecord { service, host, trace_id, span_id, time, severity, body, attributes });
+        let Span { service, host, trace_id, id: span_id, .. } = self.emitted.spans[span];
+        self.emitted.records.push(LogRecord { service, host, trace_id, span_id, time, severity, body, attributes });
     }
 
-    /// True so many times in a thousand.
+    /// True with a probability of `times` in a thousand.
     fn happens(&mut self, times: u32) -> bool {
-        self.chance.u32(0..1_000) < times
+        self.rng.u32(0..1_000) < times
     }
 
-    /// What takes so long as a rule: a little less or more, and now and then much more.
+    /// A random duration around `usual`: slightly less or more, and occasionally much more.
     fn about(&mut self, usual: i64) -> i64 {
         let slower = if self.happens(40) { 5 } else { 2 };
-        usual * self.chance.i64(70..130) * slower / 200
+        usual * self.rng.i64(70..130) * slower / 200
     }
 }
 

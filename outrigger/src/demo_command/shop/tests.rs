@@ -2,19 +2,20 @@ use super::incident::{HOUR, Incident, MINUTE};
 use super::*;
 use std::collections::HashMap;
 
-fn hour(seed: u64) -> Told {
-    let (mut shop, mut told) = (Shop::new(seed, 2), Told::default());
-    while shop.open_until(HOUR, &mut told) {}
+fn hour(seed: u64) -> Emitted {
+    let (mut shop, mut emitted) = (Shop::new(seed, 2), Emitted::default());
+    while shop.open_until(HOUR, &mut emitted) {}
     assert_eq!(shop.requests(), 7_200);
-    told
+    emitted
 }
 
 #[test]
 fn every_span_lies_within_its_parent_which_is_there() {
-    let told = hour(1);
-    let spans: HashMap<(u128, u64), &Span> = told.spans.iter().map(|span| ((span.trace_id, span.id), span)).collect();
-    assert_eq!(spans.len(), told.spans.len(), "no two spans have one id");
-    for span in &told.spans {
+    let emitted = hour(1);
+    let spans: HashMap<(u128, u64), &Span> =
+        emitted.spans.iter().map(|span| ((span.trace_id, span.id), span)).collect();
+    assert_eq!(spans.len(), emitted.spans.len(), "no two spans have one id");
+    for span in &emitted.spans {
         assert!(span.start <= span.end, "{span:?}");
         let Some(parent) = span.parent else { continue };
         let parent = spans.get(&(span.trace_id, parent)).unwrap_or_else(|| panic!("without its parent: {span:?}"));
@@ -22,7 +23,7 @@ fn every_span_lies_within_its_parent_which_is_there() {
         // A message is taken after it was sent.
         assert!(span.kind == SpanKind::Consumer || span.end <= parent.end, "{span:?}\n{parent:?}");
     }
-    for record in &told.records {
+    for record in &emitted.records {
         let span = spans.get(&(record.trace_id, record.span_id)).unwrap_or_else(|| panic!("of no span: {record:?}"));
         assert_eq!((record.service, record.host), (span.service, span.host));
         assert!((span.start..=span.end).contains(&record.time), "{record:?}\n{span:?}");
@@ -31,8 +32,8 @@ fn every_span_lies_within_its_parent_which_is_there() {
 
 #[test]
 fn a_trace_begins_with_one_span_of_the_gateway() {
-    let told = hour(2);
-    let roots: Vec<&Span> = told.spans.iter().filter(|span| span.parent.is_none()).collect();
+    let emitted = hour(2);
+    let roots: Vec<&Span> = emitted.spans.iter().filter(|span| span.parent.is_none()).collect();
     assert_eq!(roots.len(), 7_200);
     assert!(roots.iter().all(|span| span.service == Service::Gateway && span.kind == SpanKind::Server));
 }
@@ -45,13 +46,14 @@ fn one_seed_makes_one_shop() {
 
 /// The share of spans in a thousand that something holds for, within an incident and outside of all.
 fn shares(
-    told: &Told,
+    emitted: &Emitted,
     incident: Incident,
     of: impl Fn(&Span) -> bool,
     holds: impl Fn(&Span) -> bool,
 ) -> (usize, usize) {
     let share = |is_within: bool| {
-        let counted = told.spans.iter().filter(|span| of(span) && incident.times().contains(&span.start) == is_within);
+        let counted =
+            emitted.spans.iter().filter(|span| of(span) && incident.times().contains(&span.start) == is_within);
         let counted: Vec<bool> = counted.map(&holds).collect();
         counted.iter().filter(|holds| **holds).count() * 1_000 / counted.len()
     };
@@ -60,18 +62,18 @@ fn shares(
 
 #[test]
 fn each_incident_is_there_in_its_time_and_at_no_other() {
-    let told = hour(3);
+    let emitted = hour(3);
     let (within, outside) = shares(
-        &told,
+        &emitted,
         Incident::SlowDatabase,
         |span| span.name == "SELECT stock",
         |span| span.end - span.start > 500 * incident::MILLISECOND,
     );
     assert!(within > 400 && outside == 0, "{within} {outside}");
     let failed = |span: &Span| span.error.is_some();
-    let (within, outside) = shares(&told, Incident::FailingRelease, |span| span.name == "POST /charges", failed);
+    let (within, outside) = shares(&emitted, Incident::FailingRelease, |span| span.name == "POST /charges", failed);
     assert!(within > 800 && outside == 0, "{within} {outside}");
-    let (within, outside) = shares(&told, Incident::RetryStorm, |span| span.name == "GET /carts/{id}", failed);
+    let (within, outside) = shares(&emitted, Incident::RetryStorm, |span| span.name == "GET /carts/{id}", failed);
     assert!(within > 700 && outside == 0, "{within} {outside}");
 }
 
@@ -85,12 +87,12 @@ fn each_hour_has_a_release_that_fails_and_one_that_mends_it() {
 
 #[test]
 fn a_span_is_told_when_it_has_ended() {
-    let (mut shop, mut told) = (Shop::new(4, 50), Told::default());
-    while shop.open_until(SECOND, &mut told) {}
-    let all = told.clone();
-    let known = told.take_known(SECOND / 2);
+    let (mut shop, mut emitted) = (Shop::new(4, 50), Emitted::default());
+    while shop.open_until(SECOND, &mut emitted) {}
+    let all = emitted.clone();
+    let known = emitted.take_known(SECOND / 2);
     assert!(known.spans.iter().all(|span| span.end <= SECOND / 2));
-    assert!(!known.spans.is_empty() && !told.spans.is_empty());
-    assert_eq!(known.spans.len() + told.spans.len(), all.spans.len());
-    assert_eq!(known.records.len() + told.records.len(), all.records.len());
+    assert!(!known.spans.is_empty() && !emitted.spans.is_empty());
+    assert_eq!(known.spans.len() + emitted.spans.len(), all.spans.len());
+    assert_eq!(known.records.len() + emitted.records.len(), all.records.len());
 }

@@ -1,9 +1,10 @@
 use super::*;
+use std::path::Path;
 
 #[test]
 fn a_mistake_in_the_query_is_marked_in_place() {
     let answer = json!({ "error": { "message": "no level is called wran", "span": { "start": 7, "end": 11 }, "suggestion": "level>=warn" } });
-    let failure = refusal(StatusCode::BAD_REQUEST, &answer, "level>=wran");
+    let failure = client(None).unwrap().refusal(StatusCode::BAD_REQUEST, &answer, "level>=wran");
     let want =
         "the collector says 400: no level is called wran\n  level>=wran\n         ^^^^\n  did you mean: level>=warn";
     assert_eq!(failure.message, want);
@@ -20,14 +21,14 @@ async fn a_url_is_of_http_or_https() {
     for url in ["127.0.0.1:7070", "localhost:7070/", "[::1]:7070"] {
         let connection = Connection { url: url.to_owned(), ..Connection::default() };
         let client = ApiClient::new(&connection).unwrap();
-        assert_eq!(client.url.to_string(), format!("http://{}/api/v1/logs/search", url.trim_end_matches('/')));
+        assert_eq!(client.endpoint.url(), format!("http://{}", url.trim_end_matches('/')));
     }
     for url in ["127.0.0.1", "a b:7070", "ftp://127.0.0.1:21", "collector", "http://a b", ""] {
         let connection = Connection { url: url.to_owned(), ..Connection::default() };
-        let want = format!("{url:?} is no URL; examples: http://127.0.0.1:7070, https://collector.example:7070");
+        let want = format!("{url:?} is not a URL; examples: http://127.0.0.1:7070, https://collector.example:7070");
         assert_eq!(ApiClient::new(&connection).map(drop).unwrap_err().message, want);
     }
-    for (url, want) in [("http://kim:secret@127.0.0.1", "--token-file"), ("http://kim:secret@a b", "is no URL")] {
+    for (url, want) in [("http://kim:secret@127.0.0.1", "--token-file"), ("http://kim:secret@a b", "is not a URL")] {
         let with_password = Connection { url: url.to_owned(), ..Connection::default() };
         let told = ApiClient::new(&with_password).map(drop).unwrap_err().message;
         assert!(told.contains(want) && !told.contains("secret"), "{told}");
@@ -63,7 +64,7 @@ async fn who_lacks_a_token_hears_how_the_command_line_takes_one() {
         &client(None).unwrap(),
         401,
         refused(),
-        "127.0.0.1:4318 wants a token (401)\n  name a file that holds one with --token-file FILE, or in OUTRIGGER_TOKEN_FILE; \
+        "127.0.0.1:4318 requires a token (401)\n  name a file that holds one with --token-file FILE, or in OUTRIGGER_TOKEN_FILE; \
          `outrigger token new NAME --scope query` makes one",
     );
     let dir = tempfile::tempdir().unwrap();

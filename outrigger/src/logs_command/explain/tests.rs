@@ -12,11 +12,11 @@ fn explained(groups: u64) -> Value {
 
 #[test]
 fn an_explanation_is_told_in_lines() {
-    let text = told(&explained(3), 500, 1.25);
+    let text = describe(&explained(3), 500, 1.25);
     let lines: Vec<&str> = text.lines().collect();
     assert_eq!(lines[0], "explain: 500 records were tested in 1.2 ms");
-    assert_eq!(lines[2], "explain: on disk: 3 parts, 1 passed over by their times");
-    let groups = "3, 0 passed over by their times, 2 by their words, 4 counted in advance, 0 not reached";
+    assert_eq!(lines[2], "explain: on disk: 3 parts, 1 skipped by time");
+    let groups = "3, 0 skipped by time, 2 by their words, 4 counted in advance, 0 not reached";
     assert_eq!(lines[3], format!("explain: row groups of the others: {groups}"));
     assert_eq!(lines[5], "explain: read from files: 2.0 KiB of indexes, 3.0 MiB of records");
 }

@@ -15,7 +15,7 @@ fn why_nothing_was_found_is_told_in_sentences() {
         "first_after": null,
         "cut_short": "deadline",
     });
-    let text = told(Some(&nothing));
+    let text = describe(Some(&nothing));
     assert_eq!(
         text.lines().collect::<Vec<_>>(),
         [
@@ -23,9 +23,9 @@ fn why_nothing_was_found_is_told_in_sentences() {
             "  nothing in this range matches timeuot",
             "  more than 1000 records match user:anna",
             "  1 record matches level>=error",
-            "  timeout is near to timeuot; try: timeout user:anna",
+            "  timeout is similar to timeuot; try: timeout user:anna",
             "  the last match before this range was at 2026-11-24T10:30:00Z; widen --since, or give --start",
-            "  not all of this was looked through in time",
+            "  not all of this could be checked in time",
         ]
     );
 }
@@ -36,10 +36,13 @@ fn fields_that_no_record_has_are_named_in_one_line() {
         "conditions": [{ "q": "usr:anna", "matched": 0 }],
         "unknown_fields": [{ "name": "usr", "near": ["user", "usr_id"] }, { "name": "x\u{1b}", "near": [] }],
     });
-    let line = "no record in this range has the field usr (near to it: user, usr_id), or x\\u{1b}";
+    let line = "no record in this range has the field usr (similar: user, usr_id), or x\\u{1b}";
     assert_eq!(unknown_fields(&nothing).as_deref(), Some(line));
     let line = "no record in this range has the field usr, or x\\u{1b}";
-    assert_eq!(told(Some(&nothing)), format!("no records found\n  nothing in this range matches usr:anna\n  {line}\n"));
+    assert_eq!(
+        describe(Some(&nothing)),
+        format!("no records found\n  nothing in this range matches usr:anna\n  {line}\n")
+    );
     assert_eq!(unknown_fields(&json!({ "unknown_fields": [] })), None);
     assert_eq!(unknown_fields(&json!({})), None);
 }
@@ -47,19 +50,19 @@ fn fields_that_no_record_has_are_named_in_one_line() {
 #[test]
 fn what_stands_in_the_store_cannot_command_the_terminal() {
     let nothing = json!({ "conditions": [], "near": [{ "asked": "a", "found": "\u{1b}[2J", "q": null }] });
-    assert!(!told(Some(&nothing)).contains('\u{1b}'));
+    assert!(!describe(Some(&nothing)).contains('\u{1b}'));
 }
 
 #[test]
 fn without_an_answer_to_that_there_is_advice() {
-    assert!(told(None).contains("widen --since"));
-    assert!(told(Some(&json!({ "conditions": [] }))).contains("widen --since"));
+    assert!(describe(None).contains("widen --since"));
+    assert!(describe(Some(&json!({ "conditions": [] }))).contains("widen --since"));
 }
 
 #[test]
 fn the_id_of_a_trace_leads_to_the_trace() {
     let id = "4bf92f3577b34da6a3ce929d0e0e4736";
-    let told_of = |q: &str| told(Some(&json!({ "conditions": [{ "q": q, "matched": 0, "is_more": false }] })));
+    let told_of = |q: &str| describe(Some(&json!({ "conditions": [{ "q": q, "matched": 0, "is_more": false }] })));
     for q in [id, &format!("\"{id}\"")] {
         assert!(
             told_of(q).contains(&format!("try: outrigger trace {id}, or outrigger logs trace_id:{id}")),

@@ -8,7 +8,7 @@ import { minute } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { texts } from '../../frame/texts';
 import { CopyText } from '../../parts/copy-text';
-import { doors } from '../../parts/doors';
+import { endpoints } from '../../parts/endpoints';
 import { ledger, receivedOf, refusedOf } from '../../parts/ledger';
 import { Causes, causesOf, refusedRequests } from '../../parts/refused';
 import { Failed } from '../../parts/said';
@@ -36,7 +36,7 @@ const opened = Date.now();
 
 export default function Welcome() {
   useTitle(text().title);
-  const addresses = useLoad('doors', doors);
+  const addresses = useLoad('endpoints', endpoints);
   const state = useLoad('received', async (signal) => {
     const [received, refused] = await Promise.all([ledger(signal), refusedRequests(signal)]);
     return { ledger: received, refused, at: Date.now() };

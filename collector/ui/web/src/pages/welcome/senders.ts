@@ -1,18 +1,18 @@
 // What to copy for each kind of sender. `«…»` marks what belongs to this server or to the reader's service; it is coloured.
-import type { Doors } from '../../parts/doors';
+import type { Endpoints } from '../../parts/endpoints';
 
 export interface Sender {
   name: string;
   /** Collects already and only needs a new address. */
   collects?: boolean;
-  text: (doors: Doors) => string;
+  text: (endpoints: Endpoints) => string;
 }
 
-const token = (doors: Doors, line: string) => (doors.has_credentials ? line : '');
+const token = (endpoints: Endpoints, line: string) => (endpoints.has_credentials ? line : '');
 /** The lines that every SDK reads. */
-const variables = (doors: Doors, endpoint = doors.otlp_http) => `export OTEL_EXPORTER_OTLP_ENDPOINT=«${endpoint}»
+const variables = (endpoints: Endpoints, endpoint = endpoints.otlp_http) => `export OTEL_EXPORTER_OTLP_ENDPOINT=«${endpoint}»
 export OTEL_SERVICE_NAME=«checkout»
-${token(doors, 'export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"\n')}`;
+${token(endpoints, 'export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"\n')}`;
 
 const host = (url: string) => new URL(url).hostname.replace(/^\[|\]$/g, '');
 const port = (url: string) => new URL(url).port || (url.startsWith('https') ? '443' : '80');
@@ -20,7 +20,7 @@ const port = (url: string) => new URL(url).port || (url.startsWith('https') ? '4
 export const senders: Sender[] = [
   {
     name: 'curl',
-    text: (doors) => `curl «${doors.otlp_http}»/v1/logs -H 'content-type: application/json' ${token(doors, "-H 'authorization: Bearer «TOKEN»' ")}-d '{
+    text: (endpoints) => `curl «${endpoints.otlp_http}»/v1/logs -H 'content-type: application/json' ${token(endpoints, "-H 'authorization: Bearer «TOKEN»' ")}-d '{
   "resourceLogs": [{
     "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": "«checkout»"}}]},
     "scopeLogs": [{"logRecords": [{"severityText": "ERROR", "body": {"stringValue": "payment timeout after 30s"}}]}]
@@ -29,7 +29,7 @@ export const senders: Sender[] = [
   },
   {
     name: 'Go',
-    text: (doors) => `${variables(doors)}
+    text: (endpoints) => `${variables(endpoints)}
 go get go.opentelemetry.io/contrib/exporters/autoexport go.opentelemetry.io/contrib/bridges/otelslog go.opentelemetry.io/otel/sdk/log
 
 exporter, err := autoexport.NewLogExporter(ctx)
@@ -38,13 +38,13 @@ slog.SetDefault(otelslog.NewLogger("«checkout»", otelslog.WithLoggerProvider(p
   },
   {
     name: 'Java',
-    text: (doors) => `${variables(doors)}
+    text: (endpoints) => `${variables(endpoints)}
 curl -LO https://github.com/open-telemetry/opentelemetry-java-instrumentation/releases/latest/download/opentelemetry-javaagent.jar
 java -javaagent:opentelemetry-javaagent.jar -jar «server.jar»`,
   },
   {
     name: '.NET',
-    text: (doors) => `${variables(doors, doors.otlp_grpc)}
+    text: (endpoints) => `${variables(endpoints, endpoints.otlp_grpc)}
 dotnet add package OpenTelemetry.Extensions.Hosting
 dotnet add package OpenTelemetry.Exporter.OpenTelemetryProtocol
 
@@ -52,14 +52,14 @@ builder.Services.AddOpenTelemetry().UseOtlpExporter();`,
   },
   {
     name: 'Node.js',
-    text: (doors) => `${variables(doors)}export OTEL_LOGS_EXPORTER=otlp
+    text: (endpoints) => `${variables(endpoints)}export OTEL_LOGS_EXPORTER=otlp
 
 npm install @opentelemetry/api @opentelemetry/auto-instrumentations-node
 node --require @opentelemetry/auto-instrumentations-node/register «server.js»`,
   },
   {
     name: 'Python',
-    text: (doors) => `${variables(doors)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
+    text: (endpoints) => `${variables(endpoints)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
 export OTEL_PYTHON_LOGGING_AUTO_INSTRUMENTATION_ENABLED=true
 
 pip install opentelemetry-distro opentelemetry-exporter-otlp
@@ -68,7 +68,7 @@ opentelemetry-instrument python «server.py»`,
   },
   {
     name: 'Rust',
-    text: (doors) => `${variables(doors)}
+    text: (endpoints) => `${variables(endpoints)}
 cargo add opentelemetry_sdk opentelemetry-otlp opentelemetry-appender-tracing tracing-subscriber
 
 let exporter = opentelemetry_otlp::LogExporter::builder().with_http().build()?;
@@ -78,7 +78,7 @@ tracing_subscriber::registry().with(OpenTelemetryTracingBridge::new(&provider)).
   {
     name: 'Envoy',
     collects: true,
-    text: (doors) => `access_log:
+    text: (endpoints) => `access_log:
 - name: otlp
   typed_config:
     "@type": type.googleapis.com/envoy.extensions.access_loggers.open_telemetry.v3.OpenTelemetryAccessLogConfig
@@ -90,7 +90,7 @@ tracing_subscriber::registry().with(OpenTelemetryTracingBridge::new(&provider)).
 clusters:
 - name: outrigger
   type: STRICT_DNS
-  load_assignment: { cluster_name: outrigger, endpoints: [ { lb_endpoints: [ { endpoint: { address: { socket_address: { address: «${host(doors.otlp_grpc)}», port_value: «${port(doors.otlp_grpc)}» } } } } ] } ] }
+  load_assignment: { cluster_name: outrigger, endpoints: [ { lb_endpoints: [ { endpoint: { address: { socket_address: { address: «${host(endpoints.otlp_grpc)}», port_value: «${port(endpoints.otlp_grpc)}» } } } } ] } ] }
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
@@ -99,20 +99,20 @@ clusters:
   {
     name: 'Fluent Bit',
     collects: true,
-    text: (doors) => `pipeline:
+    text: (endpoints) => `pipeline:
   outputs:
     - name: opentelemetry
       match: '*'
-      host: «${host(doors.otlp_http)}»
-      port: «${port(doors.otlp_http)}»
-      logs_uri: /v1/logs${doors.has_credentials ? '\n      header: Authorization Bearer «TOKEN»' : ''}${doors.otlp_http.startsWith('https') ? '\n      tls: on' : ''}`,
+      host: «${host(endpoints.otlp_http)}»
+      port: «${port(endpoints.otlp_http)}»
+      logs_uri: /v1/logs${endpoints.has_credentials ? '\n      header: Authorization Bearer «TOKEN»' : ''}${endpoints.otlp_http.startsWith('https') ? '\n      tls: on' : ''}`,
   },
   {
     name: 'OTel Collector',
     collects: true,
-    text: (doors) => `exporters:
+    text: (endpoints) => `exporters:
   otlphttp/outrigger:
-    endpoint: «${doors.otlp_http}»${doors.has_credentials ? '\n    headers: { authorization: "Bearer «TOKEN»" }' : ''}
+    endpoint: «${endpoints.otlp_http}»${endpoints.has_credentials ? '\n    headers: { authorization: "Bearer «TOKEN»" }' : ''}
 
 service:
   pipelines:

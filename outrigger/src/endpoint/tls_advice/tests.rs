@@ -7,9 +7,9 @@ fn each_mistake_is_answered_with_what_mends_it() {
     let certificate = TlsError::InvalidCertificate;
     for (error, want) in [
         (certificate(CertificateError::UnknownIssuer), "--ca-file FILE"),
-        (certificate(CertificateError::NotValidForName), "ask by a name"),
+        (certificate(CertificateError::NotValidForName), "use a host name"),
         (certificate(CertificateError::Expired), "the clock of this machine"),
-        (certificate(CertificateError::BadEncoding), "none for a server"),
+        (certificate(CertificateError::BadEncoding), "not a server certificate"),
         (TlsError::AlertReceived(AlertDescription::CertificateRequired), "--certificate-file FILE"),
         (TlsError::AlertReceived(AlertDescription::HandshakeFailure), "no cipher suite"),
         (TlsError::AlertReceived(AlertDescription::ProtocolVersion), "TLS 1.2 or 1.3"),

@@ -1,11 +1,11 @@
-//! Where the collector takes telemetry, as the page tells it to whoever sets up a sender.
+//! The collector's addresses, which the page shows to users who set up a sender.
 
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 
 /// Where the collector listens; ports are known once they are bound.
 #[derive(Debug, Clone, Copy)]
-pub struct Doors {
+pub struct Endpoints {
     /// OTLP where senders expect gRPC.
     pub otlp_grpc: SocketAddr,
     /// OTLP where senders expect HTTP.
@@ -18,8 +18,9 @@ pub struct Doors {
     pub has_credentials: bool,
 }
 
-impl Doors {
-    /// Addresses to copy. A listener on all addresses is named as the reader reached it, by the `Host` of the request.
+impl Endpoints {
+    /// The URLs to copy. A listener on all interfaces gets the host name by which the user reached it, from the
+    /// request's `Host` header.
     pub(crate) fn shown(&self, authority: Option<&str>) -> Value {
         let host = authority.and_then(plain_host);
         let url = |address: SocketAddr| {
@@ -38,7 +39,7 @@ impl Doors {
     }
 }
 
-/// The host of `host:port`, when it holds no sign that means something in a shell: these addresses are copied into one.
+/// The host of `host:port`, unless it contains a shell metacharacter: users paste these URLs into a shell.
 fn plain_host(authority: &str) -> Option<&str> {
     let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
     let is_plain = host.chars().all(|sign| sign.is_ascii_alphanumeric() || matches!(sign, '.' | '-'));

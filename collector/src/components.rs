@@ -1,28 +1,32 @@
-//! The rooms of the house, connected: log, ingest, store, queries. No socket and no thread is started here.
+//! Builds and connects the collector's components: log, ingest, stores, queries. No socket or thread is started here.
+
+mod metrics;
 
 use crate::config::ForwardSettings;
 use crate::error::CollectorError;
 use crate::maintenance::{Maintenance, Merger, Sealing, StorePlan};
-use crate::metrics_rooms::{self, MetricsSettings, OpenMetrics};
-use crate::rules_rooms::{RulesKeeper, RulesPlaces, RulesSettings};
-use api::{AlertReceivers, AlertSender, Api, ApiSettings, ApiState, RuleBook, SignalRooms, ViewStore};
+use crate::rules_runner::{RulesResources, RulesRunner, RulesSettings};
+use api::{AlertReceivers, AlertSender, Api, ApiSettings, ApiState, RuleBook, SignalStore, ViewStore};
 use basics::{Clock, Disk, MemoryBudget};
 use fleet_metrics::FleetSettings;
-use forwarder::{ForwardRoute, ForwardSurroundings, Forwarder};
+use forwarder::{ForwardResources, ForwardRoute, Forwarder};
 use ingest::{
-    DataBackup, DataPlaces, Ingest, IngestSettings, Ledger, MetricPlaces, Signal, StoreWriter, Telemetry, TelemetryLog,
-    TenantDirectory, WAL_DIR, open_collector_id,
+    DataBackup, Ingest, IngestSettings, Ledger, MetricBackupSource, RecordBackupSource, Signal, StoreWriter, Telemetry,
+    TelemetryLog, TenantDirectory, WAL_DIR, open_collector_id,
 };
 use metric_store::MetricStore;
+use metrics::MetricsSettings;
 use model::CollectorId;
 use parts::retention::RetentionSettings;
-use receivers::OtlpFace;
+use receivers::OtlpReceiver;
 use signals::{PartSettings, RebuildReport, RecordStore, StoreCheck};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use wal::{Recovery, SegmentPreparer, WalSettings, WalWriter};
 
-/// Where the store of a signal lies in the data directory.
+pub(crate) use metrics::MetricComponents;
+
+/// The directory of a signal's store, relative to the data directory.
 fn store_dir(signal: Signal) -> &'static str {
     match signal {
         Signal::Logs => "logs",
@@ -30,37 +34,37 @@ fn store_dir(signal: Signal) -> &'static str {
     }
 }
 
-/// Where destinations' positions lie.
+/// The directory that holds the positions of forwarding destinations.
 const FORWARD_DIR: &str = "forward";
 /// Searches keep at most this share of the memory budget for themselves.
 const QUERY_SHARE_OF_BUDGET: u64 = 4;
 
-/// What the rooms are built from.
-pub(crate) struct RoomSettings {
+/// The settings that the components are built from.
+pub(crate) struct ComponentSettings {
     pub(crate) data_dir: PathBuf,
     pub(crate) segment_bytes: u64,
     pub(crate) wal_budget_bytes: u64,
-    /// Their retention is that of the signal.
+    /// The retention in it is replaced by that of each signal.
     pub(crate) ingest: IngestSettings,
     pub(crate) api: ApiSettings,
-    pub(crate) logs: KeepingSettings,
-    pub(crate) spans: KeepingSettings,
+    pub(crate) logs: StorageSettings,
+    pub(crate) spans: StorageSettings,
     pub(crate) metrics: FleetSettings,
     pub(crate) metrics_retention: RetentionSettings,
     pub(crate) rules: RulesSettings,
     pub(crate) forward: Vec<ForwardSettings>,
 }
 
-/// How a signal is kept.
+/// How a signal is stored.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct KeepingSettings {
+pub(crate) struct StorageSettings {
     pub(crate) sealing: Sealing,
-    /// How long, and how many bytes its parts may take.
+    /// The age and size limits of its parts.
     pub(crate) retention: RetentionSettings,
 }
 
-impl RoomSettings {
-    fn keeping(&self, signal: Signal) -> KeepingSettings {
+impl ComponentSettings {
+    fn storage(&self, signal: Signal) -> StorageSettings {
         match signal {
             Signal::Logs => self.logs,
             Signal::Spans => self.spans,
@@ -68,71 +72,71 @@ impl RoomSettings {
     }
 }
 
-/// What the world hands in.
-pub(crate) struct World {
+/// The disk, clock and memory that the components use.
+pub(crate) struct Resources {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) budget: MemoryBudget,
-    /// Tells this log's segments from those of any other (see the format of the log).
+    /// Distinguishes this log's segments from those of any other (see the format of the log).
     pub(crate) salt_seed: u64,
 }
 
-/// The connected rooms.
-pub(crate) struct Rooms {
+/// The connected components.
+pub(crate) struct Components {
     pub(crate) log: Arc<TelemetryLog>,
-    pub(crate) logs: OpenSignal,
-    pub(crate) spans: OpenSignal,
-    pub(crate) metrics: OpenMetrics,
-    pub(crate) otlp: OtlpFace,
+    pub(crate) logs: RecordComponents,
+    pub(crate) spans: RecordComponents,
+    pub(crate) metrics: MetricComponents,
+    pub(crate) otlp: OtlpReceiver,
     pub(crate) api: Api,
-    /// What is sent on, by destination and signal.
+    /// The forwarding routes, one per destination and signal.
     pub(crate) forwarded: Vec<Arc<ForwardRoute>>,
     pub(crate) alert_receivers: AlertReceivers,
 }
 
-impl Rooms {
-    /// Those of each signal that is kept as records.
-    pub(crate) fn signals(&self) -> [&OpenSignal; 2] {
+impl Components {
+    /// The components of each signal that is stored as records.
+    pub(crate) fn signals(&self) -> [&RecordComponents; 2] {
         [&self.logs, &self.spans]
     }
 }
 
-/// The rooms of one signal.
+/// The components of logs or of spans.
 #[derive(Clone)]
-pub(crate) struct OpenSignal {
+pub(crate) struct RecordComponents {
     pub(crate) ingest: Arc<Ingest>,
     pub(crate) store: Arc<RecordStore>,
     pub(crate) retention: RetentionSettings,
 }
 
-impl OpenSignal {
+impl RecordComponents {
     pub(crate) fn signal(&self) -> Signal {
         self.store.signal()
     }
 
-    fn for_api(&self) -> SignalRooms {
-        SignalRooms { store: self.store.clone(), ingest: self.ingest.clone(), retention: self.retention }
+    fn for_api(&self) -> SignalStore {
+        SignalStore { store: self.store.clone(), ingest: self.ingest.clone(), retention: self.retention }
     }
 }
 
 /// The bodies of all threads, and what the recovery of the log found.
-pub(crate) struct AllWorkers {
+pub(crate) struct Workers {
     pub(crate) wal_writer: WalWriter,
     pub(crate) segment_preparer: SegmentPreparer,
     pub(crate) store_writer: StoreWriter,
     pub(crate) recovery: Recovery,
     pub(crate) maintenance: Maintenance,
     pub(crate) merger: Merger,
-    /// Who evaluates rules, and who tells of alerts.
-    pub(crate) rules: (RulesKeeper, AlertSender),
+    /// The thread that evaluates rules, and the task that sends alerts.
+    pub(crate) rules: (RulesRunner, AlertSender),
     pub(crate) forwarders: Vec<Forwarder>,
 }
 
-/// Reads all that the stores of a data directory hold, which nobody may use meanwhile, and changes nothing. `None` for a
-/// signal of which there is none.
+/// Reads and verifies all stores of a data directory without changing anything. The directory must not be in use. A
+/// signal without a store gives `None`.
 ///
 /// # Errors
-/// When what a store should hold is not known.
+/// When the list of a store's parts cannot be read.
 pub fn check_data(
     disk: &Arc<dyn Disk>,
     data_dir: &Path,
@@ -143,16 +147,16 @@ pub fn check_data(
         Ok((signal, found.map_err(|source| CollectorError::Store { signal, source })?))
     };
     let mut found = Signal::ALL.into_iter().map(check).collect::<Result<Vec<_>, CollectorError>>()?;
-    let metrics = MetricStore::check(disk, &data_dir.join(metrics_rooms::STORE_DIR))?;
+    let metrics = MetricStore::check(disk, &data_dir.join(metrics::STORE_DIR))?;
     found.push((Telemetry::Metrics, metrics));
     Ok(found)
 }
 
-/// Makes damaged indexes anew in the stores of a data directory, which nobody may use meanwhile. `None` for a signal of which
-/// there is none.
+/// Rebuilds damaged indexes in the stores of a data directory, which must not be in use. A signal without a store gives
+/// `None`.
 ///
 /// # Errors
-/// When the disk does not let it, or what a store should hold is not known.
+/// When the disk fails, or the list of a store's parts cannot be read.
 pub fn rebuild_indexes(
     disk: &Arc<dyn Disk>,
     data_dir: &Path,
@@ -164,10 +168,11 @@ pub fn rebuild_indexes(
     Signal::ALL.into_iter().map(rebuild).collect()
 }
 
-/// Opens what is on disk and connects the rooms. What is not in parts is missing until the store writers have replayed.
-pub(crate) fn open(settings: RoomSettings, world: World) -> Result<(Rooms, AllWorkers), CollectorError> {
-    let World { disk, clock, budget, salt_seed } = world;
-    // Searches have memory of their own: whatever fills the rest must stay searchable.
+/// Opens the data on disk and connects the components. Data that is not in parts is missing until the store writer has
+/// replayed the log.
+pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<(Components, Workers), CollectorError> {
+    let Resources { disk, clock, budget, salt_seed } = resources;
+    // Searches have their own memory, so data stays searchable when it fills the rest of the budget.
     let query_memory_bytes = settings.api.query_memory_bytes.min(budget.limit_bytes() / QUERY_SHARE_OF_BUDGET);
     let intake = budget.share(budget.limit_bytes() - query_memory_bytes);
     let tenants = Arc::new(TenantDirectory::open(disk.clone(), &settings.data_dir)?);
@@ -185,17 +190,17 @@ pub(crate) fn open(settings: RoomSettings, world: World) -> Result<(Rooms, AllWo
         memory_bytes: budget.limit_bytes(),
         salt_seed,
     };
-    let (metrics, metrics_plan) = metrics_rooms::open(&metrics_settings, &disk, &clock, &admission)?;
+    let (metrics, metrics_plan) = metrics::open(&metrics_settings, &disk, &clock, &admission)?;
     let plans = [logs_plan, spans_plan, metrics_plan];
     let (maintenance, merger) = (Maintenance::new(&plans, &clock), Merger::new(&plans, &clock));
     let store_writer = StoreWriter::new(log.clone())
         .with_records(logs.ingest.clone(), logs.store.clone())
         .with_records(spans.ingest.clone(), spans.store.clone())
         .with_metrics(metrics.ingest.clone(), metrics.fleet.clone(), metrics.history.clone());
-    let otlp = OtlpFace::new(logs.ingest.clone(), spans.ingest.clone(), metrics.ingest.clone());
+    let otlp = OtlpReceiver::new(logs.ingest.clone(), spans.ingest.clone(), metrics.ingest.clone());
     let query_settings = ApiSettings { query_memory_bytes, ..settings.api };
-    let places =
-        [&logs, &spans].map(|open| DataPlaces { store: open.store.clone(), store_dir: store_dir(open.signal()) });
+    let places = [&logs, &spans]
+        .map(|open| RecordBackupSource { store: open.store.clone(), store_dir: store_dir(open.signal()) });
     let (mut forwarders, mut forwarded) = (Vec::new(), Vec::new());
     for ForwardSettings { destination, signals, tenants: forwarded_tenants } in settings.forward {
         let destination = Arc::new(destination?);
@@ -206,7 +211,7 @@ pub(crate) fn open(settings: RoomSettings, world: World) -> Result<(Rooms, AllWo
                 Telemetry::Metrics => &metrics.ingest,
             };
             let dir = settings.data_dir.join(FORWARD_DIR);
-            let surroundings = ForwardSurroundings { disk: disk.clone(), dir: &dir, clock: clock.clone() };
+            let surroundings = ForwardResources { disk: disk.clone(), dir: &dir, clock: clock.clone() };
             let forwarder =
                 Forwarder::new(surroundings, ingest.clone(), destination.clone(), forwarded_tenants.clone());
             forwarded.push(forwarder.route());
@@ -214,14 +219,14 @@ pub(crate) fn open(settings: RoomSettings, world: World) -> Result<(Rooms, AllWo
         }
     }
     let views = Arc::new(ViewStore::open(disk.clone(), &settings.data_dir));
-    let metric_places = MetricPlaces {
+    let metric_source = MetricBackupSource {
         fleet: metrics.fleet.clone(),
         history: metrics.history.clone(),
-        store_dir: metrics_rooms::STORE_DIR,
+        store_dir: metrics::STORE_DIR,
     };
-    let backup = Arc::new(DataBackup::new(disk, settings.data_dir, log.clone(), places.into(), metric_places));
+    let backup = Arc::new(DataBackup::new(disk, settings.data_dir, log.clone(), places.into(), metric_source));
     let book = Arc::new(RuleBook::new(settings.rules.tenant.clone()));
-    let places = RulesPlaces {
+    let places = RulesResources {
         fleet: metrics.fleet.clone(),
         history: metrics.history.clone(),
         ingest: metrics.ingest.clone(),
@@ -229,7 +234,7 @@ pub(crate) fn open(settings: RoomSettings, world: World) -> Result<(Rooms, AllWo
         clock: clock.clone(),
         budget: budget.clone(),
     };
-    let rules = RulesKeeper::new(settings.rules, places, book.clone());
+    let rules = RulesRunner::new(settings.rules, places, book.clone());
     let alert_receivers = rules.1.receivers();
     let state = ApiState::new(logs.for_api(), spans.for_api(), clock, &budget, query_settings);
     let api = Api::new(
@@ -241,7 +246,7 @@ pub(crate) fn open(settings: RoomSettings, world: World) -> Result<(Rooms, AllWo
             .with_rules(book, alert_receivers.clone()),
         crate::openapi_document,
     );
-    let workers = AllWorkers {
+    let workers = Workers {
         wal_writer: writer,
         segment_preparer: preparer,
         store_writer,
@@ -251,10 +256,10 @@ pub(crate) fn open(settings: RoomSettings, world: World) -> Result<(Rooms, AllWo
         rules,
         forwarders,
     };
-    Ok((Rooms { log, logs, spans, metrics, otlp, api, forwarded, alert_receivers }, workers))
+    Ok((Components { log, logs, spans, metrics, otlp, api, forwarded, alert_receivers }, workers))
 }
 
-fn open_log(disk: &Arc<dyn Disk>, settings: &RoomSettings, salt_seed: u64) -> Result<wal::Opened, CollectorError> {
+fn open_log(disk: &Arc<dyn Disk>, settings: &ComponentSettings, salt_seed: u64) -> Result<wal::Opened, CollectorError> {
     let dir = settings.data_dir.join(WAL_DIR);
     // A new log beside those of an earlier build would silently leave out what they hold.
     if disk.list(&dir.join(Signal::Logs.name())).is_ok() {
@@ -275,11 +280,11 @@ pub(crate) fn check_log_covers(log: &TelemetryLog, signal: Telemetry, reached: u
 fn open_signal(
     id: CollectorId,
     signal: Signal,
-    settings: &RoomSettings,
+    settings: &ComponentSettings,
     disk: &Arc<dyn Disk>,
     budget: &MemoryBudget,
     admission: &Ingest,
-) -> Result<(OpenSignal, StorePlan), CollectorError> {
+) -> Result<(RecordComponents, StorePlan), CollectorError> {
     let part_settings = PartSettings::SEALED.fit_into(budget.limit_bytes());
     let dir = settings.data_dir.join(store_dir(signal));
     let store = RecordStore::open_for(id, signal, disk.clone(), &dir, part_settings)
@@ -289,9 +294,9 @@ fn open_signal(
     for (tenant, records) in store.parts().ledger_bases() {
         admission.ledger().begin_with(tenant, signal.into(), records);
     }
-    let KeepingSettings { sealing, retention } = settings.keeping(signal);
+    let StorageSettings { sealing, retention } = settings.storage(signal);
     let sealing = sealing.fit_into(budget.limit_bytes());
     let ingest = Arc::new(admission.sibling(signal, retention.keep).paced_by(store.clone(), sealing.head_bytes));
     let plan = StorePlan { store: store.clone(), log: ingest.consumer(), sealing, retention };
-    Ok((OpenSignal { ingest, store, retention }, plan))
+    Ok((RecordComponents { ingest, store, retention }, plan))
 }

@@ -1,4 +1,4 @@
-//! Rules at work: a thread evaluates them over the history of metrics, and a task tells of alerts.
+//! Runs rules: a thread evaluates them over the history of metrics, and a task sends the alerts.
 
 use crate::maintenance::StopFlag;
 use crate::rules_file;
@@ -16,18 +16,18 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, SystemTime};
 use tokio::sync::mpsc;
 
-/// How often is looked whether a group is due.
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
-/// How often is looked whether a file has changed.
+/// How often to check whether a group is due.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How often to check whether a file has changed.
 const FILES_INTERVAL: Duration = Duration::from_secs(10);
 /// Longest evaluation of one rule.
 const RULE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Rules share this part of the memory budget, which queries cannot take.
 const MEMORY_SHARE_OF_BUDGET: u64 = 8;
-/// News that wait for their receivers. The next ones come a minute later.
+/// Notifications waiting to be sent. Further ones are dropped and repeated a minute later.
 const NEWS_MAX: usize = 64;
 
-/// What rules are evaluated with.
+/// The settings for evaluating rules.
 pub(crate) struct RulesSettings {
     pub(crate) files: Vec<PathBuf>,
     pub(crate) interval: Duration,
@@ -36,8 +36,8 @@ pub(crate) struct RulesSettings {
     pub(crate) webhooks: Vec<String>,
 }
 
-/// The thread.
-pub(crate) struct RulesKeeper {
+/// The thread that evaluates rules.
+pub(crate) struct RulesRunner {
     settings: RulesSettings,
     fleet: Arc<FleetMetrics>,
     history: Arc<MetricStore>,
@@ -48,30 +48,34 @@ pub(crate) struct RulesKeeper {
     book: Arc<RuleBook>,
     news: mpsc::Sender<AlertNews>,
     groups: Vec<(Group, Duration)>,
-    /// When the files were changed last.
+    /// The modification times of the files when they were last read.
     read: Vec<Option<SystemTime>>,
-    look_at: Duration,
+    check_files_at: Duration,
 }
 
-/// What rules stand on.
-pub(crate) struct RulesPlaces {
+/// The stores and services that rules use.
+pub(crate) struct RulesResources {
     pub(crate) fleet: Arc<FleetMetrics>,
     pub(crate) history: Arc<MetricStore>,
-    /// The way in of metrics.
+    /// The admission of metrics.
     pub(crate) ingest: Arc<Ingest>,
     pub(crate) tenants: Arc<TenantDirectory>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) budget: MemoryBudget,
 }
 
-impl RulesKeeper {
-    /// The thread's body, and the task that tells of alerts.
-    pub(crate) fn new(settings: RulesSettings, places: RulesPlaces, book: Arc<RuleBook>) -> (RulesKeeper, AlertSender) {
+impl RulesRunner {
+    /// Returns the thread's body, and the task that sends alerts.
+    pub(crate) fn new(
+        settings: RulesSettings,
+        resources: RulesResources,
+        book: Arc<RuleBook>,
+    ) -> (RulesRunner, AlertSender) {
         let (news, receiver) = mpsc::channel(NEWS_MAX);
         let sender = AlertSender::new(&settings.alertmanagers, &settings.webhooks, receiver);
-        let RulesPlaces { fleet, history, ingest, tenants, clock, budget } = places;
+        let RulesResources { fleet, history, ingest, tenants, clock, budget } = resources;
         let memory = budget.share(budget.limit_bytes() / MEMORY_SHARE_OF_BUDGET);
-        let keeper = RulesKeeper {
+        let runner = RulesRunner {
             settings,
             fleet,
             history,
@@ -83,26 +87,26 @@ impl RulesKeeper {
             news,
             groups: Vec::new(),
             read: Vec::new(),
-            look_at: Duration::ZERO,
+            check_files_at: Duration::ZERO,
         };
-        (keeper, sender)
+        (runner, sender)
     }
 
     pub(crate) fn run(mut self, stop: &StopFlag) {
-        while !stop.wait(LOOK_INTERVAL) {
+        while !stop.wait(POLL_INTERVAL) {
             let now = self.clock.monotonic();
-            if now >= self.look_at {
-                self.look_at = now + FILES_INTERVAL;
+            if now >= self.check_files_at {
+                self.check_files_at = now + FILES_INTERVAL;
                 self.read_files(now);
             }
-            // Until the log is read back, what is missing would raise alarms, and alerts that waited would not be found again.
+            // During the replay, missing data would raise false alerts, and pending alerts could not be restored.
             if !self.ingest.is_replaying() {
                 self.evaluate(now, stop);
             }
         }
     }
 
-    /// Reads the files when one has changed. A mistake leaves all as it was.
+    /// Reloads the files when one has changed. After an error the old rules stay in effect.
     fn read_files(&mut self, now: Duration) {
         let changed = |path: &PathBuf| std::fs::metadata(path).and_then(|facts| facts.modified()).ok();
         let read: Vec<Option<SystemTime>> = self.settings.files.iter().map(changed).collect();
@@ -115,18 +119,18 @@ impl RulesKeeper {
             self.settings.files.iter().map(|file| rules_file::load(file, interval)).collect::<Result<Vec<_>, _>>();
         match groups {
             Ok(groups) => {
-                // Alerts go on: what they were is in the history.
+                // Alerts survive a reload, because their state is in the history.
                 self.groups = groups.into_iter().flatten().map(|group| (group, now)).collect();
                 let count: usize = self.groups.iter().map(|(group, _)| group.view().rules.len()).sum();
                 tracing::info!(rules = count, groups = self.groups.len(), "rules read");
                 self.show();
             }
-            Err(mistakes) => tracing::error!("rules are not changed, since a file has mistakes:\n{mistakes}"),
+            Err(mistakes) => tracing::error!("rules are not reloaded, because a file has mistakes:\n{mistakes}"),
         }
     }
 
     fn evaluate(&mut self, now: Duration, stop: &StopFlag) {
-        // Without a number the tenant has no metrics, and nothing can be written for it.
+        // A tenant without an id has no metrics, and nothing can be written for it.
         let Some(tenant) = self.tenants.find(&self.settings.tenant) else { return };
         let (clock, memory) = (&self.clock, &self.memory);
         let asker = HistoryAsker { history: &self.history, tenant, clock, memory, is_given_up: stop.flag() };
@@ -135,7 +139,7 @@ impl RulesKeeper {
             if now < *due || stop.is_set() {
                 continue;
             }
-            // Whole intervals, so that a late one does not move the others.
+            // Advance by whole intervals, so a late evaluation does not shift the later ones.
             while *due <= now {
                 *due += group.interval;
             }
@@ -146,7 +150,7 @@ impl RulesKeeper {
             });
             group.note_duration(self.clock.monotonic().saturating_sub(begun));
             has_run = true;
-            // A question that is given up is no failure of its rule.
+            // A cancelled query does not count as a failure of its rule.
             let failed = if stop.is_set() { Vec::new() } else { evaluated.failed };
             for (rule, error) in failed {
                 tracing::warn!(group = &*group.name, rule = &*rule, error = &*error, "a rule could not be evaluated");
@@ -154,7 +158,7 @@ impl RulesKeeper {
             if !evaluated.told.is_empty() {
                 let news = AlertNews { alerts: evaluated.told, patience: group.patience() };
                 if self.news.try_send(news).is_err() {
-                    tracing::warn!("alerts wait for their receivers; they are told again in a minute");
+                    tracing::warn!("too many alerts are waiting for their receivers; they are sent again in a minute");
                 }
             }
         }
@@ -173,7 +177,7 @@ struct HistoryAsker<'a> {
     tenant: TenantId,
     clock: &'a Arc<dyn Clock>,
     memory: &'a MemoryBudget,
-    /// Set when the house stops.
+    /// Set when the collector stops.
     is_given_up: Arc<AtomicBool>,
 }
 
@@ -187,6 +191,6 @@ impl Asker for HistoryAsker<'_> {
             settings.lookback_ms = i64::try_from(lookback.as_millis()).unwrap_or(i64::MAX);
         }
         let source = self.history.snapshot(self.tenant);
-        Engine { source: &source, watch: &limits, hands: &limits, settings: &settings }.instant(query, time_ms)
+        Engine { source: &source, watch: &limits, workers: &limits, settings: &settings }.instant(query, time_ms)
     }
 }

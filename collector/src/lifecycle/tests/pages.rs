@@ -11,7 +11,7 @@ const STRANGER: (&str, &str) = ("origin", "https://evil.example");
 /// A collector that lets pages of one origin call.
 async fn started_for_pages(dir: &Path) -> Collector {
     let guard = Guard::new(&[], &[LISTED.1.to_owned()]);
-    Collector::start(&config(), Surroundings { guard, ..surroundings(dir) }).await.unwrap()
+    Collector::start(&config(), Environment { guard, ..surroundings(dir) }).await.unwrap()
 }
 
 async fn call(
@@ -91,7 +91,7 @@ async fn a_permission_to_ask_is_none_to_pass() {
     let dir = tempfile::tempdir().unwrap();
     let (auth, [token]) = quotas::credentials(dir.path(), ["shop"]);
     let guard = Guard::new(&[], &[LISTED.1.to_owned()]);
-    let surroundings = Surroundings { guard, auth, ..surroundings(dir.path()) };
+    let surroundings = Environment { guard, auth, ..surroundings(dir.path()) };
     let collector = Collector::start(&config(), surroundings).await.unwrap();
     let web = collector.addresses().web;
     let question = [LISTED, ("access-control-request-method", "GET")];

@@ -25,9 +25,8 @@ fn an_unknown_option_is_no_word_to_leave_out() {
         for option in ["-x", "-j", "-debug", "-1", "-yes"] {
             let name = command.trim_end_matches(" --yes");
             let first = format!("error: unexpected argument '{option}' found");
-            let tip = format!(
-                "  tip: a query that begins with a minus stands behind the options and --: {name} -- '{option}'"
-            );
+            let tip =
+                format!("  tip: a query that begins with a minus goes after the options and --: {name} -- '{option}'");
             let other = format!("  tip: elsewhere in a query a minus needs no --: {name} 'timeout -retry'");
             check(&format!("{command} {option}"), &[&first, &tip, &other]);
         }
@@ -68,7 +67,7 @@ fn whoever_forgets_the_quotes_is_told() {
         "outrigger logs timeout checkout",
         &[
             "error: unexpected argument 'checkout' found",
-            "  tip: a query is one argument; several words stand in quotes: outrigger logs 'timeout checkout'",
+            "  tip: a query is one argument; put several words in quotes: outrigger logs 'timeout checkout'",
         ],
     );
     check("outrigger check x", &["error: unexpected argument 'x' found"]);
@@ -77,14 +76,14 @@ fn whoever_forgets_the_quotes_is_told() {
 #[test]
 fn a_configuration_file_stands_behind_its_option() {
     for command in ["outrigger check", "outrigger collector"] {
-        let tip = format!("  tip: a configuration file stands behind --config: {command} --config my.yaml");
+        let tip = format!("  tip: name a configuration file with --config: {command} --config my.yaml");
         check(&format!("{command} my.yaml"), &["error: unexpected argument 'my.yaml' found", &tip]);
     }
     check(
         "outrigger my.yaml",
         &[
             "error: unrecognized subcommand 'my.yaml'",
-            "  tip: a configuration file stands behind --config: outrigger --config my.yaml",
+            "  tip: name a configuration file with --config: outrigger --config my.yaml",
         ],
     );
 }

@@ -1,4 +1,4 @@
-//! What services tell: spans and log records, each with its service.
+//! The telemetry of the shop: spans and log records, each with its service.
 
 use super::incident::payment_version;
 use serde_json::Value;
@@ -40,7 +40,7 @@ impl Service {
     }
 }
 
-/// The part of a span in a call.
+/// The role of a span in a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum SpanKind {
     Server,
@@ -67,7 +67,7 @@ pub(in super::super) struct Span {
     pub(in super::super) error: Option<String>,
 }
 
-/// How bad it is.
+/// The severity of a log record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum Severity {
     Debug,
@@ -89,17 +89,17 @@ pub(in super::super) struct LogRecord {
     pub(in super::super) attributes: Vec<(&'static str, Value)>,
 }
 
-/// What was told.
+/// Generated spans and log records.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(in super::super) struct Told {
+pub(in super::super) struct Emitted {
     pub(in super::super) spans: Vec<Span>,
     pub(in super::super) records: Vec<LogRecord>,
 }
 
-impl Told {
-    /// Takes out what services know at a moment: a span is told when it has ended.
-    pub(in super::super) fn take_known(&mut self, now: i64) -> Told {
-        Told {
+impl Emitted {
+    /// Removes and returns what services have emitted by `now`; a span is emitted when it ends.
+    pub(in super::super) fn take_known(&mut self, now: i64) -> Emitted {
+        Emitted {
             spans: self.spans.extract_if(.., |span| span.end <= now).collect(),
             records: self.records.extract_if(.., |record| record.time <= now).collect(),
         }

@@ -1,10 +1,10 @@
-//! The OTLP endpoint: gRPC and HTTP, told apart by content type, on every port it is given.
+//! The OTLP receiver. It serves gRPC and HTTP on every port it is given, and tells them apart by content type.
 //!
-//! The three `Export` calls are answered on hyper's HTTP/2 by hand (see `otlp_grpc`), because a general gRPC server
-//! refuses an over-long message before any code of ours runs, with a status that OTLP calls retryable.
+//! The three `Export` calls are implemented directly on hyper's HTTP/2 (see `otlp_grpc`), because a general gRPC server
+//! refuses an oversized message before our code runs, with a status that OTLP defines as retryable.
 
-use crate::body::{Allowance, BodyError, PaidBody};
-use crate::limits::{STORE_LOOK_INTERVAL, STORE_WAIT};
+use crate::body::{BodyAllowance, BodyError, ReservedBody};
+use crate::limits::{STORE_POLL_INTERVAL, STORE_WAIT};
 use crate::new_tenants::NewTenants;
 use crate::refused_requests::{Sender, reason_of};
 use crate::retry_hint::{self, RetryHints};
@@ -26,35 +26,35 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use wire::inflate::Coding;
 
-/// The body of every reply: whole in memory, with trailers where gRPC wants them.
+/// The body of every reply: entirely in memory, with trailers where gRPC needs them.
 pub type ReplyBody = UnsyncBoxBody<Bytes, Infallible>;
 
-/// Takes OTLP requests in. Cloned per connection, shared underneath.
+/// Receives OTLP requests. It is cloned for each connection, and the clones share their state.
 #[derive(Clone)]
-pub struct OtlpFace {
-    pub(crate) shared: Arc<Shared>,
+pub struct OtlpReceiver {
+    pub(crate) shared: Arc<ReceiverState>,
 }
 
-pub(crate) struct Shared {
+pub(crate) struct ReceiverState {
     logs: Arc<Ingest>,
     spans: Arc<Ingest>,
     metrics: Arc<Ingest>,
-    allowances: Mutex<HashMap<TenantId, Allowance>>,
+    allowances: Mutex<HashMap<TenantId, BodyAllowance>>,
     pub(crate) hints: RetryHints,
     pub(crate) new_tenants: NewTenants,
 }
 
-impl OtlpFace {
-    /// A face in front of the ways in of logs, spans and metrics.
-    pub fn new(logs: Arc<Ingest>, spans: Arc<Ingest>, metrics: Arc<Ingest>) -> OtlpFace {
+impl OtlpReceiver {
+    /// A receiver in front of the admission of logs, spans and metrics.
+    pub fn new(logs: Arc<Ingest>, spans: Arc<Ingest>, metrics: Arc<Ingest>) -> OtlpReceiver {
         let allowances = Mutex::default();
         let (hints, new_tenants) = (RetryHints::default(), NewTenants::new());
-        OtlpFace { shared: Arc::new(Shared { logs, spans, metrics, allowances, hints, new_tenants }) }
+        OtlpReceiver { shared: Arc::new(ReceiverState { logs, spans, metrics, allowances, hints, new_tenants }) }
     }
 
-    /// Answers one request; never fails, since every failure has an answer in its protocol.
+    /// Answers one request. It never fails, since each protocol has a response for every failure.
     ///
-    /// The request carries a [`Caller`] in its extensions, put there by the process kit.
+    /// The request carries a [`Caller`] in its extensions, put there by `service`.
     pub async fn handle<B>(&self, request: Request<B>) -> Response<ReplyBody>
     where
         B: Body<Data = Bytes> + Unpin + Send,
@@ -75,8 +75,8 @@ impl OtlpFace {
     }
 }
 
-impl OtlpFace {
-    /// The same for a request that came to the port of the API.
+impl OtlpReceiver {
+    /// Like [`OtlpReceiver::handle`], for a request that came to the port of the API.
     pub async fn handle_on_web<B>(&self, request: Request<B>) -> Response<service::ResponseBody>
     where
         B: Body<Data = Bytes> + Unpin + Send,
@@ -86,103 +86,105 @@ impl OtlpFace {
     }
 }
 
-/// Answers, in OTLP's own words, a request that the front of the server refuses.
+/// Builds the OTLP response to a request that the server refused before it reached the receiver.
 pub fn refuse(refusal: &service::Refusal, request: &http::request::Parts) -> Response<service::ResponseBody> {
     let reply = if is_grpc(&request.headers) {
-        otlp_grpc::refused_by_front(refusal)
+        otlp_grpc::refused_by_server(refusal)
     } else {
-        otlp_http::refused_by_front(refusal, &request.headers)
+        otlp_http::refused_by_server(refusal, &request.headers)
     };
     reply.map(|body| body.map_err(|never: Infallible| match never {}).boxed_unsync())
 }
 
-/// What went wrong with a request, before a face puts it into its protocol's words.
+/// Why a request is refused, independent of the protocol.
 #[derive(Debug)]
-pub(crate) enum Refusal {
+pub(crate) enum ReceiveError {
     Body(BodyError),
     Ingest(IngestError),
     /// The caller may not send telemetry.
     NotAllowed,
-    /// The caller's tenant is new and got no number.
+    /// The caller's tenant is new and could not be given an id.
     Tenant(TenantDirectoryError),
-    /// The caller's tenant is new, and others that are wait for the disk.
+    /// The caller's tenant is new, and other new tenants are waiting for the disk.
     NewTenantsWait,
-    /// The caller's credential has brought as many new tenants as it may for now.
+    /// The caller's credential has reached its hourly limit of new tenants.
     TooManyNewTenants {
         wait: Duration,
     },
-    /// The log's writer went away without an answer.
+    /// The log's writer ended without answering.
     NoAnswer,
 }
 
-impl Refusal {
+impl ReceiveError {
     pub(crate) fn class(&self) -> ErrorClass {
         match self {
-            Refusal::Body(error) => error.class(),
-            Refusal::Ingest(error) => error.class(),
-            Refusal::NotAllowed => ErrorClass::Forbidden,
-            Refusal::Tenant(error) => error.class(),
-            Refusal::NewTenantsWait => ErrorClass::Overloaded,
-            Refusal::TooManyNewTenants { .. } => ErrorClass::Quota,
-            Refusal::NoAnswer => ErrorClass::Internal,
+            ReceiveError::Body(error) => error.class(),
+            ReceiveError::Ingest(error) => error.class(),
+            ReceiveError::NotAllowed => ErrorClass::Forbidden,
+            ReceiveError::Tenant(error) => error.class(),
+            ReceiveError::NewTenantsWait => ErrorClass::Overloaded,
+            ReceiveError::TooManyNewTenants { .. } => ErrorClass::Quota,
+            ReceiveError::NoAnswer => ErrorClass::Internal,
         }
     }
 
     /// The field that the sender has to change; empty when it is the request as a whole.
     pub(crate) fn field(&self) -> &str {
         match self {
-            Refusal::Body(BodyError::Wire(error)) | Refusal::Ingest(IngestError::Wire(error)) => error.field(),
-            Refusal::Body(_)
-            | Refusal::Ingest(_)
-            | Refusal::NotAllowed
-            | Refusal::Tenant(_)
-            | Refusal::NewTenantsWait
-            | Refusal::TooManyNewTenants { .. }
-            | Refusal::NoAnswer => "",
+            ReceiveError::Body(BodyError::Wire(error)) | ReceiveError::Ingest(IngestError::Wire(error)) => {
+                error.field()
+            }
+            ReceiveError::Body(_)
+            | ReceiveError::Ingest(_)
+            | ReceiveError::NotAllowed
+            | ReceiveError::Tenant(_)
+            | ReceiveError::NewTenantsWait
+            | ReceiveError::TooManyNewTenants { .. }
+            | ReceiveError::NoAnswer => "",
         }
     }
 
-    /// When the sender should come back, in whole seconds; said only where the class is one to come back for.
+    /// When the sender should retry, in whole seconds. Used only for retryable classes.
     pub(crate) fn retry_seconds(&self, hints: &RetryHints) -> u64 {
         match self {
-            Refusal::Ingest(IngestError::Quota(over)) => retry_hint::seconds_until(over.wait()),
-            Refusal::TooManyNewTenants { wait } => retry_hint::seconds_until(*wait),
-            Refusal::Body(_)
-            | Refusal::Ingest(_)
-            | Refusal::NotAllowed
-            | Refusal::Tenant(_)
-            | Refusal::NewTenantsWait
-            | Refusal::NoAnswer => hints.next_seconds(),
+            ReceiveError::Ingest(IngestError::Quota(over)) => retry_hint::seconds_until(over.wait()),
+            ReceiveError::TooManyNewTenants { wait } => retry_hint::seconds_until(*wait),
+            ReceiveError::Body(_)
+            | ReceiveError::Ingest(_)
+            | ReceiveError::NotAllowed
+            | ReceiveError::Tenant(_)
+            | ReceiveError::NewTenantsWait
+            | ReceiveError::NoAnswer => hints.next_seconds(),
         }
     }
 
-    /// What the sender reads. Never a path, never another tenant's data.
+    /// The message for the sender. It never contains a path or another tenant's data.
     pub(crate) fn message(&self) -> String {
         match self {
-            Refusal::Body(error) => error.to_string(),
-            Refusal::Ingest(error) => error.to_string(),
-            Refusal::NotAllowed => "the token may not send telemetry: it lacks the scope ingest".to_owned(),
-            Refusal::Tenant(TenantDirectoryError::Disk { .. }) => {
-                "the tenant is new and its number could not be written to the disk; try again".to_owned()
+            ReceiveError::Body(error) => error.to_string(),
+            ReceiveError::Ingest(error) => error.to_string(),
+            ReceiveError::NotAllowed => "the token may not send telemetry: it lacks the scope ingest".to_owned(),
+            ReceiveError::Tenant(TenantDirectoryError::Disk { .. }) => {
+                "the tenant is new and its id could not be written to the disk; try again".to_owned()
             }
-            Refusal::Tenant(_) => "the tenant is new and the collector has no number for it".to_owned(),
-            Refusal::NewTenantsWait => "the tenant is new and others wait before it; try again".to_owned(),
-            Refusal::TooManyNewTenants { .. } => {
-                "this credential has brought as many new tenants within the hour as it may; try again later".to_owned()
+            ReceiveError::Tenant(_) => "the tenant is new and the collector has no id for it".to_owned(),
+            ReceiveError::NewTenantsWait => "the tenant is new and other new tenants are waiting; try again".to_owned(),
+            ReceiveError::TooManyNewTenants { .. } => {
+                "this credential has reached its hourly limit of new tenants; try again later".to_owned()
             }
-            Refusal::NoAnswer => "the request was not answered by the log; its outcome is unknown".to_owned(),
+            ReceiveError::NoAnswer => "the request was not answered by the log; its outcome is unknown".to_owned(),
         }
     }
 }
 
-impl Shared {
-    /// What the bodies of a tenant may take: those that it never finishes leave room for the bodies of others.
-    pub(crate) fn allowance(&self, tenant: TenantId) -> Allowance {
-        let new = || Allowance::new(self.logs.budget().fair_share(), self.logs.request_bytes_max());
+impl ReceiverState {
+    /// The resources for one tenant's bodies, limited so that its unfinished bodies leave memory for other tenants.
+    pub(crate) fn allowance(&self, tenant: TenantId) -> BodyAllowance {
+        let new = || BodyAllowance::new(self.logs.budget().fair_share(), self.logs.request_bytes_max());
         self.allowances.lock().unwrap_or_else(PoisonError::into_inner).entry(tenant).or_insert_with(new).clone()
     }
 
-    /// The way in of a signal.
+    /// The admission of a signal.
     fn ingest(&self, signal: Telemetry) -> &Arc<Ingest> {
         match signal {
             Telemetry::Logs => &self.logs,
@@ -191,30 +193,30 @@ impl Shared {
         }
     }
 
-    /// Counts a request that was turned away before its body was read.
+    /// Counts a request that was refused before its body was read.
     pub(crate) fn refuse(&self, signal: Telemetry, tenant: TenantId, reason: RefuseReason) {
         self.logs.ledger().refuse(tenant, signal, 0, reason);
     }
 
-    /// Keeps a refused request for people to see.
+    /// Records a refused request for operators to see.
     pub(crate) fn note_refused(&self, tenant: &TenantName, request: RefusedRequest) {
         self.logs.note_refused(tenant, request);
     }
 
-    /// Who sends, and the tenant it sends for.
+    /// The caller, and the tenant it sends for.
     pub(crate) async fn sender_of(
         &self,
         signal: Telemetry,
         caller: Option<Caller>,
-    ) -> Result<(Caller, TenantId), Refusal> {
-        let caller = caller.ok_or(Refusal::NotAllowed)?;
+    ) -> Result<(Caller, TenantId), ReceiveError> {
+        let caller = caller.ok_or(ReceiveError::NotAllowed)?;
         let tenants = self.logs.tenants();
         if caller.require(Scope::Ingest).is_err() {
-            // A tenant that never sent anything has no number, and a refusal is no reason to give it one.
+            // A tenant that never sent anything has no id, and a refused request must not assign one.
             if let Some(tenant) = tenants.find(&caller.tenant) {
                 self.refuse(signal, tenant, RefuseReason::Forbidden);
             }
-            return Err(Refusal::NotAllowed);
+            return Err(ReceiveError::NotAllowed);
         }
         let tenant = match tenants.find(&caller.tenant) {
             Some(tenant) => tenant,
@@ -223,9 +225,9 @@ impl Shared {
         Ok((caller, tenant))
     }
 
-    /// Waits while the store is behind. The body has been read and is paid for: a sender of HTTP/1.1 that is answered while
-    /// it still writes sees a broken connection instead of the answer.
-    async fn wait_for_store(&self, signal: Telemetry, tenant: TenantId, bytes: u64) -> Result<(), Refusal> {
+    /// Waits while the store is behind. The body is read and charged first, because an HTTP/1.1 sender that is answered
+    /// while it is still writing sees a broken connection instead of the answer.
+    async fn wait_for_store(&self, signal: Telemetry, tenant: TenantId, bytes: u64) -> Result<(), ReceiveError> {
         let ingest = self.ingest(signal);
         let Some(turn) = ingest.turn_of(tenant, bytes) else { return Ok(()) };
         if !turn.is_zero() {
@@ -236,30 +238,30 @@ impl Shared {
         }
         let begun = tokio::time::Instant::now();
         while begun.elapsed() < STORE_WAIT {
-            tokio::time::sleep(STORE_LOOK_INTERVAL).await;
+            tokio::time::sleep(STORE_POLL_INTERVAL).await;
             if !ingest.is_store_behind() {
                 return Ok(());
             }
         }
-        Err(Refusal::Ingest(ingest.refuse_store_busy(tenant, bytes)))
+        Err(ReceiveError::Ingest(ingest.refuse_store_busy(tenant, bytes)))
     }
 
-    /// Hands a body in and waits until it is durable.
+    /// Submits a body and waits until it is durable.
     pub(crate) async fn admit(
         &self,
         signal: Telemetry,
         (caller, tenant): (&Caller, TenantId),
         format: Format,
         coding: Coding,
-        body: PaidBody,
-    ) -> Result<Receipt, Refusal> {
+        body: ReservedBody,
+    ) -> Result<Receipt, ReceiveError> {
         self.wait_for_store(signal, tenant, body.plain.len() as u64).await?;
-        // The body may have taken its time, and the token may be gone since.
+        // The token may have been revoked while the body was being read.
         if !caller.may_still(Scope::Ingest) {
             self.logs.ledger().refuse(tenant, signal, body.plain.len() as u64, RefuseReason::Forbidden);
-            return Err(Refusal::NotAllowed);
+            return Err(ReceiveError::NotAllowed);
         }
-        let PaidBody { raw, plain, reservation } = body;
+        let ReservedBody { raw, plain, reservation } = body;
         let (done, answer) = tokio::sync::oneshot::channel();
         let bytes = plain.len();
         let request = IngestRequest { tenant, format, coding, raw, plain, reservation: reservation.out_of_share() };
@@ -269,12 +271,12 @@ impl Shared {
             });
         });
         match answer.await {
-            Ok(verdict) => verdict.map_err(Refusal::Ingest),
-            Err(_) => Err(Refusal::NoAnswer),
+            Ok(verdict) => verdict.map_err(ReceiveError::Ingest),
+            Err(_) => Err(ReceiveError::NoAnswer),
         }
     }
 
-    /// Counts a body that was not read to its end, with the bytes that were; what `ingest` refuses it counts itself.
+    /// Counts a body that was not read to its end, with the bytes read so far. `ingest` counts its own refusals.
     pub(crate) fn count_unread(&self, signal: Telemetry, tenant: TenantId, read_bytes: u64, error: &BodyError) {
         self.logs.ledger().refuse(tenant, signal, read_bytes, reason_of(error));
     }

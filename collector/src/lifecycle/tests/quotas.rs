@@ -111,7 +111,7 @@ async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_told_and_others
     let (auth, [shop, bank]) = credentials(dir.path(), ["shop", "bank"]);
     let mut config = config();
     config.quotas.each_tenant = quota(1_000, 1_000);
-    let surroundings = Surroundings { clock: clock.clone(), auth, ..surroundings(dir.path()) };
+    let surroundings = Environment { clock: clock.clone(), auth, ..surroundings(dir.path()) };
     let collector = Collector::start(&config, surroundings).await.unwrap();
     let post = |token: &str| {
         let address = collector.addresses().otlp_http;
@@ -146,10 +146,10 @@ async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_told_and_others
     // A restart reads back what was acknowledged, whatever the quota is by then.
     config.quotas.each_tenant = quota(1, 1);
     let (auth, [shop]) = credentials(dir.path(), ["shop"]);
-    let surroundings = Surroundings { auth, ..super::surroundings(dir.path()) };
+    let surroundings = Environment { auth, ..super::surroundings(dir.path()) };
     let collector = Collector::start(&config, surroundings).await.unwrap();
     let give_up = Instant::now() + PATIENCE;
-    while collector.rooms.logs.ingest.ledger().view().values().map(|account| account.stored).sum::<u64>() < 4 {
+    while collector.components.logs.ingest.ledger().view().values().map(|account| account.stored).sum::<u64>() < 4 {
         assert!(Instant::now() < give_up);
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
@@ -172,7 +172,7 @@ async fn over_grpc_each_tenant_hears_resource_exhausted_with_its_own_retry_info(
     let mut config = config();
     config.quotas.each_tenant = quota(100, 400);
     config.quotas.tenants = [("bank".to_owned(), quota(10, 400)), ("vip".to_owned(), QuotaConfig::default())].into();
-    let surroundings = Surroundings { clock: clock.clone(), auth, ..surroundings(dir.path()) };
+    let surroundings = Environment { clock: clock.clone(), auth, ..surroundings(dir.path()) };
     let collector = Collector::start(&config, surroundings).await.unwrap();
     let frame = harness::grpc_frame(&protobuf_of_length(400), false).to_vec();
     // The face asks for no version of HTTP, and a refusal is nothing but headers: the small client can read it.
@@ -222,7 +222,7 @@ async fn a_real_grpc_client_hears_when_to_come_back_and_our_own_telemetry_is_tak
     let length = message.encoded_len();
     let mut config = config();
     config.quotas.tenants = [("default".to_owned(), quota(length, 2 * length))].into();
-    let surroundings = Surroundings { clock: clock.clone(), ..surroundings(dir.path()) };
+    let surroundings = Environment { clock: clock.clone(), ..surroundings(dir.path()) };
     let own = format!("Bearer {}", surroundings.auth.own_token().expose());
     let collector = Collector::start(&config, surroundings).await.unwrap();
     let Addresses { otlp_grpc, otlp_http, .. } = collector.addresses();

@@ -1,15 +1,15 @@
-//! What a person is told who slipped on the command line.
+//! Adds tips to the parser's errors for common mistakes on the command line.
 //!
-//! Whatever begins with a minus is an option: a mistyped one is refused, and never searched for or deleted by as a word
-//! that records lack. So a query that begins with a minus stands behind `--`, and that is what is told here, for all
-//! such commands in one place. Options of a start do not stand before a command.
+//! An argument that begins with a minus is always an option, so a mistyped option is refused rather than used as a
+//! negated term in a search or delete. A query that begins with a minus must therefore follow `--`, and this file says
+//! so for all such commands. Options of a start must not precede a command.
 
 use super::CommandLine;
 use clap::CommandFactory;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-/// The parser's complaint with what helps, where that is known.
+/// The parser's error with a tip, if there is one.
 ///
 /// `words` is the command line as it was typed.
 pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error {
@@ -20,7 +20,7 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
     if let Some(ContextValue::String(command)) = error.get(ContextKind::InvalidSubcommand) {
         if error.kind() == ErrorKind::ArgumentConflict && command != "help" {
             let tip = format!(
-                "options before a command are those of a start; what `{command}` takes stands behind it: see outrigger \
+                "options before a command apply only to a start; put the options of `{command}` after it: see outrigger \
                  {command} --help"
             );
             error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(tip)]));
@@ -36,23 +36,23 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
     else {
         return error;
     };
-    // Of an option that is near to a known one the parser says which.
+    // For an option that resembles a known one, the parser has its own suggestion.
     if error.kind() != ErrorKind::UnknownArgument || error.get(ContextKind::SuggestedArg).is_some() {
         return error;
     }
-    // The parser stops at the first letter that is no option: of `-debug` it names `-d`.
+    // The parser stops at the first letter that is not an option: for `-debug` it reports `-d`.
     let typed = words.iter().find(|word| word.starts_with(found.as_str())).unwrap_or(found).clone();
     let mut tips = Vec::new();
     if let Some(field) =
         typed.strip_prefix("--").filter(|name| CONDITIONS.contains(&name.split('=').next().unwrap_or(name)))
     {
         let (name, value) = field.split_once('=').unwrap_or_else(|| (field, value_behind(words, &typed)));
-        tips.push(format!("conditions stand in the query: {command} '{}:{value}'", condition_name(name)));
+        tips.push(format!("conditions belong in the query: {command} '{}:{value}'", condition_name(name)));
     } else if typed.starts_with('-') {
-        tips.push(format!("a query that begins with a minus stands behind the options and --: {command} -- '{typed}'"));
+        tips.push(format!("a query that begins with a minus goes after the options and --: {command} -- '{typed}'"));
         tips.push(format!("elsewhere in a query a minus needs no --: {command} 'timeout -retry'"));
     } else {
-        tips.push(format!("a query is one argument; several words stand in quotes: {command} 'timeout checkout'"));
+        tips.push(format!("a query is one argument; put several words in quotes: {command} 'timeout checkout'"));
     }
     error.insert(ContextKind::InvalidArg, ContextValue::String(typed));
     let tips = tips.into_iter().map(StyledStr::from).collect();
@@ -60,7 +60,7 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
     error
 }
 
-/// The end of a range by its name here, for callers who know it by that of other tools.
+/// Suggests `--end` to users who typed another tool's name for it.
 fn time_tip(error: &clap::Error) -> Option<String> {
     let Some(ContextValue::String(found)) = error.get(ContextKind::InvalidArg) else { return None };
     let is_end = error.kind() == ErrorKind::UnknownArgument && found.split('=').next() == Some("--until");
@@ -73,7 +73,7 @@ fn time_tip(error: &clap::Error) -> Option<String> {
     (is_end && has_end).then(|| format!("the end of a range is --end: {name} --start -2h --end -1h"))
 }
 
-/// Options that other tools have for what the query language says.
+/// Options of other tools that are conditions in our query language.
 const CONDITIONS: [&str; 8] = ["level", "severity", "service", "app", "host", "trace-id", "trace_id", "span-id"];
 
 fn condition_name(option: &str) -> String {
@@ -85,33 +85,33 @@ fn condition_name(option: &str) -> String {
     }
 }
 
-/// The word that was typed behind an option.
+/// The word that was typed after an option.
 fn value_behind<'w>(words: &'w [String], option: &str) -> &'w str {
     let place = words.iter().position(|word| word == option);
     place.and_then(|place| words.get(place + 1)).map_or("VALUE", String::as_str)
 }
 
-/// How the command is called that was used wrongly, when it takes a query: `outrigger delete logs`.
+/// The name of the misused command, if it takes a query: `outrigger delete logs`.
 fn command_with_query(error: &clap::Error) -> Option<String> {
     let (name, usage) = command_of(error)?;
     usage.contains("QUERY").then_some(name)
 }
 
-/// Where a configuration file stands, for callers that typed it without `--config`.
+/// Suggests `--config` to users who named a configuration file without it.
 fn config_tip(error: &clap::Error) -> Option<String> {
     let found = error.get(ContextKind::InvalidArg).or_else(|| error.get(ContextKind::InvalidSubcommand));
     let Some(ContextValue::String(file)) = found else { return None };
     let (name, _) = command_of(error)?;
     let is_file = !file.starts_with('-') && (file.ends_with(".yaml") || file.ends_with(".yml"));
     (is_file && CONFIGURED.contains(&name.as_str()))
-        .then(|| format!("a configuration file stands behind --config: {name} --config {file}"))
+        .then(|| format!("name a configuration file with --config: {name} --config {file}"))
 }
 
 /// Commands that read a configuration.
 const CONFIGURED: [&str; 5] =
     ["outrigger", "outrigger check", "outrigger collector", "outrigger cache-proxy", "outrigger queue-bridge"];
 
-/// How the command is called that was used wrongly, and its usage.
+/// The name of the misused command, and its usage.
 fn command_of(error: &clap::Error) -> Option<(String, String)> {
     let Some(ContextValue::StyledStr(usage)) = error.get(ContextKind::Usage) else { return None };
     let usage = usage.to_string();

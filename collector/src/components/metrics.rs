@@ -1,11 +1,12 @@
-//! The rooms of metrics: a log and a way in like those of records; behind them the newest value of each series, and the history of all.
+//! The components for metrics: admission as for records, the newest value of each series, and the history of all
+//! series.
 //!
-//! Both are sealed together: samples go into parts, and the newest values into a file beside them, at one position of the log, which is
-//! trimmed up to there. So a start reads that file and what came after it.
+//! The last two are sealed together at one position of the log: samples go into parts, and the newest values into a
+//! file beside them. The log is trimmed up to that position, so a start reads that file and the entries after it.
 
+use crate::components::check_log_covers;
 use crate::error::CollectorError;
 use crate::maintenance::{MaintainedMetrics, Sealing, StorePlan};
-use crate::rooms::check_log_covers;
 use basics::{Clock, Disk};
 use fleet_metrics::{FleetMetrics, FleetSettings};
 use ingest::{Ingest, Telemetry};
@@ -14,18 +15,18 @@ use parts::retention::RetentionSettings;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Where their history lies.
+/// The directory of the history, relative to the data directory.
 pub(crate) const STORE_DIR: &str = "metrics";
 
-/// The connected rooms.
+/// The connected components.
 #[derive(Clone)]
-pub(crate) struct OpenMetrics {
+pub(crate) struct MetricComponents {
     pub(crate) ingest: Arc<Ingest>,
     pub(crate) fleet: Arc<FleetMetrics>,
     pub(crate) history: Arc<MetricStore>,
 }
 
-/// What they are built from.
+/// The settings they are built from.
 pub(crate) struct MetricsSettings<'a> {
     pub(crate) data_dir: &'a Path,
     pub(crate) fleet: FleetSettings,
@@ -40,7 +41,7 @@ pub(crate) fn open(
     disk: &Arc<dyn Disk>,
     clock: &Arc<dyn Clock>,
     admission: &Ingest,
-) -> Result<(OpenMetrics, StorePlan), CollectorError> {
+) -> Result<(MetricComponents, StorePlan), CollectorError> {
     let budget = admission.budget();
     let sizes = MetricStoreSettings::default().fit_into(budget.limit_bytes());
     let history = Arc::new(MetricStore::open(disk.clone(), &settings.data_dir.join(STORE_DIR), sizes, budget)?);
@@ -53,5 +54,5 @@ pub(crate) fn open(
     let store = Arc::new(MaintainedMetrics::new(fleet.clone(), history.clone(), ingest.consumer(), clock.clone()));
     let sealing = Sealing::of_metrics(settings.memory_bytes);
     let plan = StorePlan { store, log: ingest.consumer(), sealing, retention: settings.retention };
-    Ok((OpenMetrics { ingest, fleet, history }, plan))
+    Ok((MetricComponents { ingest, fleet, history }, plan))
 }

@@ -1,4 +1,4 @@
-//! The house with its sockets: started, used, stopped half way.
+//! The collector with its sockets: started, used, stopped half way.
 
 mod closing;
 mod one_connection;
@@ -23,9 +23,9 @@ const ONE_RECORD: &str = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body
 /// More than any test needs.
 const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, page: 100, cache_clients: 100 };
 
-fn surroundings(dir: &Path) -> Surroundings {
+fn surroundings(dir: &Path) -> Environment {
     let (budget, registry) = (MemoryBudget::new(GIB), Registry::new());
-    Surroundings {
+    Environment {
         disk: Arc::new(OsDisk),
         clock: Arc::new(SystemClock::new()),
         server: Server::within(&budget, &PLAN, &registry),
@@ -90,13 +90,13 @@ async fn stopped_whole(collector: Collector) {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_was_acknowledged_is_there_after_a_stop_and_a_start() {
     let dir = tempfile::tempdir().unwrap();
-    for life in 1..=3 {
+    for run in 1..=3 {
         let collector = started(dir.path()).await;
         let answer = send(collector.addresses().otlp_http).await.unwrap();
         assert_eq!((answer.status, answer.text().as_str()), (200, "{}"));
         let give_up = Instant::now() + PATIENCE;
-        while found(collector.addresses().web).await != life {
-            assert!(Instant::now() < give_up, "life {life}");
+        while found(collector.addresses().web).await != run {
+            assert!(Instant::now() < give_up, "life {run}");
         }
         stopped_whole(collector).await;
     }
@@ -115,9 +115,9 @@ async fn both_otlp_ports_and_the_pages_for_operators_are_served() {
     for path in ["/healthz", "/ui/", "/api/v1/openapi.json", "/api/v1/ingest"] {
         assert_eq!(ask(web, path).await.status, 200, "{path}");
     }
-    let doors = ask(web, "/ui/doors.json").await.text();
+    let endpoints = ask(web, "/ui/endpoints.json").await.text();
     for address in [otlp_grpc, otlp_http, web] {
-        assert!(doors.contains(&format!("http://{address}")), "{doors}");
+        assert!(endpoints.contains(&format!("http://{address}")), "{endpoints}");
     }
     let nowhere = ask(web, "/api/v1/nothing").await;
     assert_eq!(nowhere.status, 404, "{}", nowhere.text());
@@ -198,7 +198,7 @@ async fn a_stop_in_the_middle_of_a_replay_ends_at_once_and_costs_nothing_however
     // More often than a replay may fail before its segment is passed over as poisonous.
     for _ in 0..5 {
         let collector = started(dir.path()).await;
-        let (log, store) = (collector.rooms.log.clone(), collector.rooms.logs.store.clone());
+        let (log, store) = (collector.components.log.clone(), collector.components.logs.store.clone());
         stopped_whole(collector).await;
         let ingest::ReplayProgress { replayed_entries: position, entries: end, .. } = log.replay_progress();
         interrupted += usize::from(position < end);
@@ -244,7 +244,7 @@ async fn a_port_that_is_taken_is_named_and_nothing_is_left_behind() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn readiness_says_no_while_the_house_stops() {
+async fn readiness_says_no_while_the_collector_stops() {
     let dir = tempfile::tempdir().unwrap();
     let collector = started(dir.path()).await;
     let (web, health) = (collector.addresses().web, collector.health.clone());
@@ -258,7 +258,7 @@ async fn readiness_says_no_while_the_house_stops() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_threads_failure_is_told_and_a_house_without_one_waits() {
+async fn a_threads_failure_is_reported_and_a_collector_without_one_waits() {
     let dir = tempfile::tempdir().unwrap();
     let mut collector = started(dir.path()).await;
     let waited = tokio::time::timeout(Duration::from_millis(20), collector.failed()).await;

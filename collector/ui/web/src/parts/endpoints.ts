@@ -1,7 +1,7 @@
 // Where this server takes telemetry, as the page's own server tells it: listeners may have other ports than the usual ones.
 import { ask } from '../api/client';
 
-export interface Doors {
+export interface Endpoints {
   otlp_grpc: string;
   otlp_http: string;
   web: string;
@@ -9,6 +9,6 @@ export interface Doors {
   has_credentials: boolean;
 }
 
-export async function doors(signal: AbortSignal): Promise<Doors> {
-  return ask('/ui/doors.json', {}, signal) as Promise<Doors>;
+export async function endpoints(signal: AbortSignal): Promise<Endpoints> {
+  return ask('/ui/endpoints.json', {}, signal) as Promise<Endpoints>;
 }

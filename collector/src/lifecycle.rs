@@ -1,0 +1,224 @@
+//! Starts the collector, and stops it in the order data flows.
+//!
+//! Start: bind the ports, find the end of the log, start the threads, serve the ports. From then on requests are
+//! accepted, while the entries of the previous run are replayed. Stop: readiness, listeners, admission, log, store.
+
+use crate::apps::WebApp;
+use crate::components::{self, Components, RecordComponents, Resources};
+use crate::config::{BridgesConfig, CollectorConfig, LocalBridges};
+use crate::error::CollectorError;
+use crate::listeners::{Addresses, Bound, Handlers, Listeners};
+use crate::own_metrics::OwnMetrics;
+use crate::readiness::Readiness;
+use crate::threads::Threads;
+use crate::{log_watch, metrics};
+use api::Bridges;
+use forwarder::ForwardApi;
+use service::{Environment, Health, RequestMetrics, Shutdown, Tasks};
+use std::time::{Duration, Instant};
+use ui::Endpoints;
+use wal::Recovery;
+
+/// A collector whose ports are bound and whose threads run. Clients that connect wait until it is served.
+#[must_use = "a prepared collector answers no requests until it is served"]
+pub struct Prepared {
+    components: Components,
+    threads: Threads,
+    bound: Bound,
+    surroundings: Environment,
+    bridges: BridgesConfig,
+    beside: LocalBridges,
+}
+
+/// A running collector. End it with [`Collector::stop`]; if it is dropped instead, its threads run until the process
+/// ends.
+#[must_use = "a collector that is dropped is not stopped"]
+pub struct Collector {
+    components: Components,
+    threads: Threads,
+    listeners: Listeners,
+    watch: Tasks,
+    watch_shutdown: Shutdown,
+    health: Health,
+    addresses: Addresses,
+    own_endpoint: String,
+}
+
+impl Prepared {
+    /// The addresses it will listen on, with the actual ports.
+    pub fn addresses(&self) -> Addresses {
+        self.bound.addresses()
+    }
+
+    /// The largest request it will accept, in bytes.
+    pub fn request_bytes_max(&self) -> u64 {
+        self.components.logs.ingest.request_bytes_max()
+    }
+
+    /// Days until there is no space for more parts at the current rate; `None` when old parts expire by age first, or
+    /// the rate is unknown.
+    pub fn storage_left_days(&self) -> Option<f64> {
+        let now = self.surroundings.clock.now();
+        let stores = self.components.signals().into_iter().map(|of| (&*of.store, of.retention));
+        let left = signals::days_left(stores, now).into_iter().flatten();
+        left.filter_map(|left| left.days).min_by(f64::total_cmp)
+    }
+
+    /// Adds the bridges of this process, which the page shows unless the configuration names others.
+    pub fn beside(self, beside: LocalBridges) -> Prepared {
+        Prepared { beside, ..self }
+    }
+
+    /// Starts serving requests; this cannot fail. Must be called inside a runtime.
+    pub fn serve(self) -> Collector {
+        let Prepared { components, threads, bound, surroundings, bridges, beside } = self;
+        let Environment { budget, health, registry, .. } = &surroundings;
+        let signals: Vec<RecordComponents> = components.signals().into_iter().cloned().collect();
+        metrics::show(
+            registry,
+            metrics::MetricSources {
+                signals,
+                metrics: components.metrics.clone(),
+                forwarded: components.forwarded.clone(),
+                alert_receivers: components.alert_receivers.clone(),
+                clock: surroundings.clock.clone(),
+            },
+        );
+        let (addresses, own_endpoint) = (bound.addresses(), bound.own_endpoint());
+        let Addresses { otlp_grpc, otlp_http, web } = addresses;
+        let [caches, queues] = bridges.settings(beside);
+        let web = WebApp {
+            api: components.api.clone(),
+            bridges: Bridges::new(caches, queues, budget.clone()),
+            forward: ForwardApi::new(components.forwarded.iter().cloned()),
+            receiver: components.otlp.clone(),
+            endpoints: Endpoints {
+                otlp_grpc,
+                otlp_http,
+                web,
+                has_tls: surroundings.tls.is_some(),
+                has_credentials: surroundings.auth.is_configured(),
+            },
+            health: health.clone(),
+            readiness: Readiness::new(&surroundings, components.log.clone()),
+            registry: registry.clone(),
+            metrics: RequestMetrics::new(registry, "web"),
+        };
+        let listeners = bound.serve(Handlers { otlp: components.otlp.clone(), web }, &surroundings);
+        let (watch, watch_shutdown) = (Tasks::new(), Shutdown::new());
+        watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
+        let own = OwnMetrics {
+            registry: registry.clone(),
+            fleet: components.metrics.fleet.clone(),
+            history: components.metrics.history.clone(),
+            ingest: components.metrics.ingest.clone(),
+            clock: surroundings.clock.clone(),
+            instance: addresses.web.to_string(),
+        };
+        watch.spawn("own metrics", own.run(watch_shutdown.clone()));
+        let health = health.clone();
+        Collector { components, threads, listeners, watch, watch_shutdown, health, addresses, own_endpoint }
+    }
+}
+
+impl Collector {
+    /// Binds the ports, opens the data on disk and starts the threads. Must be called inside a runtime.
+    ///
+    /// # Errors
+    /// When one of these steps fails; nothing is left running.
+    pub async fn prepare(config: &CollectorConfig, surroundings: Environment) -> Result<Prepared, CollectorError> {
+        let bound = Bound::bind(config, &surroundings)?;
+        let Environment { disk, clock, budget, salt_seed, .. } = &surroundings;
+        let resources =
+            Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
+        let (components, workers) =
+            components::open(config.component_settings(surroundings.data_dir.clone()), resources)?;
+        log_recovery(&workers.recovery);
+        let threads = Threads::start(&components, workers).await?;
+        Ok(Prepared {
+            components,
+            threads,
+            bound,
+            surroundings,
+            bridges: config.bridges.clone(),
+            beside: LocalBridges::default(),
+        })
+    }
+
+    /// Starts everything and returns once requests are accepted. Must be called inside a runtime.
+    ///
+    /// # Errors
+    /// As for [`Collector::prepare`].
+    pub async fn start(config: &CollectorConfig, surroundings: Environment) -> Result<Collector, CollectorError> {
+        Collector::prepare(config, surroundings).await.map(Prepared::serve)
+    }
+
+    /// The addresses it listens on, with the actual ports.
+    pub fn addresses(&self) -> Addresses {
+        self.addresses
+    }
+
+    /// Where this process sends its own telemetry to: OTLP gRPC without TLS, on this machine.
+    pub fn own_endpoint(&self) -> &str {
+        &self.own_endpoint
+    }
+
+    /// Waits for a fatal error and returns it. The process should then stop and be restarted.
+    pub async fn failed(&mut self) -> CollectorError {
+        self.threads.failed().await
+    }
+
+    /// Stops in the order data flows, and returns the names of the tasks and threads that missed the deadline. These
+    /// lose no data: everything acknowledged is in the log.
+    pub async fn stop(self, deadline: Duration) -> Vec<&'static str> {
+        let end = Instant::now() + deadline;
+        let left = || end.saturating_duration_since(Instant::now());
+        self.health.wait_for("collector", "stopping");
+        // Clients get only part of the time, so the log is closed cleanly whatever they do. Open-ended streams would
+        // keep the listeners from stopping.
+        self.components.api.end_streams();
+        let mut late = self.listeners.stop_otlp(left().mul_f32(0.6)).await;
+        late.extend(self.listeners.stop_web(left().mul_f32(0.3)).await);
+        self.components.log.stop_admission();
+        self.watch_shutdown.request();
+        late.extend(self.watch.join(left().mul_f32(0.1)).await);
+        late.extend(self.threads.stop_forwarders(left().mul_f32(0.2)).await);
+        late.extend(self.threads.stop_log(&self.components, left().mul_f32(0.7)).await);
+        late.extend(self.threads.stop_store(&self.components, left().mul_f32(0.7)).await);
+        late.extend(self.threads.stop_parts(left()).await);
+        late
+    }
+}
+
+fn log_recovery(recovery: &Recovery) {
+    if recovery.segments > 0 {
+        let Recovery { first, next, segments, live_bytes, torn_bytes, .. } = recovery;
+        let (first, next) = (first.0, next.0);
+        tracing::info!(first, next, segments, live_bytes, torn_bytes, "write-ahead log opened");
+    }
+    for lost in &recovery.lost {
+        let (first, last) = (lost.first.0, lost.last.0);
+        let file = lost.path.display().to_string();
+        tracing::error!(
+            first,
+            last,
+            file = file.as_str(),
+            "the write-ahead log is damaged, acknowledged entries are lost"
+        );
+    }
+    for file in &recovery.damaged_files {
+        let file = file.display().to_string();
+        tracing::error!(
+            file = file.as_str(),
+            "a file of the write-ahead log is damaged; it is kept: do not delete it, and check the disk"
+        );
+    }
+    if recovery.is_position_lost {
+        tracing::warn!(
+            "the position file of the write-ahead log was lost; entries that were already trimmed may be read again"
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests;
