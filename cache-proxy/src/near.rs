@@ -17,7 +17,8 @@ use crate::config::NamespaceConfig;
 use crate::limits::{NEAR_REPLIES_MAX, NEAR_SHARDS, NEAR_VALUE_BYTES_MAX};
 use crate::relay::ReplyQueue;
 use basics::{MemoryBudget, Reservation};
-use resp::{Answer, Command, Protocol, Request, SLOTS, lowered, slot_of};
+use redis::{PushKind, Value, parse_redis_value};
+use resp::{Command, Protocol, Request, SLOTS, lowered, parse_integer, slot_of};
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -268,7 +269,7 @@ impl Near {
             return;
         }
         let flight = entry.flights.swap_remove(place);
-        let time = Answer::read(reply).and_then(|answer| answer.number());
+        let time = reply.strip_prefix(b":").and_then(|line| parse_integer(line.trim_ascii_end()));
         let late = flight.waiters;
         let Some((value, came)) = flight.reply else {
             drop(shard);
@@ -391,21 +392,13 @@ impl Near {
 
     /// Takes a message of the backend: these keys have changed, or everything has.
     pub(crate) fn hear(&self, message: &[u8]) {
-        let Some(answer) = Answer::read(&lowered(message)) else { return };
-        let [kind, keys] = answer.list() else { return };
-        if kind.text() != Some("invalidate") {
-            return;
-        }
+        let Ok(Value::Push { kind: PushKind::Invalidate, data }) = parse_redis_value(message) else { return };
         self.invalidations.fetch_add(1, Ordering::Relaxed);
-        match keys {
-            Answer::List(keys) => {
-                for key in keys {
-                    if let Answer::Text(key) = key {
-                        self.forget(key);
-                    }
-                }
+        let [Value::Array(keys)] = data.as_slice() else { return self.forget_all() };
+        for key in keys {
+            if let Value::BulkString(key) = key {
+                self.forget(key);
             }
-            Answer::Nothing | Answer::Text(_) | Answer::Number(_) | Answer::Error(_) => self.forget_all(),
         }
     }
 

@@ -133,7 +133,8 @@ impl Relay {
         loop {
             let wanted_bytes = self.dispatch_all(&mut reader).await;
             let has_room = wanted_bytes.is_none_or(|bytes| reader.make_room(bytes, &self.budget));
-            if !self.is_ending && !(has_room && self.dedicated.charge(&self.budget)) {
+            let is_charged = has_room && self.dedicated.charge(&self.budget);
+            if !is_charged && !self.is_ending {
                 reader = RequestReader::default();
                 self.end_with(NO_MEMORY_FOR_REQUEST);
             }

@@ -49,6 +49,7 @@ pub(crate) enum Peeked<'r> {
 
 impl RequestReader {
     /// Returns the first request. It stays the first until [`RequestReader::advance`].
+    #[inline]
     pub(crate) fn peek(&mut self, trust: Trust) -> Peeked<'_> {
         let bytes = &self.input[self.begin..];
         let length = match self.length {

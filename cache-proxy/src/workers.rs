@@ -30,7 +30,7 @@ pub(crate) struct Arrival {
     pub(crate) tls: Option<Arc<Tls>>,
 }
 
-/// The way to the workers. They end when it is dropped and their connections are closed.
+/// The channels to the workers. They end when it is dropped and their connections are closed.
 pub(crate) struct Workers {
     ways: Vec<Sender<Arrival>>,
     next: usize,

@@ -8,10 +8,10 @@
 //! Start at [`Parser::parse`] for what comes in, at [`Reply`] for what goes out.
 #![deny(clippy::indexing_slicing)]
 
-mod answer;
 mod command;
 pub mod fuzz;
 pub mod limits;
+mod lower;
 mod number;
 mod parser;
 mod reply;
@@ -19,8 +19,8 @@ mod reply_scanner;
 mod request;
 mod slot;
 
-pub use answer::{Answer, lowered};
 pub use command::{Command, Flags, Group, KeyPlaces, SeveralSlots};
+pub use lower::lowered;
 pub use number::{format_float, parse_float, parse_integer, parse_unsigned};
 pub use parser::{Parsed, Parser, ProtocolError, Trust};
 pub use reply::{Cut, Protocol, Reply};

@@ -10,7 +10,11 @@ impl Reader {
     }
 
     fn waiter(&self) -> Waiter {
-        Waiter { replies: Arc::clone(&self.0), number: self.0.expect(Expected::at(self.1)), protocol: Protocol::Three }
+        Waiter {
+            replies: Arc::clone(&self.0),
+            number: self.0.expect(Expected::at(self.1), None),
+            protocol: Protocol::Three,
+        }
     }
 
     fn told(&self) -> String {

@@ -174,6 +174,7 @@ impl ClientState {
     }
 
     /// Decides what an admitted request needs, and carries out logins. A request that has to wait is planned again.
+    #[inline]
     pub(super) fn plan(&mut self, command: Option<Command>, request: &Request<'_>) -> Plan {
         let Some(command) = command else { return plan_unlisted(request) };
         let is_word = |word: &str| request.arg(1).eq_ignore_ascii_case(word.as_bytes());

@@ -87,7 +87,7 @@ impl Dedicated {
         self.charge.set(if bytes > RELAYED_BYTES * 2 { bytes } else { 0 }, budget)
     }
 
-    fn push(&mut self, in_flight: Option<InFlight>, request: &[u8]) {
+    fn push(&mut self, in_flight: InFlight, request: &[u8]) {
         if let Some(connection) = &mut self.connection {
             connection.push(in_flight, request);
         }
@@ -95,21 +95,21 @@ impl Dedicated {
 
     /// Sends a request of the proxy, whose reply the client does not get.
     fn push_hidden(&mut self, words: &[&[u8]]) {
-        self.push(Some(InFlight::new(Recipient::None, 0)), &encode(words.iter().copied()));
+        self.push(InFlight::new(Recipient::None, 0), &encode(words.iter().copied()));
     }
 }
 
 impl Relay {
     /// Sends a request over the dedicated connection. `setting` is what it changes if it succeeds.
-    pub(super) fn send_dedicated(&mut self, outgoing: Outgoing<'_>, setting: Option<Setting>) -> Dispatched {
-        let Outgoing { command, request, raw, .. } = outgoing;
+    pub(super) fn send_dedicated(&mut self, outgoing: &Outgoing<'_>, setting: Option<Setting>) -> Dispatched {
+        let Outgoing { command, request, raw, .. } = *outgoing;
         if outgoing.queue.pending == 0 {
             self.dedicated.burst_bytes = 0;
-        } else if !self.dedicated.is_active || !self.dedicated.may_ask_for_more(&outgoing) {
+        } else if !self.dedicated.is_active || !self.dedicated.may_ask_for_more(outgoing) {
             return Break(Next::Wait);
         }
         self.dedicated.is_active = true;
-        if let Break(dispatched) = self.choose_node(&outgoing) {
+        if let Break(dispatched) = self.choose_node(outgoing) {
             return dispatched;
         }
         if command == Some(Command::Wait) {
@@ -117,9 +117,9 @@ impl Relay {
             // after all of them.
             self.dedicated.push_hidden(&[b"PUBLISH", b"outrigger:wait", b""]);
         }
-        self.count_key(&outgoing);
+        self.count_key(outgoing);
         self.dedicated.burst_bytes += raw.len();
-        let forget = self.changes_at_reply(&outgoing);
+        let forget = self.changes_at_reply(outgoing);
         let keys = self.state.keys_in_reply(command, outgoing.keys_in_reply);
         let rewrite = self.without_prefix(&keys, None);
         self.state.server_state.note(command, &request);
@@ -135,12 +135,12 @@ impl Relay {
         }
         let group = if is_read { self.backend.reads.group_of(request.arg(1)) } else { 0 };
         let plain = InFlight::new(Recipient::Client(Arc::clone(&self.replies), number), 0);
-        self.dedicated.push(Some(InFlight { is_read, needs_whole_reply, may_block, group, ..plain }), raw);
+        self.dedicated.push(InFlight { is_read, needs_whole_reply, may_block, group, ..plain }, raw);
         Continue(())
     }
 
     /// Sends the request that makes the client a subscriber. Nothing else is in flight.
-    pub(super) fn subscribe(&mut self, outgoing: Outgoing<'_>) -> Dispatched {
+    pub(super) fn subscribe(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
         if self.dedicated.connection.as_ref().is_some_and(|connection| !connection.is_idle()) {
             return Break(Next::Wait);
         }
@@ -157,7 +157,7 @@ impl Relay {
     }
 
     /// Passes on a request of a subscriber.
-    pub(super) fn send_subscribed(&mut self, outgoing: Outgoing<'_>) -> Dispatched {
+    pub(super) fn send_subscribed(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
         let identity = &self.state.identity;
         if identity.rules.is_some() && matches!(outgoing.command, Some(Command::Auth | Command::Hello | Command::Reset))
         {
@@ -167,7 +167,9 @@ impl Relay {
             // Its reply could not be told from a message, so the prefix could not be removed.
             return self.answered(ONLY_SUBSCRIPTIONS, outgoing.arrived);
         }
-        self.dedicated.push(None, outgoing.raw);
+        if let Some(connection) = &mut self.dedicated.connection {
+            connection.push_untracked(outgoing.raw);
+        }
         Continue(())
     }
 
@@ -188,6 +190,7 @@ impl Relay {
     }
 
     /// Does the I/O of the dedicated connection. Ready after progress.
+    #[inline]
     pub(super) fn poll_dedicated(&mut self, context: &mut Context<'_>) -> Poll<()> {
         let Dedicated { connection: Some(connection), settings, is_subscribed, is_demoted, .. } = &mut self.dedicated
         else {
@@ -246,6 +249,9 @@ impl Relay {
 
     /// Points the connection at the node for a request. `Break` has the result of a request that is not sent now.
     fn choose_node(&mut self, outgoing: &Outgoing<'_>) -> ControlFlow<Dispatched> {
+        if matches!(*self.layout, Layout::One(_)) && self.dedicated.connection.is_some() {
+            return Continue(());
+        }
         let layout = Arc::clone(&self.layout);
         match &*layout {
             Layout::Unknown | Layout::Away(_) => Break(self.without_nodes(&layout, outgoing.arrived)),
@@ -347,7 +353,7 @@ impl ConnectionUser for Owner<'_> {
         self.is_subscribed
     }
 
-    /// Other clients get answers of the proxy too, which must not land inside a message.
+    /// Any other client may get replies of the proxy, which must not land inside a message.
     fn streams_messages(&self) -> bool {
         self.is_subscribed && self.state.identity.prefix().is_none()
     }

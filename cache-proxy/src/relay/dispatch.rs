@@ -128,26 +128,26 @@ impl Relay {
             return self.refuse(&refusal, now);
         }
         let outgoing = Outgoing { command, request, raw, rest, keys_in_reply: &KeysIn::Nowhere, arrived: now, queue };
-        let Some(prefixed) = self.state.identity.put_prefix_on(command, &request) else { return self.plan(outgoing) };
+        let Some(prefixed) = self.state.identity.put_prefix_on(command, &request) else { return self.plan(&outgoing) };
         let (request, keys_in_reply) = (prefixed.request.borrow(), &prefixed.keys_in_reply);
-        self.plan(Outgoing { request, raw: &encode(request.from(0)), keys_in_reply, ..outgoing })
+        self.plan(&Outgoing { request, raw: &encode(request.from(0)), keys_in_reply, ..outgoing })
     }
 
-    fn plan(&mut self, outgoing: Outgoing<'_>) -> Dispatched {
+    fn plan(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
         if self.dedicated.is_subscribed {
             return self.send_subscribed(outgoing);
         }
         let (now, is_quiet) = (outgoing.arrived, outgoing.queue.pending == 0);
         let is_dedicated = self.dedicated.is_active || self.state.server_state.exists();
         match self.state.plan(outgoing.command, &outgoing.request) {
-            Plan::Stateless if self.prefers_dedicated(&outgoing) => self.send_dedicated(outgoing, None),
+            Plan::Stateless if self.prefers_dedicated(outgoing) => self.send_dedicated(outgoing, None),
             Plan::Stateless => self.send_multiplexed(outgoing),
             Plan::Stateful(Some(Setting::Database(database))) if !is_dedicated && self.is_selected(&database) => {
                 self.answered(OK, now)
             }
             Plan::Stateful(setting) => self.send_dedicated(outgoing, setting),
             Plan::Hello { version, request } if is_dedicated => {
-                self.send_dedicated(Outgoing { raw: &request, ..outgoing }, version.map(Setting::Protocol))
+                self.send_dedicated(&Outgoing { raw: &request, ..*outgoing }, version.map(Setting::Protocol))
             }
             Plan::SetName(name) if is_dedicated => self.send_dedicated(outgoing, Some(Setting::Name(name))),
             Plan::Urgent if self.state.server_state.in_multi => self.send_dedicated(outgoing, None),
@@ -159,7 +159,7 @@ impl Relay {
                 if let Some(version) = version {
                     self.change_settings(Setting::Protocol(version));
                 }
-                self.send_multiplexed(Outgoing { raw: &request, ..outgoing })
+                self.send_multiplexed(&Outgoing { raw: &request, ..*outgoing })
             }
             Plan::SetName(name) => {
                 self.change_settings(Setting::Name(name));
@@ -229,8 +229,9 @@ impl Relay {
     }
 
     /// Adds a slot for the reply to the current request, and returns its number.
+    #[inline]
     pub(super) fn expect(&mut self, expected: Expected) -> u64 {
-        self.replies.expect(Expected { asked: self.current, is_muted: self.state.take_mute(), ..expected })
+        self.replies.expect(Expected { is_muted: self.state.take_mute(), ..expected }, self.current.as_ref())
     }
 
     /// Extends a rewrite by the removal of the service's prefix from the keys in the reply.

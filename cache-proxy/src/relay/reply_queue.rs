@@ -40,15 +40,13 @@ pub(crate) struct Expected {
     pub(super) rewrite: Option<Box<Rewrite>>,
     /// Near values to forget before the reply leaves.
     pub(super) forget: Option<Box<Forget>>,
-    /// The request, for the sampler.
-    pub(super) asked: Option<Asked>,
     /// The client does not want this reply.
     pub(super) is_muted: bool,
 }
 
 impl Expected {
     pub(crate) fn at(since: Instant) -> Expected {
-        Expected { since, rewrite: None, forget: None, asked: None, is_muted: false }
+        Expected { since, rewrite: None, forget: None, is_muted: false }
     }
 }
 
@@ -76,6 +74,8 @@ impl QueueStatus {
 #[derive(Debug)]
 struct Slot {
     expected: Expected,
+    /// The request, for the sampler.
+    asked: Option<Asked>,
     /// What has arrived while earlier replies are missing.
     reply: Vec<u8>,
     is_done: bool,
@@ -115,9 +115,10 @@ impl ReplyQueue {
     }
 
     /// Adds a slot for the reply to the next request, and returns its number.
-    pub(crate) fn expect(&self, expected: Expected) -> u64 {
+    #[inline]
+    pub(crate) fn expect(&self, expected: Expected, asked: Option<&Asked>) -> u64 {
         let mut inner = self.lock();
-        inner.slots.push_back(Slot { expected, reply: Vec::new(), is_done: false });
+        inner.slots.push_back(Slot { expected, asked: asked.copied(), reply: Vec::new(), is_done: false });
         inner.first + inner.slots.len() as u64 - 1
     }
 
@@ -169,7 +170,7 @@ impl ReplyQueue {
         if is_complete {
             // The outcome is in the first bytes, which may have left already.
             let has_begun = if index == 0 { *is_inside } else { !slot.reply.is_empty() };
-            self.observe(slot.expected.asked.as_ref(), if has_begun { b"" } else { piece }, now);
+            self.observe(slot.asked.as_ref(), if has_begun { b"" } else { piece }, now);
             slot.finish();
         }
         match index {
@@ -238,6 +239,7 @@ impl ReplyQueue {
         Poll::Pending
     }
 
+    #[inline]
     pub(super) fn status(&self) -> QueueStatus {
         let inner = self.lock();
         let (answered, pending, has_long_replies) = (inner.first, inner.slots.len(), inner.has_long_replies);
@@ -264,7 +266,12 @@ impl ReplyQueue {
         let mut inner = self.lock();
         if !inner.slots.is_empty() {
             inner.waiting_bytes += reply.len();
-            inner.slots.push_back(Slot { expected: Expected::at(since), reply: reply.to_vec(), is_done: true });
+            inner.slots.push_back(Slot {
+                expected: Expected::at(since),
+                asked: None,
+                reply: reply.to_vec(),
+                is_done: true,
+            });
         } else if !inner.is_inside {
             // Only the last error of a subscriber can meet half a message, and is left out then.
             inner.out.extend_from_slice(reply);
@@ -280,7 +287,7 @@ impl ReplyQueue {
         }
         let slot = &mut inner.slots[index];
         let reply = format!("-UNAVAILABLE {error}\r\n").into_bytes();
-        self.observe(slot.expected.asked.as_ref(), &reply, Instant::now());
+        self.observe(slot.asked.as_ref(), &reply, Instant::now());
         inner.waiting_bytes -=
             slot.reply.len() + slot.expected.rewrite.take().map_or(0, |rewrite| rewrite.held_bytes());
         slot.reply = if slot.expected.is_muted { Vec::new() } else { reply };

@@ -1,13 +1,13 @@
-//! What is done with a reply before its client gets it, when it is not passed on as it came.
+//! Rewrites the replies that are not passed on as they came: those of several nodes, and those that name prefixed keys.
 
 use crate::prefix::{KeysIn, Prefix};
-use resp::{Answer, parse_unsigned};
+use resp::{parse_integer, parse_unsigned};
 use std::sync::Arc;
 
 /// Where a scan over several servers is: the place of the server stands above this many bits of the cursor.
 const CURSOR_BITS: u32 = 48;
 
-/// What is done with a reply, or with those of all servers of a cluster.
+/// How a reply is rewritten, or those of all nodes of a cluster.
 #[derive(Debug)]
 pub(crate) enum Rewrite {
     /// One reply out of those of all servers.
@@ -51,13 +51,13 @@ impl Rewrite {
                 *left = left.saturating_sub(1);
                 let end = reply.iter().position(|byte| *byte == b'\n').map_or(reply.len(), |end| end + 1);
                 let (line, rest) = reply.split_at(end);
-                let number = || Answer::read(line).and_then(|answer| answer.number()).unwrap_or_default();
+                let number =
+                    || line.get(1..).and_then(|digits| parse_integer(digits.trim_ascii_end())).unwrap_or_default();
                 match line.first() {
                     Some(b'-') => *error = Some(reply.to_vec()),
                     Some(b':') if *how == Join::Sum => *sum += number(),
                     Some(b'*') if *how == Join::List => {
-                        let text = std::str::from_utf8(line).unwrap_or_default();
-                        *count += text.trim_end().trim_start_matches('*').parse().unwrap_or(0);
+                        *count += number();
                         items.extend_from_slice(rest);
                     }
                     _ => {}

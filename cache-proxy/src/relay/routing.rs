@@ -19,6 +19,7 @@ use crate::upstream::{Class, InFlight, MultiplexedConnection, Multiplexer, Recip
 use resp::{Command, Parsed, Parser, Protocol, Trust};
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 const TOO_MANY_CONNECTIONS: &str = "too many connections to the backend begin at once; the command was not carried out";
 
@@ -39,6 +40,8 @@ pub(super) struct Router {
     /// After a deep pipeline: the requests that it must send one at a time before it is multiplexed again.
     singles_left: u32,
     has_long_replies: bool,
+    /// Its latest request found a long backlog.
+    is_congested: bool,
 }
 
 /// Where a request goes.
@@ -64,6 +67,7 @@ impl Router {
             last_near: None,
             singles_left: 0,
             has_long_replies: false,
+            is_congested: false,
         }
     }
 
@@ -125,6 +129,7 @@ impl Router {
             && self.following(outgoing.rest).nth(MULTIPLEXED_PIPELINE_MAX - 1).is_some()
     }
 
+    #[inline]
     fn connection(
         &mut self,
         layout: &Layout,
@@ -172,8 +177,8 @@ impl Relay {
         self.dedicated.is_active && is_pipelined && !self.is_cluster()
     }
 
-    pub(super) fn send_multiplexed(&mut self, outgoing: Outgoing<'_>) -> Dispatched {
-        let Outgoing { command, request, queue, arrived, .. } = outgoing;
+    pub(super) fn send_multiplexed(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
+        let Outgoing { command, request, queue, arrived, .. } = *outgoing;
         if self.dedicated.is_active {
             if queue.pending > 0 {
                 return Break(Next::Wait);
@@ -190,7 +195,7 @@ impl Relay {
         let route = match &*self.layout {
             Layout::Unknown | Layout::Away(_) => return self.without_nodes(&Arc::clone(&self.layout), arrived),
             Layout::One(_) => Route::Node(0),
-            Layout::Cluster(cluster) => match route_in(cluster, &outgoing) {
+            Layout::Cluster(cluster) => match route_in(cluster, outgoing) {
                 refused @ Route::Refused(_) => refused,
                 // On a single server it would run after all earlier requests: a message, say, after the change that it announces.
                 _ if queue.pending > 0 && !matches!(outgoing.slot(), Ok(Some(_))) => return Break(Next::Wait),
@@ -201,8 +206,8 @@ impl Relay {
         match route {
             Route::Refused(error) => self.refuse(error, arrived),
             Route::Node(index) => {
-                if let Some(near) = self.near_for(&outgoing) {
-                    return self.send_near(&near, index, &outgoing);
+                if let Some(near) = self.near_for(outgoing) {
+                    return self.send_near(&near, index, outgoing);
                 }
                 let is_about_server = self.is_cluster() && matches!(command, Some(Command::Hello | Command::Info));
                 self.send(index..index + 1, outgoing, is_about_server.then(|| Box::new(Rewrite::Alone)), forget)
@@ -212,7 +217,7 @@ impl Relay {
                 let words: Vec<&[u8]> =
                     [request.arg(0), cursor.as_bytes()].into_iter().chain(request.from(2)).collect();
                 let rewrite = Box::new(Rewrite::Scan { place: index, servers: nodes });
-                self.send(index..index + 1, Outgoing { raw: &encode(words), ..outgoing }, Some(rewrite), forget)
+                self.send(index..index + 1, &Outgoing { raw: &encode(words), ..*outgoing }, Some(rewrite), forget)
             }
             Route::All(join) => self.send(0..nodes, outgoing, Some(Box::new(Rewrite::join(nodes, join))), forget),
         }
@@ -231,24 +236,21 @@ impl Relay {
     fn send(
         &mut self,
         nodes: std::ops::Range<usize>,
-        outgoing: Outgoing<'_>,
+        outgoing: &Outgoing<'_>,
         rewrite: Option<Box<Rewrite>>,
         forget: Option<Box<Forget>>,
     ) -> Dispatched {
-        let Outgoing { command, request, raw, queue, .. } = outgoing;
+        let Outgoing { command, request, raw, queue, .. } = *outgoing;
         let (needed, is_read) = (Class::of(command), outgoing.is_read());
         // Slow start: a new client has few reads in flight until its replies have turned out to be short.
         if is_read && queue.pending as u64 >= FIRST_READS_MAX + queue.answered {
             return Break(Next::Wait);
         }
         let Some(class) = self.router.choose_class(needed, outgoing.rest, queue) else { return Break(Next::Wait) };
-        if queue.pending > 0 {
-            let connection = self.router.connection(&self.layout, &self.state.settings, (nodes.start, class));
-            if connection.is_some_and(MultiplexedConnection::is_congested) {
-                return Break(Next::Wait);
-            }
+        if queue.pending > 0 && self.router.is_congested {
+            return Break(Next::Wait);
         }
-        self.count_key(&outgoing);
+        self.count_key(outgoing);
         let rewrite = self.without_prefix(outgoing.keys_in_reply, rewrite);
         let (needs_whole_reply, is_change) = (rewrite.is_some(), forget.is_some());
         let number = self.expect(Expected { rewrite, forget, ..Expected::at(outgoing.arrived) });
@@ -258,12 +260,13 @@ impl Relay {
         }
         let group = if is_read { self.backend.reads.group_of(request.arg(1)) } else { 0 };
         for index in nodes {
-            let recipient = Recipient::Client(Arc::clone(&self.replies), number);
-            let in_flight = InFlight { is_read, needs_whole_reply, group, ..InFlight::new(recipient, raw.len()) };
-            match self.router.connection(&self.layout, &self.state.settings, (index, class)) {
-                Some(connection) => connection.send([in_flight], raw),
-                None => in_flight.fail(&self.backend, TOO_MANY_CONNECTIONS),
-            }
+            let Some(connection) = self.router.connection(&self.layout, &self.state.settings, (index, class)) else {
+                self.backend.failed.fetch_add(1, Ordering::Relaxed);
+                self.replies.fail(number, TOO_MANY_CONNECTIONS);
+                break;
+            };
+            let plain = InFlight::new(Recipient::Client(Arc::clone(&self.replies), number), raw.len());
+            self.router.is_congested = connection.send(InFlight { is_read, needs_whole_reply, group, ..plain }, raw);
         }
         Continue(())
     }
@@ -301,12 +304,10 @@ impl Relay {
             near.wait(key, asked, arrived, Waiter { replies: Arc::clone(&self.replies), number, protocol })
         {
             let pttl = encode([b"PTTL".as_slice(), key]);
-            let in_flight = [(fetch.clone(), raw.len()), (fetch.time(), pttl.len())].map(|(fetch, bytes)| InFlight {
-                is_read: true,
-                needs_whole_reply: true,
-                ..InFlight::new(Recipient::Near(fetch), bytes)
-            });
-            connection.send(in_flight, &[raw, &pttl].concat());
+            for (fetch, request) in [(fetch.clone(), raw), (fetch.time(), &pttl)] {
+                let plain = InFlight::new(Recipient::Near(fetch), request.len());
+                connection.send(InFlight { is_read: true, needs_whole_reply: true, ..plain }, request);
+            }
         }
         Continue(())
     }

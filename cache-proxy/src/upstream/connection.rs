@@ -225,10 +225,26 @@ impl BackendConnection {
         }
     }
 
-    /// Queues requests, with an entry for each reply that they will get.
-    pub(crate) fn push(&mut self, in_flight: impl IntoIterator<Item = InFlight>, requests: &[u8]) {
-        self.in_flight.extend(in_flight);
-        self.output.extend_from_slice(requests);
+    /// Queues a request.
+    pub(crate) fn push(&mut self, in_flight: InFlight, request: &[u8]) {
+        self.in_flight.push_back(in_flight);
+        self.push_untracked(request);
+    }
+
+    /// Queues a request of a subscriber, whose replies are not counted.
+    pub(crate) fn push_untracked(&mut self, request: &[u8]) {
+        self.output.extend_from_slice(request);
+    }
+
+    /// Queues many requests, and leaves both arguments empty.
+    pub(super) fn append(&mut self, in_flight: &mut VecDeque<InFlight>, requests: &mut Vec<u8>) {
+        if self.in_flight.is_empty() && self.output.is_empty() {
+            std::mem::swap(&mut self.in_flight, in_flight);
+            std::mem::swap(&mut self.output, requests);
+        } else {
+            self.in_flight.append(in_flight);
+            self.output.append(requests);
+        }
     }
 
     /// Tells whether no request waits for a reply.

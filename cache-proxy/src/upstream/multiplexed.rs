@@ -9,7 +9,7 @@ use super::{BackendConnection, Class, Closed, ConnectionUser, InFlight, Message,
 use crate::backend::{ConnectionSettings, Node, TOO_MANY_REDIRECTS, is_primary_role, not_carried_out, outcome_unknown};
 use crate::limits::{BACKLOG_BYTES, REDIRECTS_MAX};
 use resp::{Command, Group, Parsed, Parser, Trust};
-use std::collections::HashSet;
+use std::collections::{HashSet, VecDeque};
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
@@ -32,7 +32,7 @@ pub(crate) struct MultiplexedConnection {
 #[derive(Debug, Default)]
 struct Inbox {
     bytes: Vec<u8>,
-    in_flight: Vec<InFlight>,
+    in_flight: VecDeque<InFlight>,
     /// Bytes that the task has taken and could not write.
     backlog_bytes: usize,
     waker: Option<Waker>,
@@ -43,22 +43,20 @@ impl MultiplexedConnection {
         MultiplexedConnection { node, settings, class, inbox: Mutex::default() }
     }
 
-    /// Queues requests that stay together.
-    pub(crate) fn send(&self, in_flight: impl IntoIterator<Item = InFlight>, requests: &[u8]) {
+    /// Queues a request. Returns `true` if so much is waiting that the client should wait for its replies.
+    ///
+    /// All callers run on the worker's one thread, so requests that are queued without an `await` between them stay adjacent.
+    #[inline]
+    pub(crate) fn send(&self, in_flight: InFlight, request: &[u8]) -> bool {
         let mut inbox = self.lock();
-        inbox.bytes.extend_from_slice(requests);
-        inbox.in_flight.extend(in_flight);
-        let waker = inbox.waker.take();
+        inbox.bytes.extend_from_slice(request);
+        inbox.in_flight.push_back(in_flight);
+        let (waker, is_congested) = (inbox.waker.take(), inbox.bytes.len() + inbox.backlog_bytes > BACKLOG_BYTES);
         drop(inbox);
         if let Some(waker) = waker {
             waker.wake();
         }
-    }
-
-    /// Tells whether so much is waiting that each client may have only one request in flight.
-    pub(crate) fn is_congested(&self) -> bool {
-        let inbox = self.lock();
-        inbox.bytes.len() + inbox.backlog_bytes > BACKLOG_BYTES
+        is_congested
     }
 
     /// Relays requests over one connection after the other. Never returns.
@@ -77,9 +75,10 @@ impl MultiplexedConnection {
     fn empty_inbox_into(&self, connection: &mut BackendConnection, context: &mut Context<'_>) {
         let inbox = &mut *self.lock();
         inbox.backlog_bytes = connection.unsent_bytes();
-        connection.push(inbox.in_flight.drain(..), &inbox.bytes);
-        inbox.bytes.clear();
-        inbox.bytes.shrink_to(BACKLOG_BYTES);
+        if !inbox.in_flight.is_empty() {
+            connection.append(&mut inbox.in_flight, &mut inbox.bytes);
+            inbox.bytes.shrink_to(BACKLOG_BYTES);
+        }
         if inbox.waker.is_none() {
             inbox.waker = Some(context.waker().clone());
         }
@@ -146,7 +145,7 @@ impl Task<'_> {
                 in_flight.fail(backend, if is_sent { &sent } else { &unsent });
             }
         }
-        retried.into_iter().rev().for_each(|(in_flight, request)| next.push([in_flight], request));
+        retried.into_iter().rev().for_each(|(in_flight, request)| next.push(in_flight, request));
     }
 
     /// Follows a redirect of the cluster. Returns `false` if the error is none.
@@ -158,14 +157,14 @@ impl Task<'_> {
         let target = redirect.ok().filter(|_| in_flight.resends < REDIRECTS_MAX).and_then(|redirect| {
             Some((self.multiplexer.connection(&redirect.node, &handle.settings, handle.class)?, redirect.is_ask))
         });
-        let again = InFlight { resends: in_flight.resends + 1, ..in_flight.clone() };
-        match target {
-            None => in_flight.fail(backend, TOO_MANY_REDIRECTS),
-            Some((target, false)) => target.send([again], request),
-            Some((target, true)) => {
-                target.send([InFlight::new(Recipient::None, ASKING.len()), again], &[ASKING, request].concat());
-            }
+        let Some((target, is_ask)) = target else {
+            in_flight.fail(backend, TOO_MANY_REDIRECTS);
+            return true;
+        };
+        if is_ask {
+            target.send(InFlight::new(Recipient::None, ASKING.len()), ASKING);
         }
+        target.send(InFlight { resends: in_flight.resends + 1, ..in_flight.clone() }, request);
         true
     }
 }
@@ -205,7 +204,7 @@ impl ConnectionUser for Task<'_> {
             if reply.bytes.starts_with(b"-READONLY") && backend.may_fail_over() && !self.is_checking_role {
                 self.is_checking_role = true;
                 let check = InFlight { needs_whole_reply: true, ..InFlight::new(Recipient::RoleCheck, ROLE.len()) };
-                self.handle.send([check], ROLE);
+                self.handle.send(check, ROLE);
             }
             if self.redirect(&in_flight, request, reply.bytes) {
                 return;

@@ -23,10 +23,10 @@ fn a_scan_goes_from_server_to_server() {
     let next = |cursor: &str, place| {
         let reply = format!("*2\r\n${}\r\n{cursor}\r\n*1\r\n$1\r\na\r\n", cursor.len());
         let told = Rewrite::Scan { place, servers: 2 }.take(reply.as_bytes()).unwrap();
-        match Answer::read(&told).unwrap().list() {
-            [cursor, keys] if keys.list().len() == 1 => cursor_of(cursor.text().unwrap().as_bytes()).unwrap(),
-            _ => panic!("{}", String::from_utf8_lossy(&told)),
-        }
+        let (cursor, keys): (String, Vec<String>) =
+            redis::from_redis_value(redis::parse_redis_value(&told).unwrap()).unwrap();
+        assert_eq!(keys, ["a"]);
+        cursor_of(cursor.as_bytes()).unwrap()
     };
     assert_eq!(next("77", 0), (0, 77));
     assert_eq!(next("0", 0), (1, 0), "the next server begins");
