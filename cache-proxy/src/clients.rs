@@ -1,4 +1,4 @@
-//! The connections over RESP at the moment, and what others have for them.
+//! The open RESP connections, and the messages waiting for them.
 
 mod mailbox;
 
@@ -10,14 +10,14 @@ use cache_engine::{ClientId, PushMessage};
 pub(crate) use mailbox::{Mail, Mailbox};
 use resp::{Command, Protocol};
 use service::metrics::Histogram;
-use service::{Activity, Caller, ConnectionInfo, Place, Scope};
+use service::{Activity, Caller, ConnectionInfo, ConnectionSlot, Scope};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU16, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-/// What is known of a client beside its connection: what `CLIENT LIST` tells.
+/// What is known about a client besides its connection, as shown by `CLIENT LIST`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ClientFacts {
     pub(crate) tenant: Option<Arc<Tenant>>,
@@ -29,17 +29,17 @@ pub(crate) struct ClientFacts {
     pub(crate) protocol: Protocol,
     pub(crate) subscriptions: usize,
     pub(crate) is_in_transaction: bool,
-    /// Who it has shown itself to be.
+    /// The caller that it has authenticated as.
     pub(crate) caller: Option<Caller>,
     /// Its connection counts against its service.
     pub(crate) connected: Option<Arc<Connected>>,
-    /// What its service has before its keys, and where keys stand in the reply that it waits for.
+    /// Its service's key prefix, and the positions of keys in the reply that it waits for.
     pub(crate) prefix: Option<Arc<Prefix>>,
     pub(crate) keys_in_late_reply: KeysIn,
 }
 
 impl ClientFacts {
-    /// It is nobody again, and counts against no service.
+    /// Makes it unauthenticated again, so that it counts against no service.
     pub(crate) fn forget_caller(&mut self) {
         (self.caller, self.connected, self.prefix) = (None, None, None);
     }
@@ -53,14 +53,14 @@ pub(crate) struct Client {
     pub(crate) local: SocketAddr,
     pub(crate) since: Timestamp,
     pub(crate) mailbox: Mailbox,
-    /// The right to be connected.
-    place: Place,
+    /// Its slot under the connection limit.
+    place: ConnectionSlot,
     /// Nanoseconds since 1970.
     last_seen: AtomicI64,
-    /// The place of its last command among all; see [`Client::note_command`].
+    /// The index of its last command in the list of commands; see [`Client::note_command`].
     last_command: AtomicU16,
     facts: Mutex<ClientFacts>,
-    /// A glance at this saves most a look at the facts.
+    /// Lets most requests skip locking the facts.
     has_rules: AtomicBool,
     has_left: AtomicBool,
     /// The certificate that it has shown, when it speaks TLS.
@@ -87,13 +87,13 @@ impl Client {
         basics::carry_on(self.tls.set(certificate).map_err(|_| "set"), "a connection agrees on TLS once");
     }
 
-    /// The connection, as credentials are judged by it.
+    /// The connection details that authentication needs.
     pub(crate) fn connection(&self) -> ConnectionInfo {
         let client_certificate = self.tls.get().cloned().flatten();
         ConnectionInfo { peer: self.peer, is_tls: self.tls.get().is_some(), client_certificate }
     }
 
-    /// Does something with the rules of its service, when there are some.
+    /// Runs `work` with the rules of its service, if there are any.
     pub(crate) fn with_rules(&self, work: impl FnOnce(&Rules)) {
         if self.has_rules.load(Ordering::Relaxed)
             && let Some(connected) = &self.facts().connected
@@ -107,7 +107,7 @@ impl Client {
         self.facts().tenant.as_ref().is_some_and(|own| own.number == tenant.number)
     }
 
-    /// Notes what it does, for when there is no place for another one.
+    /// Records its activity, which decides on eviction at the connection limit.
     pub(crate) fn note(&self, activity: Activity) {
         self.place.note(activity);
     }
@@ -117,7 +117,7 @@ impl Client {
         self.place.note_tenant(tenant);
     }
 
-    /// Returns when the connection is to end for another one.
+    /// Returns when the connection is evicted for a new one.
     pub(crate) async fn evicted(&self) {
         self.place.evicted().await;
     }
@@ -195,13 +195,19 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    /// Notes that there was no place for a connection.
+    /// Counts a connection that was refused at the limit.
     pub(crate) fn note_refused(&self) {
         self.refused.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Takes a connection in.
-    pub(crate) fn begin(&self, place: Place, peer: SocketAddr, local: SocketAddr, now: Timestamp) -> Arc<Client> {
+    /// Registers a connection.
+    pub(crate) fn begin(
+        &self,
+        place: ConnectionSlot,
+        peer: SocketAddr,
+        local: SocketAddr,
+        now: Timestamp,
+    ) -> Arc<Client> {
         let client = Arc::new(Client {
             id: self.last_id.fetch_add(1, Ordering::Relaxed) + 1,
             peer,
@@ -237,12 +243,12 @@ impl Clients {
         self.lock().len()
     }
 
-    /// How many there were, and how many of them were refused because of the others.
+    /// The total number of connections, and how many were refused at the limit.
     pub(crate) fn totals(&self) -> (u64, u64) {
         (self.last_id.load(Ordering::Relaxed), self.refused.load(Ordering::Relaxed))
     }
 
-    /// Brings messages to those they are for, and charges them to the budget of their tenant.
+    /// Delivers messages to their recipients, and charges them to the budget of their tenant.
     pub(crate) fn deliver(&self, messages: impl Iterator<Item = PushMessage>, budget: &MemoryBudget) {
         for message in messages {
             if let Some(client) = self.get(message.to) {
@@ -261,12 +267,12 @@ impl Clients {
         self.lock().values().for_each(|client| client.mailbox.close());
     }
 
-    /// Ends the connections whose token has gone from the token file.
+    /// Closes the connections whose token was removed from the token file.
     pub(crate) fn close_revoked(&self) {
         for client in self.lock().values() {
             let is_revoked = client.facts().caller.as_ref().is_some_and(|caller| !caller.may_still(Scope::Cache));
             if is_revoked {
-                tracing::info!(peer = %client.peer, "connection to the cache closed: its token is gone");
+                tracing::info!(peer = %client.peer, "connection to the cache closed: its token was revoked");
                 client.mailbox.close();
             }
         }

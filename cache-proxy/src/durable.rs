@@ -1,11 +1,11 @@
-//! Durable namespaces: what was answered with yes is in the write-ahead log, and back after a crash.
+//! Durable namespaces: every acknowledged change is in the write-ahead log and survives a crash.
 //!
-//! An entry holds the whole states of the keys that one turn has changed ([format](../../docs/formats/cache-entry.md)). When
-//! the log has grown, all states are written once more behind the others, and what lies before is forgotten.
+//! An entry holds the complete states of the keys that one turn changed ([format](../../docs/formats/cache-entry.md)).
+//! When the log has grown, all states are appended again and the earlier entries are trimmed.
 //!
 //! Always true:
-//! - entries are appended while the engine of their tenant is locked, so the last state in the log is the last one of the key;
-//! - a change that the log refused was answered with an error, and is in the log as soon as it takes entries again.
+//! - entries are appended while their tenant's engine is locked, so a key's last state in the log is its latest;
+//! - a change that the log refused was answered with an error, and is logged as soon as the log accepts entries again.
 
 mod entry;
 
@@ -17,7 +17,7 @@ use basics::TenantName;
 use bytes::Bytes;
 use cache_engine::{Saved, Walk};
 use entry::{Joiner, Kept, NotWhole};
-use service::{Surroundings, Tasks, ThreadKind};
+use service::{Environment, Tasks, ThreadKind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::oneshot;
@@ -27,7 +27,8 @@ use wal::{NewEntry, Opened, Position, Wal, WalError, WalSettings, WalState};
 pub(crate) struct Syncing(Vec<oneshot::Receiver<Result<Position, WalError>>>);
 
 impl Syncing {
-    /// Waits for all of it, and tells where its last entry is. `None` when it is not durable; the log of the process says why.
+    /// Waits for all entries, and returns the position of the last. `None` if the write is not durable; the process log
+    /// says why.
     async fn end(self) -> Option<Position> {
         let mut last = None;
         for entry in self.0 {
@@ -56,19 +57,19 @@ pub(crate) struct Durable {
 }
 
 impl Durable {
-    /// Opens the log and puts back what it holds.
+    /// Opens the log and restores the keys in it.
     pub(crate) fn open(
-        surroundings: &Surroundings,
+        environment: &Environment,
         threads: &Tasks,
         tenants: &Tenants,
     ) -> Result<Durable, CacheProxyError> {
-        let mut settings = WalSettings::new(surroundings.data_dir.join("cache/wal"));
+        let mut settings = WalSettings::new(environment.data_dir.join("cache/wal"));
         settings.segment_bytes = DURABLE_SEGMENT_BYTES;
         // All keys fit in twice, with what has changed since, and one command may change them all.
         let keys_bytes_max = tenants.common().settings.memory.bytes_max();
         settings.budget_bytes = DURABLE_LOG_BYTES.max(keys_bytes_max.saturating_mul(4));
         settings.pending_bytes = settings.pending_bytes.max(keys_bytes_max);
-        let opened = wal::open(surroundings.disk.clone(), settings, surroundings.salt_seed)?;
+        let opened = wal::open(environment.disk.clone(), settings, environment.salt_seed)?;
         let Opened { wal, writer, preparer, recovery } = opened;
         let mut reader = wal.replay(recovery.first);
         let (mut restored, mut lost) = (0_u64, 0_u64);
@@ -98,21 +99,21 @@ impl Durable {
         wal.end_replay()?;
         let mut keys = 0;
         for tenant in tenants.all() {
-            // Nobody else knows the engines yet.
+            // No other task can access the engines yet.
             let Some(mut turn) = tenant.try_turn() else { continue };
             turn.engine.end_restore();
             keys += turn.engine.key_count();
         }
         if lost > 0 {
-            tracing::error!(lost, "damage in the log of durable cache namespaces: some changes are gone");
+            tracing::error!(lost, "damage in the log of durable cache namespaces: some changes are lost");
         }
-        tracing::info!(restored, keys, "durable cache namespaces are back");
+        tracing::info!(restored, keys, "durable cache namespaces restored");
         threads.thread("cache log", ThreadKind::Writer, move || writer.run()).map_err(CacheProxyError::Thread)?;
         threads.thread("cache files", ThreadKind::Writer, move || preparer.run()).map_err(CacheProxyError::Thread)?;
         Ok(Durable { wal, is_behind: Arc::default() })
     }
 
-    /// Appends the states of keys that have changed. To be called while the engine is locked; `None` when nothing has.
+    /// Appends the states of changed keys. Call it while the engine is locked; `None` if nothing has changed.
     pub(crate) fn write(&self, turn: &mut Turn<'_>) -> Option<Syncing> {
         if !turn.engine.has_saved() {
             return None;
@@ -131,7 +132,7 @@ impl Durable {
                 is_behind.fetch_or(outcome.is_err(), Ordering::Relaxed);
                 basics::carry_on(answer.send(outcome).map_err(|_| "gone"), "the client has gone; its change stays");
             });
-            // On an error the callback is dropped, and whoever waits hears that there is no answer.
+            // On an error the callback is dropped, which the waiter sees as a failure.
             if let Err(error) = self.wal.append(NewEntry { kind, slices: vec![piece] }, done) {
                 tracing::error!(error = ?error, "a change of a durable cache namespace is not durable");
                 self.is_behind.store(true, Ordering::Relaxed);
@@ -141,8 +142,8 @@ impl Durable {
         Syncing(waiting)
     }
 
-    /// Writes all states once more when the log has grown, so that what lies before can go; and when it lacks some.
-    pub(crate) async fn look_after(&self, cache: &Arc<Cache>) {
+    /// Rewrites all states when the log has grown, so that earlier entries can be trimmed, or when it lacks some.
+    pub(crate) async fn maintain(&self, cache: &Arc<Cache>) {
         let figures = cache.tenants.figures();
         let durable = figures.namespaces.iter().filter(|namespace| namespace.is_durable);
         let live: u64 = durable.map(|namespace| namespace.counts.bytes).sum();
@@ -151,17 +152,17 @@ impl Durable {
         if !is_behind && stats.used_bytes < CHECKPOINT_BYTES + live * 2 {
             return;
         }
-        // Whatever fails from here on says so again.
+        // Any later failure sets the flag again.
         self.is_behind.store(false, Ordering::Relaxed);
         if let Err(error) = self.rewrite(cache).await {
             self.is_behind.fetch_or(is_behind, Ordering::Relaxed);
-            tracing::warn!(error = error.as_str(), "the log of durable cache namespaces cannot be written anew");
+            tracing::warn!(error = error.as_str(), "the log of durable cache namespaces cannot be rewritten");
         }
     }
 
     async fn rewrite(&self, cache: &Arc<Cache>) -> Result<(), String> {
         let not_written = "a state could not be written";
-        // Everything before this mark is written again behind it.
+        // Everything before this mark is rewritten after it.
         let begin = self.append(&[], &TenantName::default_tenant()).end().await.ok_or(not_written)?;
         for tenant in cache.tenants.all() {
             let mut walk = Walk::default();
@@ -181,18 +182,18 @@ impl Durable {
         self.wal.trim(begin).map_err(|error| error.to_string())
     }
 
-    /// Takes no more changes; its threads end when all are written.
+    /// Stops accepting changes; its threads exit when all are written.
     pub(crate) fn close(&self) {
         self.wal.close();
     }
 }
 
-/// Waits until a change is durable; `false` when it is not going to be.
+/// Waits until a change is durable; `false` if the write failed.
 pub(crate) async fn is_durable(syncing: Syncing) -> bool {
     syncing.end().await.is_some()
 }
 
-/// Puts a key back as it was; `false` when its state cannot be read.
+/// Restores a key; `false` if its state cannot be read.
 fn put_back(tenants: &Tenants, kept: Kept) -> bool {
     let saved = Saved { database: kept.database, key: kept.key, state: kept.state };
     tenants.get(&kept.tenant).try_turn().is_some_and(|mut turn| turn.engine.restore(&saved))

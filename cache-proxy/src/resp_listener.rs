@@ -1,4 +1,4 @@
-//! The port for clients of Redis: bound first, and served when the rooms behind it stand.
+//! The port for Redis clients: bound first, and served once the cache is ready.
 
 use crate::cache::Cache;
 use crate::config::RESP_KEY;
@@ -7,17 +7,17 @@ use crate::workers::{Arrival, Workers};
 use service::bind::judge;
 use service::config::ListenAddress;
 use service::tls::Tls;
-use service::{BindError, BindRequest, Shutdown, Surroundings};
+use service::{BindError, BindRequest, Environment, Shutdown};
 use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 
-/// Pause after a connection could not be accepted: what is short may come back.
+/// Pause after a failed accept, so that the exhausted resource can recover.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// A port that is bound. Whoever connects waits until it is served.
+/// A bound port. Clients that connect wait until it is served.
 pub(crate) struct RespListener {
     socket: TcpListener,
     address: SocketAddr,
@@ -25,9 +25,9 @@ pub(crate) struct RespListener {
 }
 
 impl RespListener {
-    pub(crate) fn bind(listen: &ListenAddress, surroundings: &Surroundings) -> Result<RespListener, CacheProxyError> {
-        let has_credentials = surroundings.auth.is_configured();
-        let tls = surroundings.tls.clone();
+    pub(crate) fn bind(listen: &ListenAddress, environment: &Environment) -> Result<RespListener, CacheProxyError> {
+        let has_credentials = environment.auth.is_configured();
+        let tls = environment.tls.clone();
         let address = judge(&BindRequest { key: RESP_KEY, address: listen, has_credentials, tls: tls.clone() })?;
         let cannot = |source: io::Error| explain(address, source);
         let socket = std::net::TcpListener::bind(address).map_err(cannot)?;
@@ -41,7 +41,7 @@ impl RespListener {
         self.address
     }
 
-    /// Accepts connections until the process stops, then ends those there are.
+    /// Accepts connections until the process stops, then closes the open ones.
     pub(crate) async fn serve(self, cache: Arc<Cache>, mut workers: Workers, shutdown: Shutdown) {
         loop {
             let accepted = tokio::select! {

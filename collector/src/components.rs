@@ -211,9 +211,8 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
                 Telemetry::Metrics => &metrics.ingest,
             };
             let dir = settings.data_dir.join(FORWARD_DIR);
-            let surroundings = ForwardResources { disk: disk.clone(), dir: &dir, clock: clock.clone() };
-            let forwarder =
-                Forwarder::new(surroundings, ingest.clone(), destination.clone(), forwarded_tenants.clone());
+            let environment = ForwardResources { disk: disk.clone(), dir: &dir, clock: clock.clone() };
+            let forwarder = Forwarder::new(environment, ingest.clone(), destination.clone(), forwarded_tenants.clone());
             forwarded.push(forwarder.route());
             forwarders.push(forwarder);
         }

@@ -25,7 +25,7 @@ pub struct Prepared {
     components: Components,
     threads: Threads,
     bound: Bound,
-    surroundings: Environment,
+    environment: Environment,
     bridges: BridgesConfig,
     beside: LocalBridges,
 }
@@ -58,7 +58,7 @@ impl Prepared {
     /// Days until there is no space for more parts at the current rate; `None` when old parts expire by age first, or
     /// the rate is unknown.
     pub fn storage_left_days(&self) -> Option<f64> {
-        let now = self.surroundings.clock.now();
+        let now = self.environment.clock.now();
         let stores = self.components.signals().into_iter().map(|of| (&*of.store, of.retention));
         let left = signals::days_left(stores, now).into_iter().flatten();
         left.filter_map(|left| left.days).min_by(f64::total_cmp)
@@ -71,8 +71,8 @@ impl Prepared {
 
     /// Starts serving requests; this cannot fail. Must be called inside a runtime.
     pub fn serve(self) -> Collector {
-        let Prepared { components, threads, bound, surroundings, bridges, beside } = self;
-        let Environment { budget, health, registry, .. } = &surroundings;
+        let Prepared { components, threads, bound, environment, bridges, beside } = self;
+        let Environment { budget, health, registry, .. } = &environment;
         let signals: Vec<RecordComponents> = components.signals().into_iter().cloned().collect();
         metrics::show(
             registry,
@@ -81,7 +81,7 @@ impl Prepared {
                 metrics: components.metrics.clone(),
                 forwarded: components.forwarded.clone(),
                 alert_receivers: components.alert_receivers.clone(),
-                clock: surroundings.clock.clone(),
+                clock: environment.clock.clone(),
             },
         );
         let (addresses, own_endpoint) = (bound.addresses(), bound.own_endpoint());
@@ -96,15 +96,15 @@ impl Prepared {
                 otlp_grpc,
                 otlp_http,
                 web,
-                has_tls: surroundings.tls.is_some(),
-                has_credentials: surroundings.auth.is_configured(),
+                has_tls: environment.tls.is_some(),
+                has_credentials: environment.auth.is_configured(),
             },
             health: health.clone(),
-            readiness: Readiness::new(&surroundings, components.log.clone()),
+            readiness: Readiness::new(&environment, components.log.clone()),
             registry: registry.clone(),
             metrics: RequestMetrics::new(registry, "web"),
         };
-        let listeners = bound.serve(Handlers { otlp: components.otlp.clone(), web }, &surroundings);
+        let listeners = bound.serve(Handlers { otlp: components.otlp.clone(), web }, &environment);
         let (watch, watch_shutdown) = (Tasks::new(), Shutdown::new());
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
         let own = OwnMetrics {
@@ -112,7 +112,7 @@ impl Prepared {
             fleet: components.metrics.fleet.clone(),
             history: components.metrics.history.clone(),
             ingest: components.metrics.ingest.clone(),
-            clock: surroundings.clock.clone(),
+            clock: environment.clock.clone(),
             instance: addresses.web.to_string(),
         };
         watch.spawn("own metrics", own.run(watch_shutdown.clone()));
@@ -126,20 +126,20 @@ impl Collector {
     ///
     /// # Errors
     /// When one of these steps fails; nothing is left running.
-    pub async fn prepare(config: &CollectorConfig, surroundings: Environment) -> Result<Prepared, CollectorError> {
-        let bound = Bound::bind(config, &surroundings)?;
-        let Environment { disk, clock, budget, salt_seed, .. } = &surroundings;
+    pub async fn prepare(config: &CollectorConfig, environment: Environment) -> Result<Prepared, CollectorError> {
+        let bound = Bound::bind(config, &environment)?;
+        let Environment { disk, clock, budget, salt_seed, .. } = &environment;
         let resources =
             Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
         let (components, workers) =
-            components::open(config.component_settings(surroundings.data_dir.clone()), resources)?;
+            components::open(config.component_settings(environment.data_dir.clone()), resources)?;
         log_recovery(&workers.recovery);
         let threads = Threads::start(&components, workers).await?;
         Ok(Prepared {
             components,
             threads,
             bound,
-            surroundings,
+            environment,
             bridges: config.bridges.clone(),
             beside: LocalBridges::default(),
         })
@@ -149,8 +149,8 @@ impl Collector {
     ///
     /// # Errors
     /// As for [`Collector::prepare`].
-    pub async fn start(config: &CollectorConfig, surroundings: Environment) -> Result<Collector, CollectorError> {
-        Collector::prepare(config, surroundings).await.map(Prepared::serve)
+    pub async fn start(config: &CollectorConfig, environment: Environment) -> Result<Collector, CollectorError> {
+        Collector::prepare(config, environment).await.map(Prepared::serve)
     }
 
     /// The addresses it listens on, with the actual ports.

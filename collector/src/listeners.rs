@@ -48,10 +48,10 @@ pub(crate) struct Handlers {
 }
 
 impl Bound {
-    pub(crate) fn bind(config: &CollectorConfig, surroundings: &Environment) -> Result<Bound, BindError> {
-        let tls = &surroundings.tls;
+    pub(crate) fn bind(config: &CollectorConfig, environment: &Environment) -> Result<Bound, BindError> {
+        let tls = &environment.tls;
         let one = |key, address| {
-            let has_credentials = surroundings.auth.is_configured();
+            let has_credentials = environment.auth.is_configured();
             bind(BindRequest { key, address, has_credentials, tls: tls.clone() })
         };
         let otlp_grpc = one(OTLP_GRPC_KEY, &config.otlp.grpc.listen)?;
@@ -79,10 +79,10 @@ impl Bound {
     }
 
     /// Starts serving requests.
-    pub(crate) fn serve(self, handlers: Handlers, surroundings: &Environment) -> Listeners {
+    pub(crate) fn serve(self, handlers: Handlers, environment: &Environment) -> Listeners {
         let listeners = Listeners { otlp: ListenerGroup::new(), web: ListenerGroup::new() };
-        let server = &surroundings.server;
-        let front = |table| AccessControl::new(surroundings.guard.clone(), surroundings.auth.clone(), table);
+        let server = &environment.server;
+        let front = |table| AccessControl::new(environment.guard.clone(), environment.auth.clone(), table);
         let otlp_receiver = handlers.otlp.clone();
         let refuse = Arc::new(move |refusal: &_, request: &_| otlp_receiver.refuse(refusal, request));
         let otlp_front = Arc::new(front(Arc::new(access::otlp)).refusing_with(refuse));
@@ -92,7 +92,7 @@ impl Bound {
         let web_front = Arc::new(front(Arc::new(access::web)).refusing_with(refuse));
         let otlp = |listener, name, task| {
             let app =
-                OtlpApp { receiver: handlers.otlp.clone(), metrics: RequestMetrics::new(&surroundings.registry, name) };
+                OtlpApp { receiver: handlers.otlp.clone(), metrics: RequestMetrics::new(&environment.registry, name) };
             listeners.otlp.serve(task, listener, server.clone(), otlp_front.clone(), app);
         };
         otlp(self.otlp_grpc, "otlp_grpc", "OTLP gRPC listener");

@@ -40,8 +40,8 @@ struct ReadinessFacts {
 }
 
 impl Readiness {
-    pub(crate) fn new(surroundings: &Environment, log: Arc<TelemetryLog>) -> Readiness {
-        let Environment { health, disk, data_dir, .. } = surroundings.clone();
+    pub(crate) fn new(environment: &Environment, log: Arc<TelemetryLog>) -> Readiness {
+        let Environment { health, disk, data_dir, .. } = environment.clone();
         Readiness { health, log, disk, data_dir }
     }
 

@@ -33,20 +33,20 @@ impl SharedBytes {
 /// A ceiling in bytes that reservations are taken from. Clones share the same ceiling.
 #[derive(Clone)]
 pub struct MemoryBudget {
-    shared: Arc<Shared>,
+    shared: Arc<BudgetState>,
 }
 
-struct Shared {
+struct BudgetState {
     limit_bytes: u64,
     used_bytes: AtomicU64,
     refused_bytes: AtomicU64,
     parent: Option<MemoryBudget>,
-    /// So much of every budget above is left to holders that have less.
+    /// This much of every parent budget is left to holders that have less.
     leaves_bytes: u64,
     on_release: Box<dyn Fn() + Send + Sync>,
 }
 
-/// Bytes that are spoken for; given back on drop.
+/// Reserved bytes; released on drop.
 #[must_use = "a reservation that is dropped at once reserves nothing"]
 pub struct Reservation {
     budget: MemoryBudget,
@@ -61,7 +61,7 @@ impl MemoryBudget {
 
     /// A budget that calls `on_release` after bytes came back, so that waiters can be woken.
     pub fn with_release_hook(limit_bytes: u64, on_release: impl Fn() + Send + Sync + 'static) -> MemoryBudget {
-        let shared = Shared {
+        let shared = BudgetState {
             limit_bytes,
             used_bytes: AtomicU64::new(0),
             refused_bytes: AtomicU64::new(0),
@@ -74,7 +74,7 @@ impl MemoryBudget {
 
     /// A share of this budget with a ceiling of its own: a reservation counts against both.
     pub fn share(&self, limit_bytes: u64) -> MemoryBudget {
-        let shared = Shared {
+        let shared = BudgetState {
             limit_bytes: limit_bytes.min(self.shared.limit_bytes),
             used_bytes: AtomicU64::new(0),
             refused_bytes: AtomicU64::new(0),
@@ -85,10 +85,10 @@ impl MemoryBudget {
         MemoryBudget { shared: Arc::new(shared) }
     }
 
-    /// A share for one of many that use this budget: of its last eighth each may take only as much as it leaves. So there is always room
-    /// for the little that a holder of nothing wants, also in the budgets that this one is a share of.
+    /// A share for one of many users of this budget: of its last eighth each may take only as much as it leaves. So a
+    /// holder that has nothing can always get a small amount, here and in the parent budgets.
     pub fn fair_share(&self) -> MemoryBudget {
-        let shared = Shared {
+        let shared = BudgetState {
             limit_bytes: self.shared.limit_bytes,
             used_bytes: AtomicU64::new(0),
             refused_bytes: AtomicU64::new(0),
@@ -133,7 +133,8 @@ impl MemoryBudget {
         is_taken
     }
 
-    /// Takes bytes for a share that then holds `held` of this budget, and leaves the last `leaves` of it to those that hold less.
+    /// Takes bytes for a share that then holds `held` of this budget, and leaves the last `leaves` bytes to shares that
+    /// hold less.
     fn take_for(&self, bytes: u64, held: u64, leaves: u64) -> bool {
         let limit = self.shared.limit_bytes;
         let taken = self.shared.used_bytes.fetch_update(Ordering::AcqRel, Ordering::Acquire, |used| {

@@ -1,7 +1,7 @@
-//! Panics of code that is not ours, over bytes that may be damaged.
+//! Contains panics of libraries that read possibly damaged bytes.
 //!
-//! Libraries that read stored bytes trust some of them. Where those are damaged and the library panics, that is damage like
-//! any other: it is reported, and the process goes on, whichever thread it was.
+//! Libraries that read stored bytes trust some of them. If those are damaged and the library panics, that is damage
+//! like any other: it is reported, and the process continues, whichever thread it was.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -1,8 +1,8 @@
-//! Storage as the house sees it, so that tests can hand in a disk that lies.
+//! The storage interface, so that tests can substitute a faulty disk.
 //!
-//! The methods are the system calls that matter for durability, no more. What they promise is what POSIX
-//! promises, which is little: bytes are on the medium only after [`DiskFile::sync_data`] returned `Ok`, names
-//! only after [`Disk::sync_dir`] did, and after a failed sync nothing may be believed.
+//! The methods are the system calls that matter for durability, no more. They promise what POSIX promises, which is
+//! little: bytes are on the medium only after [`DiskFile::sync_data`] returned `Ok`, names only after
+//! [`Disk::sync_dir`] did, and after a failed sync nothing can be trusted.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -56,7 +56,7 @@ pub trait Disk: Send + Sync + 'static {
 pub trait DiskFile: Send + Sync {
     /// Reads up to `buffer.len()` bytes; fewer at the end of the file, 0 past it.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
-    /// Writes the slices one behind the other; may write fewer bytes than given.
+    /// Writes the slices consecutively; may write fewer bytes than given.
     fn write_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<usize>;
     /// Length in bytes.
     fn len(&self) -> io::Result<u64>;

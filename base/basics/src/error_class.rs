@@ -1,4 +1,4 @@
-//! Who must act when something fails. Faces turn a class into a status; nobody else does.
+//! Who must act when something fails. Only protocol handlers turn a class into a status.
 
 use std::error::Error;
 use std::fmt::Display;
@@ -10,13 +10,13 @@ pub enum ErrorClass {
     Invalid,
     /// The sender must send less at once; a retry of the same bytes can never succeed.
     TooLarge,
-    /// The sender lacks the right.
+    /// The sender lacks permission.
     Forbidden,
     /// What was named does not exist.
     NotFound,
     /// The tenant is over its share; a later retry may succeed.
     Quota,
-    /// Nobody must act: a ceiling is reached for the moment; a later retry may succeed.
+    /// No action is needed: a ceiling is reached for the moment; a later retry may succeed.
     Overloaded,
     /// The operator must act (a disk, a backend); a later retry may succeed.
     Unavailable,
@@ -40,7 +40,7 @@ impl ErrorClass {
         }
     }
 
-    /// The class as it stands in log fields and metric labels.
+    /// The class as it is written in log fields and metric labels.
     pub fn name(self) -> &'static str {
         match self {
             ErrorClass::Invalid => "invalid",
@@ -56,7 +56,7 @@ impl ErrorClass {
     }
 }
 
-/// Goes on in spite of an error; `because` states why that is harmless.
+/// Continues in spite of an error; `because` states why that is harmless.
 ///
 /// The reason is a parameter, not a comment, so that a reader of the call cannot miss it.
 pub fn carry_on<T, E: Display>(result: Result<T, E>, because: &'static str) -> Option<T> {

@@ -1,9 +1,9 @@
-//! What every room of every house needs: time, disk, sizes, error classes, the memory budget, tenants.
+//! What every crate of every service needs: time, disk, sizes, error classes, the memory budget, tenants.
 //!
 //! Always true:
 //! - nothing here starts a thread, reads a clock or the environment, or opens a socket;
-//! - time comes in through [`Clock`] and storage through [`Disk`], so that a crash, a full disk and a clock
-//!   jump are plain unit tests of whoever uses them.
+//! - time comes in through [`Clock`] and storage through [`Disk`], so that a crash, a full disk and a clock jump are
+//!   plain unit tests in the crates that use them.
 //!
 //! Start at [`Disk`] for storage, at [`MemoryBudget`] for overload, at [`ErrorClass`] for failures.
 

@@ -33,7 +33,7 @@ impl Disk for OsDisk {
         let mut entries = Vec::new();
         for entry in fs::read_dir(dir)? {
             let entry = entry?;
-            // A file may vanish between the listing and the look at it; then it is not there.
+            // A file that vanishes between the listing and this call is left out.
             let meta = match entry.metadata() {
                 Ok(meta) => meta,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,

@@ -1,4 +1,4 @@
-//! Whose data it is. A tenant is a name in configuration and a number everywhere else.
+//! Tenants, the owners of data. A tenant is a name in configuration and a number everywhere else.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,7 +8,7 @@ use std::str::FromStr;
 pub struct TenantId(pub u32);
 
 impl TenantId {
-    /// The tenant `default`: who sends without a token.
+    /// The tenant `default`, for senders without a token.
     pub const DEFAULT: TenantId = TenantId(0);
     /// The tenant `_self`: a process's own metrics and logs.
     pub const SELF: TenantId = TenantId(1);
@@ -26,7 +26,7 @@ impl fmt::Display for TenantId {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TenantName(Box<str>);
 
-/// A text that is no tenant name.
+/// A text that is not a valid tenant name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("a tenant name has 1 to 64 characters of a-z, 0-9, _ and -, and starts with a letter or digit; got {0:?}")]
 pub struct TenantNameError(pub String);

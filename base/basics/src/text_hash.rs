@@ -1,7 +1,7 @@
-//! Hashing for tables in memory that are asked millions of times.
+//! Hashing for in-memory tables with millions of look-ups.
 //!
-//! Faster on short texts than the standard one, and seeded anew for each table, so that texts cannot be chosen to fall
-//! on one place of it. Never for what is stored: a seed lives as long as its table.
+//! Faster on short texts than the standard hash, and seeded anew for each table, so that texts cannot be chosen to
+//! collide. Never use it for stored data: a seed lives only as long as its table.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hasher};
@@ -44,7 +44,7 @@ impl Hasher for TextHasher {
         self.0 = xxh3_64_with_seed(bytes, self.0);
     }
 
-    /// What ends a text in a list of texts: it need only part what would run together.
+    /// The terminator of a text in a list of texts: it only has to keep adjacent texts apart.
     fn write_u8(&mut self, byte: u8) {
         self.0 = self.0.rotate_left(8) ^ u64::from(byte);
     }

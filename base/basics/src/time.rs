@@ -1,4 +1,4 @@
-//! Times as the house knows them: nanoseconds since 1970 in UTC, handed in by a [`Clock`].
+//! Times: nanoseconds since 1970 in UTC, provided by a [`Clock`].
 
 use std::fmt;
 use std::time::Duration;
@@ -145,7 +145,7 @@ fn parse_rfc3339(text: &[u8]) -> Option<Timestamp> {
     i64::try_from(total).ok().map(Timestamp)
 }
 
-/// What follows the separator at `at`, when one of `separators` stands there.
+/// The text after the separator at `at`, if one of `separators` is there.
 fn after<'a>(text: &'a [u8], at: usize, separators: &[u8]) -> Option<&'a [u8]> {
     let separator = text.get(at)?;
     separators.contains(separator).then(|| text.get(at + 1..)).flatten()
@@ -162,7 +162,7 @@ fn digits(text: &[u8]) -> Option<i64> {
     Some(number)
 }
 
-/// Nanoseconds of an optional `.123`, and what stands behind it. Digits past the ninth are cut.
+/// Nanoseconds of an optional `.123`, and the text after it. Digits past the ninth are cut.
 fn fraction(text: &[u8]) -> Option<(i64, &[u8])> {
     let Some(rest) = text.strip_prefix(b".") else { return Some((0, text)) };
     let length = rest.iter().take_while(|byte| byte.is_ascii_digit()).count();

@@ -1,8 +1,8 @@
-//! Credentials in, a [`Caller`] out.
+//! Turns credentials into a [`Caller`].
 //!
 //! Always true:
 //! - the tenant comes from the credential; a header only chooses among the credential's tenants;
-//! - a token is known here only by its SHA-256, and all are compared, so time tells nothing;
+//! - only the SHA-256 of a token is stored, and all hashes are compared, so timing reveals nothing;
 //! - without configured credentials every caller is the local one, which the bind rule permits on loopback only.
 //!
 //! Start at [`Auth::authenticate`].
@@ -35,11 +35,11 @@ pub struct CertificateRule {
     pub subject: String,
     /// What it may do.
     pub scopes: Scopes,
-    /// For whom.
+    /// The tenants it may act for.
     pub tenants: Tenants,
 }
 
-/// A token that was presented, to be looked for again.
+/// A presented token, kept so that it can be checked again.
 #[derive(Clone)]
 pub(crate) struct HeldToken {
     file: Arc<TokenFile>,
@@ -71,28 +71,29 @@ pub struct Auth {
 }
 
 impl Auth {
-    /// Knows the tokens of a file and the rules for certificates; with neither, every caller is local.
+    /// Takes a token file and certificate rules; with neither, every caller is local.
     pub fn new(tokens: Option<Arc<TokenFile>>, certificates: Vec<CertificateRule>) -> Auth {
         let own = tokens::random_token();
         let own_digest = digest(own.expose());
         Auth { tokens, certificates, own, own_digest, failures: Failures::default() }
     }
 
-    /// Tells whether a credential is asked for.
+    /// Tells whether callers need a credential.
     pub fn is_configured(&self) -> bool {
         self.tokens.is_some() || !self.certificates.is_empty()
     }
 
-    /// The token by which this process sends its own telemetry to itself, as its own tenant or, in spans of their traces, for
-    /// others. It lives as long as the process.
+    /// The token with which this process sends telemetry to itself: as its own tenant or, for spans in callers' traces,
+    /// as theirs. It is valid as long as the process runs.
     pub fn own_token(&self) -> &Secret<String> {
         &self.own
     }
 
-    /// Says who sends a request.
+    /// Identifies the sender of a request.
     ///
     /// # Errors
-    /// `NoCredential`, `UnknownCredential`, `UnmappedCertificate`, or `Tenant` when it names one it may not use.
+    /// `NoCredential`, `UnknownCredential`, `UnmappedCertificate`, or `Tenant` when the request names a tenant it may
+    /// not use.
     pub fn authenticate(&self, headers: &HeaderMap, connection: &ConnectionInfo) -> Result<Caller, Refusal> {
         let named = named_tenant(headers)?;
         let Some(token) = bearer(headers) else { return self.without_token(named.as_ref(), connection) };
@@ -118,7 +119,7 @@ impl Auth {
         Ok(Caller { tenant, name, scopes: entry.scopes, proof: Proof::Token, peer, standing })
     }
 
-    /// Waits before a wrong credential is answered, when its peer has sent many.
+    /// Delays the answer to a wrong credential if its peer has sent many.
     pub async fn punish(&self, peer: IpAddr, refusal: &Refusal) {
         match refusal {
             Refusal::UnknownCredential | Refusal::UnmappedCertificate => self.failures.delay(peer).await,
@@ -157,7 +158,7 @@ impl Auth {
     }
 }
 
-/// The local caller: tenant `default`, or our own tenant to look at.
+/// The local caller: tenant `default`, or our own tenant for reading.
 fn local(named: Option<&TenantName>, connection: &ConnectionInfo) -> Result<Caller, Refusal> {
     let allowed = Tenants::Listed(vec![TenantName::default_tenant(), TenantName::self_tenant()]);
     let tenant = allowed.choose(named).ok_or(Refusal::Tenant)?;
@@ -171,7 +172,7 @@ fn named_tenant(headers: &HeaderMap) -> Result<Option<TenantName>, Refusal> {
     parse_tenant(text).map(Some).ok_or(Refusal::Tenant)
 }
 
-/// A tenant's name, our own among them.
+/// Parses a tenant name, including our own.
 pub(crate) fn parse_tenant(text: &str) -> Option<TenantName> {
     let own = TenantName::self_tenant();
     if text == own.as_str() { Some(own) } else { text.parse().ok() }
@@ -184,7 +185,7 @@ fn bearer(headers: &HeaderMap) -> Option<&str> {
     if text.len() > CREDENTIAL_BYTES_MAX {
         return Some("");
     }
-    // SDKs percent-encode what stands in OTEL_EXPORTER_OTLP_HEADERS, and some do not decode it again.
+    // SDKs percent-encode the contents of OTEL_EXPORTER_OTLP_HEADERS, and some do not decode them again.
     let (scheme, token) = text.split_once(' ').or_else(|| text.split_once("%20")).unwrap_or((text, ""));
     Some(if scheme.eq_ignore_ascii_case("bearer") { token.trim() } else { "" })
 }

@@ -26,13 +26,13 @@ pub struct BindRequest<'a> {
     pub key: &'a str,
     /// Where to listen.
     pub address: &'a ListenAddress,
-    /// Whether callers must show a token or a mapped certificate.
+    /// Whether callers must present a token or a mapped certificate.
     pub has_credentials: bool,
     /// TLS, when the listener speaks it.
     pub tls: Option<Arc<Tls>>,
 }
 
-/// Why a listener cannot be had.
+/// Why a listener cannot be bound.
 #[derive(Debug, thiserror::Error)]
 pub enum BindError {
     /// The host has no address.
@@ -40,14 +40,14 @@ pub enum BindError {
     Unresolvable {
         /// The key that sets the address.
         key: String,
-        /// What it says.
+        /// The address as configured.
         address: String,
-        /// What the resolver said.
+        /// The resolver's error.
         source: io::Error,
     },
     /// The listener would be open to the network.
     #[error(
-        "{key}: {address} can be reached from the network, and nobody would have to say who they are; add either\n  \
+        "{key}: {address} can be reached from the network, and callers would not have to authenticate; add either\n  \
          security: {{ token_file: /etc/outrigger/tokens.yaml }}   # `outrigger token new` makes the entries\n\
          or client certificates (security.client_certificates and tls.client_authority_file), or listen on 127.0.0.1:{port}"
     )]
@@ -71,7 +71,7 @@ pub enum BindError {
     },
     /// The process may not use the port.
     #[error(
-        "cannot listen on {address}: ports below 1024 need a right (CAP_NET_BIND_SERVICE); set another port in {key}"
+        "cannot listen on {address}: ports below 1024 need the capability CAP_NET_BIND_SERVICE; set another port in {key}"
     )]
     NotAllowed {
         /// The key that sets the address.
@@ -86,7 +86,7 @@ pub enum BindError {
         key: String,
         /// The address.
         address: SocketAddr,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
 }
@@ -113,7 +113,7 @@ pub fn bind(request: BindRequest<'_>) -> Result<Listener, BindError> {
     Listener::new(socket, request.tls.clone()).map_err(cannot)
 }
 
-/// The address to bind when the rule permits it. Also what `outrigger check` asks, which binds nothing.
+/// Returns the address to bind, if the rule permits it. `outrigger check` calls this too, without binding.
 ///
 /// # Errors
 /// `Unresolvable` and `Open`.
@@ -142,7 +142,7 @@ fn is_loopback(ip: IpAddr) -> bool {
 
 fn listen(address: SocketAddr) -> io::Result<std::net::TcpListener> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
-    // Connections of the last run that linger must not keep the next one from starting.
+    // Lingering connections of the previous run must not prevent a restart.
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
     socket.bind(&address.into())?;

@@ -1,4 +1,4 @@
-//! Who asks: the result of authentication, which every face finds in the extensions of its requests.
+//! The caller: the result of authentication, which every handler finds in the request's extensions.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -93,17 +93,17 @@ impl FromIterator<Scope> for Scopes {
     }
 }
 
-/// The tenants a credential may act for; the first is the one meant when a request names none.
+/// The tenants a credential may act for; the first is the default when a request names none.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Tenants {
-    /// These, of which there is at least one.
+    /// A list of at least one tenant.
     Listed(Vec<TenantName>),
     /// Every tenant but our own; `default` when a request names none.
     Any,
 }
 
 impl Tenants {
-    /// The tenant that a request means: the one it names when the credential may, else the first.
+    /// The tenant of a request: the one it names, if the credential allows that; the first if it names none.
     pub(crate) fn choose(&self, named: Option<&TenantName>) -> Option<TenantName> {
         match (self, named) {
             (Tenants::Listed(allowed), None) => allowed.first().cloned(),
@@ -114,7 +114,7 @@ impl Tenants {
     }
 }
 
-/// How a caller proved who it is.
+/// How a caller was authenticated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Proof {
     /// Not at all: the listener is on loopback and no credentials are configured.
@@ -127,7 +127,7 @@ pub enum Proof {
     Own,
 }
 
-/// Who asks, for which tenant, and what it may do.
+/// A caller's identity, tenant and scopes.
 #[derive(Debug, Clone)]
 pub struct Caller {
     /// The tenant that this request acts for.
@@ -136,15 +136,15 @@ pub struct Caller {
     pub name: Arc<str>,
     /// What it may do.
     pub scopes: Scopes,
-    /// How it proved who it is.
+    /// How it was authenticated.
     pub proof: Proof,
     /// Where it calls from.
     pub peer: SocketAddr,
-    /// Whether the credential is still what it was.
+    /// For checking whether the credential is still valid.
     pub standing: Standing,
 }
 
-/// Whether a credential still counts: a stream may outlive the token that it was opened with.
+/// Checks whether a credential is still valid: a stream may outlive the token that it was opened with.
 #[derive(Debug, Clone, Default)]
 pub struct Standing(pub(crate) Option<HeldToken>);
 
@@ -161,12 +161,12 @@ impl Caller {
         }
     }
 
-    /// A caller who proved nothing where proof is asked: it may only reach open routes.
-    pub(crate) fn nobody(peer: SocketAddr) -> Caller {
+    /// An unauthenticated caller on a listener that requires credentials: it may only reach open routes.
+    pub(crate) fn unauthenticated(peer: SocketAddr) -> Caller {
         Caller { scopes: Scopes::default(), ..Caller::local(peer) }
     }
 
-    /// Passes when the caller may do `scope`.
+    /// Checks that the caller has `scope`.
     ///
     /// # Errors
     /// `Forbidden`, for a missing scope and for sending telemetry as our own tenant.
@@ -176,25 +176,25 @@ impl Caller {
         if poses_as_us || !self.scopes.has(scope) { Err(Refusal::Scope(scope)) } else { Ok(()) }
     }
 
-    /// Tells whether the credential still permits `scope` for this tenant. A token that has gone from the token file does
-    /// not; a client certificate counts as long as its connection.
+    /// Tells whether the credential still permits `scope` for this tenant. A token that was removed from the token file
+    /// does not; a client certificate is valid as long as its connection.
     pub fn may_still(&self, scope: Scope) -> bool {
         self.standing.0.as_ref().is_none_or(|token| token.permits(scope, &self.tenant))
     }
 
-    /// Tells whether this request carries the process's own telemetry, about which nothing is to be reported.
+    /// Tells whether this request carries the process's own telemetry, which must not itself be reported.
     pub fn is_own(&self) -> bool {
         self.proof == Proof::Own
     }
 }
 
-/// What a route asks of its caller. A route that says nothing is [`Access::Denied`].
+/// What a route requires of its caller. A route that declares nothing is [`Access::Denied`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
-    /// Anybody may call: health, the shell of the page.
+    /// Open to all callers: health checks and the shell of the page.
     Open,
     /// Callers with this scope.
     Needs(Scope),
-    /// Nobody, but whoever is known hears 404 from the router instead of 403.
+    /// Closed to all. Authenticated callers get the router's 404 instead of 403.
     Denied,
 }

@@ -1,4 +1,4 @@
-//! The machine's clock and its random numbers: the two things the lower floors are handed.
+//! The system clock and random numbers, both of which are passed to the lower layers.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 

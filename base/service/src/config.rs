@@ -1,15 +1,15 @@
-//! The configuration file: YAML in, checked settings or a list of every mistake out.
+//! Reads the YAML configuration file into checked settings, or into a list of all its mistakes.
 //!
-//! serde alone stops at the first mistake and knows no place. So the file is read into a tree that knows
-//! its places (`tree`), the tree is held against the JSON Schema of the target type (`check`), what is
-//! wrong is noted and left out, and the rest is handed to serde and to [`Config::check`], which looks at
-//! what a schema cannot say.
+//! serde alone stops at the first mistake and reports no location. So the file is read into a tree with locations
+//! (`tree`), and the tree is validated against the JSON Schema of the target type (`check`). Invalid values are
+//! reported and left out. The rest is passed to serde and to [`Config::check`], which checks what a schema cannot
+//! express.
 //!
 //! Always true:
-//! - one run reports every mistake, each with its line, column, key and the allowed values (of a list with an
-//!   unreadable entry, what [`Config::check`] finds in the other entries is told once that one is mended);
+//! - one run reports every mistake, each with its line, column, key and the allowed values (if a list has an unreadable
+//!   entry, what [`Config::check`] finds in its other entries is reported once that entry is fixed);
 //! - a variable's text is a value, never structure: `${env:X}` cannot add keys;
-//! - what is published as JSON Schema and what is enforced are the same document.
+//! - the published JSON Schema is the one that is enforced.
 //!
 //! Start at [`load`].
 
@@ -30,7 +30,7 @@ use crate::limits::CONFIG_BYTES_MAX;
 
 pub use check::Check;
 pub use defaults::default_yaml;
-pub use mistakes::{Mistake, Mistakes, Place};
+pub use mistakes::{Location, Mistake, Mistakes};
 pub use types::{ConfigDuration, ConfigSize, ListenAddress, MemorySize};
 
 use check::Walker;
@@ -42,7 +42,7 @@ use check::Walker;
 /// sizes may be bounded: `#[schemars(range(min = 1))]`, `#[schemars(extend("x-least" = "1s"))]`,
 /// `#[schemars(extend("x-most" = "1GiB"))]`.
 pub trait Config: DeserializeOwned + JsonSchema {
-    /// Notes what no schema can say: pairs that do not go together, files that must exist.
+    /// Checks what a schema cannot express: conflicting keys, files that must exist.
     fn check(&self, check: &mut Check<'_>);
 }
 
@@ -61,7 +61,7 @@ pub fn load<T: Config>(path: &Path, env: Lookup<'_>) -> Result<T, Mistakes> {
     }
 }
 
-/// Reads a text; `name` stands before each mistake.
+/// Reads a text; each mistake is prefixed with `name`.
 ///
 /// # Errors
 /// Every mistake of the text at once.
@@ -78,7 +78,7 @@ pub fn parse<T: Config>(name: &str, text: &str, env: Lookup<'_>) -> Result<T, Mi
             Some(config)
         }
         Err(error) => {
-            // With other mistakes reported, a missing piece is their consequence.
+            // If other mistakes were reported, a missing value is only their consequence.
             if mistakes.is_empty() {
                 mistakes.note(tree.at, "", format!("cannot be understood: {error}"), "what the JSON Schema describes");
             }
@@ -91,12 +91,12 @@ pub fn parse<T: Config>(name: &str, text: &str, env: Lookup<'_>) -> Result<T, Mi
     }
 }
 
-/// The JSON Schema that files of this type are held against, for editors and for `check`.
+/// The JSON Schema that files of this type are validated against, for editors and for `check`.
 pub fn json_schema<T: JsonSchema>() -> serde_json::Value {
     schemars::schema_for!(T).to_value()
 }
 
-/// Reads the text of a file, changed as the caller wishes before it is understood.
+/// Reads a file, and lets the caller edit its text before it is parsed.
 ///
 /// # Errors
 /// As [`load`].

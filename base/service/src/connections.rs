@@ -1,15 +1,15 @@
-//! Places for connections: how many there may be at once, and which one makes room for a newcomer.
+//! Connection slots: how many connections may be open at once, and which one is evicted for a new one.
 //!
 //! Always true:
-//! - no more than `total_max` connections have a place, and no address has more than its share;
-//! - at a ceiling the connection that has kept us waiting for longest is told to end, and the newcomer gets its place. A
-//!   newcomer is refused only when the process works for all others;
-//! - a flood of silent connections evicts its own, and not the idle connections in the pools of clients;
-//! - a connection that the process works for is told to end only when its tenant keeps nearly all places busy. Long polls
-//!   from two addresses, or through a proxy, would otherwise close the port to other tenants.
+//! - at most `total_max` connections have a slot, and no address has more than its share;
+//! - at a limit, the connection that has kept us waiting longest is evicted, and the new one gets its slot. A new
+//!   connection is refused only when all others are being served;
+//! - a flood of silent connections evicts its own, not the idle connections in clients' pools;
+//! - a connection that is being served is evicted only when its tenant keeps nearly all slots busy. Otherwise long
+//!   polls from two addresses, or through a proxy, would close the port to other tenants.
 //!
-//! A listener of any protocol uses it like this: [`Connections::take_soon`] for each accepted socket, [`Place::note`] whenever
-//! what the connection does changes, and [`Place::evicted`] beside its reads. The place is given back when it is dropped.
+//! A listener of any protocol calls [`Connections::take_soon`] for each accepted socket and [`ConnectionSlot::note`] whenever
+//! the connection's activity changes, and awaits [`ConnectionSlot::evicted`] alongside its reads. Dropping the slot releases it.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
@@ -35,18 +35,18 @@ pub struct Connections {
 #[derive(Debug, Default)]
 struct Open {
     next_id: u64,
-    /// Of all peers.
+    /// Connections of all peers.
     total: usize,
-    /// Told to end and not yet gone. They have no place, only a descriptor.
+    /// Evicted but not yet closed. They hold a descriptor, but no slot.
     leaving: usize,
-    by_peer: HashMap<IpAddr, HashMap<u64, Arc<Standing>>>,
+    by_peer: HashMap<IpAddr, HashMap<u64, Arc<SlotState>>>,
 }
 
-/// What is known about one connection without a lock.
+/// The state of one connection, readable without a lock.
 #[derive(Debug)]
-struct Standing {
+struct SlotState {
     began: Instant,
-    /// What it does, and since when.
+    /// Its activity, and when that began.
     activity: AtomicU64,
     has_worked: AtomicBool,
     /// The tenant of its latest credential.
@@ -55,35 +55,36 @@ struct Standing {
     eviction: Notify,
 }
 
-/// What a connection does at the moment.
+/// What a connection is doing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Activity {
-    /// Nothing is asked: it has said nothing yet, has not finished its first or next request, or rests between two.
+    /// No request is pending: it has sent nothing yet, has not finished sending a request, or is idle between two.
     Resting,
-    /// In the middle of a request, the process waits for its peer: for the rest of a body, or to take an answer.
+    /// In the middle of a request, the process waits for the peer to send the rest of a body or to read an answer.
     Stalled,
-    /// The process works for it. Also a wait for something that it asked for, such as the next message of a queue.
+    /// The process is serving it. This includes waiting for something it requested, such as the next message of a
+    /// queue.
     Working,
 }
 
-/// The right to one connection; given back on drop.
+/// The slot of one connection; released on drop.
 ///
-/// It is [`Activity::Resting`] until something else is noted. Notes cost some 30 ns and no lock.
+/// It is [`Activity::Resting`] until another activity is noted. Noting takes about 30 ns and no lock.
 #[derive(Debug)]
-pub struct Place {
+pub struct ConnectionSlot {
     connections: Arc<Connections>,
     peer: IpAddr,
     id: u64,
-    standing: Arc<Standing>,
+    standing: Arc<SlotState>,
 }
 
-/// Notes for a place from whatever outlives its connection.
+/// A handle for noting a slot's activity from code that may outlive the connection.
 #[derive(Debug, Clone)]
-pub(crate) struct PlaceNotes(Arc<Standing>);
+pub(crate) struct SlotNotes(Arc<SlotState>);
 
 impl Connections {
-    /// Room for `total_max` connections, and for `per_peer_max` of one address (one /64 of IPv6), at most half of all. A
-    /// peer on this machine has three quarters: it may be a proxy that speaks for many.
+    /// Allows `total_max` connections, and `per_peer_max` from one address (one /64 of IPv6) but at most half of all. A
+    /// peer on this machine gets three quarters, because it may be a proxy for many clients.
     pub fn new(total_max: usize, per_peer_max: usize) -> Arc<Connections> {
         Arc::new(Connections {
             total_max,
@@ -94,21 +95,21 @@ impl Connections {
         })
     }
 
-    /// A place for a connection of `peer`. At a ceiling another one is told to end for it; `None` when the process works for
-    /// all of them.
-    pub fn take(self: &Arc<Self>, peer: SocketAddr) -> Option<Place> {
+    /// Takes a slot for a connection of `peer`. At a limit another connection is evicted; `None` when all are being
+    /// served.
+    pub fn take(self: &Arc<Self>, peer: SocketAddr) -> Option<ConnectionSlot> {
         let peer = counted_address(peer.ip());
         let mut open = self.lock();
         let of_peer = open.by_peer.get(&peer).map_or(0, HashMap::len);
         let scope = if of_peer >= self.max_of(peer) {
-            Some(Scope::Peer(peer))
+            Some(EvictionScope::Peer(peer))
         } else {
-            (open.total >= self.total_max).then_some(Scope::All)
+            (open.total >= self.total_max).then_some(EvictionScope::All)
         };
         if let Some(scope) = scope {
             self.make_room(&mut open, scope)?;
         }
-        let standing = Arc::new(Standing {
+        let standing = Arc::new(SlotState {
             began: self.began,
             activity: AtomicU64::new(0),
             has_worked: AtomicBool::new(false),
@@ -121,35 +122,35 @@ impl Connections {
         let id = open.next_id;
         open.by_peer.entry(peer).or_default().insert(id, Arc::clone(&standing));
         open.total += 1;
-        Some(Place { connections: Arc::clone(self), peer, id, standing })
+        Some(ConnectionSlot { connections: Arc::clone(self), peer, id, standing })
     }
 
-    /// The same, and waits a moment when many have been told to end and are about to go: in a rush of connections the last one
-    /// is as welcome as the first.
-    pub async fn take_soon(self: &Arc<Self>, peer: SocketAddr) -> Option<Place> {
+    /// Like `take`, but waits briefly when many evicted connections are about to close, so that the last connection of
+    /// a burst is accepted like the first.
+    pub async fn take_soon(self: &Arc<Self>, peer: SocketAddr) -> Option<ConnectionSlot> {
         let deadline = tokio::time::Instant::now() + 2 * EVICTION_GRACE;
         loop {
-            // Read first: the crowd that causes a refusal may be gone a moment later.
+            // Read this first: the evicted connections that cause a refusal may be gone a moment later.
             let is_crowded = self.lock().leaving >= LEAVING_CONNECTIONS_MAX;
-            let place = self.take(peer);
-            if place.is_some() || !is_crowded || tokio::time::Instant::now() >= deadline {
-                return place;
+            let slot = self.take(peer);
+            if slot.is_some() || !is_crowded || tokio::time::Instant::now() >= deadline {
+                return slot;
             }
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
 
-    /// Connections that have a place.
+    /// Connections that have a slot.
     pub fn count(&self) -> usize {
         self.lock().total
     }
 
-    /// Connections that may have one at once.
+    /// The number of slots.
     pub fn total_max(&self) -> usize {
         self.total_max
     }
 
-    /// Connections that were told to end for another, since the start.
+    /// Connections evicted since the start.
     pub fn evicted_count(&self) -> u64 {
         self.evicted.load(Ordering::Relaxed)
     }
@@ -161,8 +162,8 @@ impl Connections {
         self.total_max.div_ceil(2).min(self.per_peer_max)
     }
 
-    /// Tells one connection to end, and frees its place.
-    fn make_room(&self, open: &mut Open, scope: Scope) -> Option<()> {
+    /// Evicts one connection and frees its slot.
+    fn make_room(&self, open: &mut Open, scope: EvictionScope) -> Option<()> {
         if open.leaving >= LEAVING_CONNECTIONS_MAX {
             return None;
         }
@@ -183,14 +184,15 @@ impl Connections {
     }
 }
 
-/// Whose connections may be told to end.
+/// Which connections may be evicted.
 #[derive(Clone, Copy)]
-enum Scope {
+enum EvictionScope {
     Peer(IpAddr),
     All,
 }
 
-/// A connection and where it stands in the order of leaving: of the peer that has most, the one that waits for longest.
+/// A candidate for eviction. The peer with the most connections comes first, then the connection that has waited
+/// longest.
 struct Victim {
     peer: IpAddr,
     id: u64,
@@ -199,35 +201,36 @@ struct Victim {
 }
 
 impl Open {
-    /// Looks at the connections of a peer only when it has at least as many as the best one so far.
-    fn victim(&self, scope: Scope, now: Duration) -> Option<Victim> {
+    /// Examines a peer's connections only if it has at least as many as the best candidate's peer.
+    fn victim(&self, scope: EvictionScope, now: Duration) -> Option<Victim> {
         let mut best: Option<Victim> = None;
-        for (peer, places) in &self.by_peer {
-            let is_beside = matches!(scope, Scope::Peer(only) if only != *peer);
-            if is_beside || best.as_ref().is_some_and(|best| best.of_peer > places.len()) {
+        for (peer, slots) in &self.by_peer {
+            let is_beside = matches!(scope, EvictionScope::Peer(only) if only != *peer);
+            if is_beside || best.as_ref().is_some_and(|best| best.of_peer > slots.len()) {
                 continue;
             }
-            // A few that have asked nothing yet are newcomers. A majority is a flood.
-            let is_flooded = places.values().filter(|standing| standing.is_unused()).count() * 2 > places.len();
-            let candidates = places.iter().filter(|(_, standing)| !is_flooded || standing.is_unused());
+            // A few connections without a request are just new. A majority is a flood.
+            let is_flooded = slots.values().filter(|standing| standing.is_unused()).count() * 2 > slots.len();
+            let candidates = slots.iter().filter(|(_, standing)| !is_flooded || standing.is_unused());
             let waiting = candidates.filter_map(|(id, standing)| Some((standing.waits_since(now)?, *id)));
             let Some((waits_since, id)) = waiting.min() else { continue };
             let is_better =
-                best.as_ref().is_none_or(|best| best.of_peer < places.len() || waits_since < best.waits_since);
+                best.as_ref().is_none_or(|best| best.of_peer < slots.len() || waits_since < best.waits_since);
             if is_better {
-                best = Some(Victim { peer: *peer, id, of_peer: places.len(), waits_since });
+                best = Some(Victim { peer: *peer, id, of_peer: slots.len(), waits_since });
             }
         }
         best
     }
 
-    /// The newest connection of a tenant that keeps more than its share of these places busy.
-    fn newest_of_greedy_tenant(&self, scope: Scope, now: Duration) -> Option<(IpAddr, u64)> {
-        let peers = self.by_peer.iter().filter(|(peer, _)| !matches!(scope, Scope::Peer(only) if only != **peer));
-        let busy_max = peers.clone().map(|(_, places)| places.len()).sum::<usize>() * BUSY_EIGHTHS_PER_TENANT_MAX / 8;
-        let places = peers.flat_map(|(peer, places)| places.iter().map(|(id, standing)| (*id, *peer, standing)));
-        let busy = places.filter(|(.., standing)| standing.waits_since(now).is_none());
-        // Most often too few are busy, and no tenant has to be looked up.
+    /// The newest connection of a tenant that keeps more than its share of these slots busy.
+    fn newest_of_greedy_tenant(&self, scope: EvictionScope, now: Duration) -> Option<(IpAddr, u64)> {
+        let peers =
+            self.by_peer.iter().filter(|(peer, _)| !matches!(scope, EvictionScope::Peer(only) if only != **peer));
+        let busy_max = peers.clone().map(|(_, slots)| slots.len()).sum::<usize>() * BUSY_EIGHTHS_PER_TENANT_MAX / 8;
+        let slots = peers.flat_map(|(peer, slots)| slots.iter().map(|(id, standing)| (*id, *peer, standing)));
+        let busy = slots.filter(|(.., standing)| standing.waits_since(now).is_none());
+        // Usually too few are busy, so no tenant has to be looked up.
         busy.clone().nth(busy_max)?;
         let mut by_tenant: HashMap<TenantName, Vec<(u64, IpAddr)>> = HashMap::new();
         for (id, peer, standing) in busy {
@@ -239,10 +242,10 @@ impl Open {
         Some((peer, id))
     }
 
-    fn remove_place(&mut self, peer: IpAddr, id: u64) -> Option<Arc<Standing>> {
-        let places = self.by_peer.get_mut(&peer)?;
-        let standing = places.remove(&id)?;
-        if places.is_empty() {
+    fn remove_place(&mut self, peer: IpAddr, id: u64) -> Option<Arc<SlotState>> {
+        let slots = self.by_peer.get_mut(&peer)?;
+        let standing = slots.remove(&id)?;
+        if slots.is_empty() {
             self.by_peer.remove(&peer);
         }
         self.total -= 1;
@@ -254,7 +257,7 @@ const RESTING: u64 = 0;
 const STALLED: u64 = 1;
 const WORKING: u64 = 2;
 
-impl Standing {
+impl SlotState {
     fn note(&self, activity: Activity) {
         let kind = match activity {
             Activity::Resting => RESTING,
@@ -276,38 +279,38 @@ impl Standing {
         !self.has_worked.load(Ordering::Relaxed)
     }
 
-    /// Since when it has kept us waiting; `None` when it may not be told to end.
+    /// When it began to keep us waiting; `None` if it may not be evicted.
     fn waits_since(&self, now: Duration) -> Option<Duration> {
         let activity = self.activity.load(Ordering::Relaxed);
         let since = Duration::from_nanos(activity >> 2);
         match activity & 3 {
             RESTING => Some(since),
-            // A body that is on its way has short pauses; to cut it would cost its sender the whole request.
+            // Short pauses in a body are normal; cutting it off would cost the sender the whole request.
             STALLED => (now.saturating_sub(since) >= REQUEST_PATIENCE).then_some(since),
             _ => None,
         }
     }
 }
 
-impl Place {
-    /// Notes what the connection does.
+impl ConnectionSlot {
+    /// Notes the connection's activity.
     pub fn note(&self, activity: Activity) {
         self.standing.note(activity);
     }
 
-    /// Notes the tenant that a credential has proven.
+    /// Notes the authenticated tenant.
     pub fn note_tenant(&self, tenant: &TenantName) {
         self.notes().note_tenant(tenant);
     }
 
-    /// Returns when the connection is to end, because a newcomer has got its place. For one waiter at a time.
+    /// Returns when the connection has been evicted for a new one. Supports one waiter at a time.
     pub async fn evicted(&self) {
         while !self.is_evicted() {
             self.standing.eviction.notified().await;
         }
     }
 
-    /// Whether the connection is to end.
+    /// Whether the connection has been evicted.
     pub fn is_evicted(&self) -> bool {
         self.standing.is_evicted.load(Ordering::Acquire)
     }
@@ -321,12 +324,12 @@ impl Place {
         }
     }
 
-    pub(crate) fn notes(&self) -> PlaceNotes {
-        PlaceNotes(Arc::clone(&self.standing))
+    pub(crate) fn notes(&self) -> SlotNotes {
+        SlotNotes(Arc::clone(&self.standing))
     }
 }
 
-impl PlaceNotes {
+impl SlotNotes {
     pub(crate) fn note_tenant(&self, tenant: &TenantName) {
         *self.0.tenant() = Some(tenant.clone());
     }
@@ -336,7 +339,7 @@ impl PlaceNotes {
     }
 }
 
-impl Drop for Place {
+impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         let mut open = self.connections.lock();
         if open.remove_place(self.peer, self.id).is_none() {

@@ -1,9 +1,9 @@
-//! What a browser must hear before it lets a page of a listed origin call us and read the answer (CORS).
+//! The CORS headers that a browser needs before it lets a page of a listed origin call us and read the answer.
 //!
 //! Always true:
-//! - only an origin of `security.allowed_origins` hears anything, and hears its own name, never `*`;
-//! - no page is told that it may send what the browser holds (cookies, client certificates): a page that calls has a
-//!   token of its own to send, or the listener asks for none.
+//! - only origins in `security.allowed_origins` get these headers, and they name that origin, never `*`;
+//! - no page may send the browser's credentials (cookies, client certificates): a calling page sends its own token, or
+//!   the listener requires none.
 //!
 //! Start at [`preflight`] and at [`allow`].
 
@@ -18,20 +18,20 @@ use crate::refusal::full;
 use crate::server::ResponseBody;
 
 const METHODS: HeaderValue = HeaderValue::from_static("GET, POST");
-/// What senders of OTLP and callers of the API set; a browser asks before it sends any of these.
+/// Headers that OTLP senders and API callers set; a browser sends a preflight request for any of them.
 const HEADERS: HeaderValue =
     HeaderValue::from_static("authorization, content-type, content-encoding, x-scope-orgid, traceparent, tracestate");
-/// What an answer says beyond its body.
+/// Response headers that a page may read.
 const EXPOSED: HeaderValue = HeaderValue::from_static("retry-after, www-authenticate");
 /// Seconds a browser may remember a permission; short, because the list may change with the next start.
 const MAX_AGE_SECONDS: HeaderValue = HeaderValue::from_static("600");
 const REQUEST_PRIVATE_NETWORK: HeaderName = HeaderName::from_static("access-control-request-private-network");
 const ALLOW_PRIVATE_NETWORK: HeaderName = HeaderName::from_static("access-control-allow-private-network");
 
-/// Answers the question that a browser asks before the request of a page; `None` for every other request.
+/// Answers a browser's preflight request; `None` for every other request.
 ///
-/// A browser sends no credential with it, so it is answered before anybody is asked for one. The request itself is then
-/// checked like any other.
+/// A preflight carries no credential, so it is answered before authentication. The actual request is then checked like
+/// any other.
 pub(crate) fn preflight(request: &Parts) -> Option<Response<ResponseBody>> {
     let is_question = request.method == Method::OPTIONS && request.headers.contains_key(ACCESS_CONTROL_REQUEST_METHOD);
     if !is_question {
@@ -49,7 +49,7 @@ pub(crate) fn preflight(request: &Parts) -> Option<Response<ResponseBody>> {
     Some(response)
 }
 
-/// Lets a page of this listed origin read the answer, whatever it says.
+/// Lets a page of this listed origin read the answer, whatever its status.
 pub(crate) fn allow(headers: &mut HeaderMap, origin: &HeaderValue) {
     headers.insert(ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone());
     headers.insert(ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED);

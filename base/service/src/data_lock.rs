@@ -10,16 +10,16 @@ use rustix::fs::{FlockOperation, flock};
 use crate::bind::owner_of_process;
 
 const FILE_NAME: &str = "lock";
-/// A process number and a line end; more is not ours.
+/// A process id and a newline; anything longer was not written by us.
 const OWNER_BYTES_MAX: u64 = 32;
 
-/// The right to a data directory. The kernel takes it back when the process ends, however it ends.
+/// The lock on a data directory. The kernel releases it when the process ends, however it ends.
 #[derive(Debug)]
 pub struct DataLock {
     file: File,
 }
 
-/// Why a data directory cannot be had.
+/// Why a data directory cannot be locked.
 #[derive(Debug, thiserror::Error)]
 pub enum DataLockError {
     /// Another process has it.
@@ -27,7 +27,7 @@ pub enum DataLockError {
     InUse {
         /// The directory.
         dir: PathBuf,
-        /// Who has it.
+        /// The process that holds the lock.
         owner: String,
     },
     /// The process may not use it.
@@ -36,12 +36,12 @@ pub enum DataLockError {
         /// The directory.
         dir: PathBuf,
     },
-    /// It cannot be made or locked.
+    /// It cannot be created or locked.
     #[error("cannot use the data directory {}", dir.display())]
     Disk {
         /// The directory.
         dir: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
 }
@@ -57,10 +57,10 @@ impl DataLockError {
 }
 
 impl DataLock {
-    /// Takes the directory, which is made (mode 0700) when it is not there.
+    /// Locks the directory, and creates it (mode 0700) if it is missing.
     ///
     /// # Errors
-    /// [`DataLockError`]; when another process has it, that process is named.
+    /// [`DataLockError`], which names the other process if one holds the lock.
     pub fn take(dir: &Path) -> Result<DataLock, DataLockError> {
         let cannot = |source: io::Error| match source.kind() {
             io::ErrorKind::PermissionDenied => DataLockError::NotAllowed { dir: dir.to_owned() },
@@ -81,7 +81,7 @@ impl DataLock {
 
 impl Drop for DataLock {
     fn drop(&mut self) {
-        // The name in the file would be a lie from here on; the lock itself goes with the descriptor.
+        // The process id in the file would be stale from here on; closing the descriptor releases the lock itself.
         basics::carry_on(self.file.set_len(0), "the lock decides, not the name in the file");
     }
 }

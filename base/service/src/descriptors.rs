@@ -1,7 +1,7 @@
-//! How the file descriptors of the process are divided among its own files and those who connect.
+//! Divides the process's file descriptors between its own files and incoming connections.
 //!
-//! Always true: connections of one kind never take descriptors that were meant for another, and none takes those of our own
-//! files. A process that can open no file can keep no promise.
+//! Always true: connections of one kind never take descriptors reserved for another kind or for our own files. A
+//! process that cannot open files cannot keep its guarantees.
 
 use crate::limits::{
     CACHE_CLIENTS_MAX, CONNECTIONS_PER_PORT_MAX, HTTP_PORTS, LEAVING_CONNECTIONS_MAX, OWN_FILES_MAX, PAGE_SHARES,
@@ -10,22 +10,22 @@ use crate::limits::{
 /// How many connections of each kind there may be at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConnectionPlan {
-    /// To each port that speaks HTTP, but for the next one.
+    /// For each HTTP port except that of the page.
     pub per_port: usize,
-    /// To the port of page and API.
+    /// For the port of the page and API.
     pub page: usize,
-    /// Clients of the cache that speak the protocol of Redis.
+    /// Cache clients that use the Redis protocol.
     pub cache_clients: usize,
 }
 
 impl ConnectionPlan {
-    /// Of a process that may have `open_files_max` descriptors, of which a client of the cache needs up to
-    /// `per_cache_client`. A quarter is kept for its own files and for other connections that it makes.
+    /// Plans for `open_files_max` descriptors, of which one cache client needs up to `per_cache_client`. A quarter is
+    /// reserved for our own files and other outgoing connections.
     pub fn within(open_files_max: u64, per_cache_client: usize) -> ConnectionPlan {
         let all = usize::try_from(open_files_max).unwrap_or(usize::MAX);
         let leaving = (HTTP_PORTS + 1) * LEAVING_CONNECTIONS_MAX;
         let rest = all.saturating_sub((all / 4).min(OWN_FILES_MAX) + leaving);
-        // The cache has two shares: its clients are more than those of any other port.
+        // The cache gets two shares: it has more clients than any other port.
         let share = rest / (HTTP_PORTS - 1 + PAGE_SHARES + 2);
         let [per_port, page] = [share, share * PAGE_SHARES].map(|places| places.clamp(1, CONNECTIONS_PER_PORT_MAX));
         let clients = rest.saturating_sub(per_port * (HTTP_PORTS - 1) + page) / per_cache_client.max(1);
@@ -33,9 +33,9 @@ impl ConnectionPlan {
     }
 }
 
-/// Raises the soft limit of open files to the hard one, and returns what holds then.
+/// Raises the soft limit of open files to the hard one, and returns the resulting limit.
 ///
-/// Shells and systemd give 1,024 for the sake of old programs that use select(2), and let the others ask for more.
+/// Shells and systemd set 1,024 for the sake of old programs that use select(2), and let others ask for more.
 pub fn raise_open_files_limit() -> u64 {
     use rustix::process::{Resource, getrlimit, setrlimit};
     let mut limit = getrlimit(Resource::Nofile);

@@ -5,17 +5,17 @@ use basics::ErrorClass;
 /// The codes the process ends with; the numbers are those of sysexits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExitCode {
-    /// All went well, or the process was told to stop and did.
+    /// Success, or a requested shutdown.
     Fine,
     /// The command line is wrong.
     Usage,
-    /// Stored data is damaged in a way that start-up must not pass over.
+    /// Stored data is damaged in a way that start-up must not ignore.
     Corrupt,
     /// Something outside is missing: a port, a disk, a backend.
     Unavailable,
     /// A bug of ours.
     Internal,
-    /// The process lacks a right.
+    /// The process lacks a permission.
     Forbidden,
     /// The configuration is wrong.
     Config,

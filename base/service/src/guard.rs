@@ -1,10 +1,10 @@
-//! The guard of the front: what no request may be, whoever sends it.
+//! Refuses requests that are unsafe regardless of their sender.
 //!
-//! A server on loopback is reachable from every web page its user opens. A page can send requests here
-//! (but not read the answers) and can rebind a name of its own to 127.0.0.1 (and then read them). The
-//! `Host` tells the second, `Origin` and `Sec-Fetch-Site` tell the first; a page on another port of this machine is
-//! `same-site`, and as foreign as any. A token or certificate proves that
-//! no page sent the request, since a page has none to attach; so `Host` is asked only of callers without one.
+//! A server on loopback is reachable from every web page its user opens. A page can send requests here (but not read
+//! the answers), and it can rebind its own name to 127.0.0.1 (and then read them). `Origin` and `Sec-Fetch-Site` reveal
+//! the first attack, `Host` the second. A page on another port of this machine is `same-site`, and as foreign as any
+//! other. A token or certificate proves that no page sent the request, since a page has none to attach; so `Host` is
+//! only checked for callers without one.
 
 use std::net::IpAddr;
 
@@ -21,14 +21,14 @@ pub struct Guard {
 }
 
 impl Guard {
-    /// A guard that knows these host names (without port) and origins (`https://grafana.example`) beside loopback.
+    /// Allows these host names (without port) and origins (`https://grafana.example`) in addition to loopback.
     pub fn new(allowed_hosts: &[String], allowed_origins: &[String]) -> Guard {
         let lower =
             |texts: &[String]| texts.iter().map(|text| text.trim_end_matches('/').to_ascii_lowercase()).collect();
         Guard { hosts: lower(allowed_hosts), origins: lower(allowed_origins) }
     }
 
-    /// Checks what holds for every caller.
+    /// Runs the checks that apply to every caller.
     ///
     /// # Errors
     /// The [`Refusal`] to answer with.
@@ -111,7 +111,7 @@ fn host_of(authority: &str) -> &str {
     host.strip_suffix('.').unwrap_or(host)
 }
 
-/// Names that no foreign name server can answer for: loopback, and addresses written out.
+/// Names that no foreign name server can answer for: loopback and literal IP addresses.
 fn is_local_name(host: &str) -> bool {
     host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok()
 }

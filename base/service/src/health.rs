@@ -1,4 +1,4 @@
-//! Whether the process lives (`/healthz`) and whether it takes work (`/readyz`), with the reasons.
+//! Liveness (`/healthz`) and readiness (`/readyz`) of the process, with the reasons.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,14 +10,14 @@ use crate::metrics::Registry;
 use crate::refusal::full;
 use crate::server::ResponseBody;
 
-/// Why the process is not ready, by the part that is not. Clones share the reasons.
+/// Why the process is not ready, by component. Clones share the reasons.
 #[derive(Debug, Clone, Default)]
 pub struct Health {
     waiting: Arc<Mutex<BTreeMap<&'static str, String>>>,
 }
 
 impl Health {
-    /// Ready.
+    /// Starts out ready.
     pub fn new() -> Health {
         Health::default()
     }
@@ -71,7 +71,7 @@ impl Health {
     }
 }
 
-/// The pages that every service shows of itself: `/healthz`, `/readyz`, `/metrics`; `None` for other paths.
+/// The status pages of every service: `/healthz`, `/readyz`, `/metrics`; `None` for other paths.
 pub fn status_page(health: &Health, registry: &Registry, path: &str) -> Option<Response<ResponseBody>> {
     if path == "/metrics" { Some(registry.answer()) } else { health.answer(path) }
 }

@@ -1,4 +1,5 @@
-//! Listeners that stop together, as a house needs them: bound first, served when the rooms behind them stand.
+//! A service's listeners, which stop together. They are bound first, and served once the components behind them are
+//! ready.
 
 use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -9,7 +10,7 @@ use bytes::Bytes;
 use http::{Request, Response};
 use tower_service::Service;
 
-use crate::front::Front;
+use crate::access_control::AccessControl;
 use crate::server::{Body, BoxError, Listener, Server, serve};
 use crate::tasks::{Shutdown, Tasks};
 
@@ -21,23 +22,29 @@ pub struct ListenerGroup {
 }
 
 impl ListenerGroup {
-    /// No listener yet.
+    /// Creates an empty group.
     pub fn new() -> ListenerGroup {
         ListenerGroup::default()
     }
 
-    /// Begins to answer HTTP and gRPC on a listener, whose connections have places of their own. `task` names its task in messages.
-    pub fn serve<A, B>(&self, task: &'static str, listener: Listener, server: Arc<Server>, front: Arc<Front>, app: A)
-    where
+    /// Starts serving HTTP and gRPC on a listener, with its own connection slots. `task` names its task in messages.
+    pub fn serve<A, B>(
+        &self,
+        task: &'static str,
+        listener: Listener,
+        server: Arc<Server>,
+        access_control: Arc<AccessControl>,
+        app: A,
+    ) where
         A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Clone + Send + 'static,
         A::Future: Future + Send + 'static,
         B: http_body::Body<Data = Bytes> + Send + 'static,
         B::Error: Into<BoxError>,
     {
-        self.tasks.spawn(task, serve(listener, server.for_port(), front, app, self.shutdown.clone()));
+        self.tasks.spawn(task, serve(listener, server.for_port(), access_control, app, self.shutdown.clone()));
     }
 
-    /// Begins to answer on a listener of another protocol: `serving` ends soon after the sign to stop that it is given.
+    /// Starts serving another protocol. `serving` must end soon after the shutdown signal that it is given.
     pub fn spawn<F>(&self, task: &'static str, serving: impl FnOnce(Shutdown) -> F)
     where
         F: Future<Output = ()> + Send + 'static,
@@ -45,7 +52,7 @@ impl ListenerGroup {
         self.tasks.spawn(task, serving(self.shutdown.clone()));
     }
 
-    /// Takes no more connections and lets running requests end. Returns the names of what was late.
+    /// Stops accepting connections and lets running requests finish. Returns the names of the tasks that were late.
     pub async fn stop(&self, within: Duration) -> Vec<&'static str> {
         self.shutdown.request();
         self.tasks.join(within).await

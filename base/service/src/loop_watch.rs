@@ -1,9 +1,9 @@
-//! Notices when an event loop stands still: something runs on it that belongs on a thread of its own, or the machine has no
-//! processor to spare. Until it is over, connections of that loop hear nothing.
+//! Detects event loop stalls: something runs on the loop that belongs on its own thread, or the machine has no
+//! processor to spare. The loop's connections get no answers meanwhile.
 //!
-//! Two signs tell it. A timer that fires late means that no worker was free. A worker that has done work without a pause
-//! since the last look, and has not finished one round of it, stands still alone: its connections wait, while timers go to
-//! other workers and fire in time. Both cost some reads of counters ten times a second.
+//! There are two symptoms. A timer that fires late means that no worker was free. A worker that has been busy since the
+//! last check without finishing a round of tasks has stalled alone: its connections wait, while timers move to other
+//! workers and fire on time. Detecting both costs a few counter reads ten times a second.
 
 use std::time::Duration;
 
@@ -35,7 +35,7 @@ pub async fn watch_loop(name: &'static str, registry: Registry, shutdown: Shutdo
     }
 }
 
-/// How far a worker is.
+/// A worker's progress.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Progress {
     /// Odd while it waits for work.
@@ -50,7 +50,7 @@ impl Progress {
     }
 }
 
-/// A worker as it was seen last.
+/// A worker at the last check.
 #[derive(Debug, Clone, Copy, Default)]
 struct Worker {
     progress: Progress,
@@ -69,7 +69,7 @@ impl LoopWatch {
         LoopWatch { name, stalls, workers: vec![Worker::default(); workers] }
     }
 
-    /// Looks at the loop, `now` after the watch began. A stall is counted when it is over, and told as soon as it is long.
+    /// Checks the loop, `now` after the watch began. A stall is counted when it ends, and logged as soon as it is long.
     fn look(&mut self, now: Duration, late: Duration, workers: impl Iterator<Item = Progress>) {
         let all_stood = late >= LOOP_LOOK_INTERVAL;
         if all_stood {
@@ -83,7 +83,7 @@ impl LoopWatch {
         for (worker, progress) in self.workers.iter_mut().zip(workers) {
             let stood = now.saturating_sub(worker.moved);
             let is_waiting = progress.pauses % 2 == 1;
-            // What it did while nobody could look is counted already.
+            // Time during which the whole loop stalled has been counted already.
             if progress != worker.progress || is_waiting || all_stood {
                 if !all_stood && worker.progress.pauses % 2 == 0 && stood >= 2 * LOOP_LOOK_INTERVAL {
                     ended.push(stood);
@@ -106,7 +106,7 @@ impl LoopWatch {
 
     fn tell(&self, stood: Duration, who: &'static str) {
         let stood_ms = u64::try_from(stood.as_millis()).unwrap_or(u64::MAX);
-        tracing::warn!(event_loop = self.name, stood_ms, who, "event loop stands still; its connections wait");
+        tracing::warn!(event_loop = self.name, stood_ms, who, "event loop stalled; its connections wait");
     }
 }
 

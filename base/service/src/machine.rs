@@ -1,4 +1,4 @@
-//! The measure of the machine: how much memory this process may use.
+//! Finds out how much memory this process may use.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ pub fn memory_bytes() -> u64 {
     read_memory_bytes(Path::new("/"))
 }
 
-/// The same below another root.
+/// Like `memory_bytes`, below another root directory.
 fn read_memory_bytes(root: &Path) -> u64 {
     let ram = fs::read_to_string(root.join("proc/meminfo")).ok().and_then(|text| parse_ram(&text));
     let group = fs::read_to_string(root.join("proc/self/cgroup")).ok();

@@ -1,11 +1,11 @@
 //! Counters, gauges and histograms, and the page that Prometheus reads.
 //!
-//! Each crate lists its metrics as constants; the same list writes docs/operations/metrics.md
-//! ([`document`]). What a component counts anyway is read through a [`Registry::source`] when somebody
-//! asks, so the hot path pays nothing twice.
+//! Each crate lists its metrics as constants; the same list generates docs/operations/metrics.md ([`document`]). Values
+//! that a component counts anyway are read on demand through a [`Registry::source`], so the hot path counts nothing
+//! twice.
 //!
-//! Always true: a metric has at most [`SERIES_PER_METRIC_MAX`] series; further label values share one
-//! series whose labels are `other`, so no caller can make us remember without end.
+//! Always true: a metric has at most [`SERIES_PER_METRIC_MAX`] series; further label values share one series whose
+//! labels are `other`, so no caller can make memory grow without bound.
 
 mod exposition;
 
@@ -177,11 +177,11 @@ type Source = Box<dyn Fn(&mut Samples) + Send + Sync>;
 /// The metrics of a process. Clones share them.
 #[derive(Clone, Default)]
 pub struct Registry {
-    shared: Arc<Shared>,
+    shared: Arc<RegistryState>,
 }
 
 #[derive(Default)]
-struct Shared {
+struct RegistryState {
     families: Mutex<BTreeMap<&'static str, Family>>,
     sources: Mutex<Vec<Source>>,
 }
@@ -199,7 +199,7 @@ enum Instrument {
 }
 
 impl Registry {
-    /// No metric yet.
+    /// Creates an empty registry.
     pub fn new() -> Registry {
         Registry::default()
     }
@@ -237,7 +237,7 @@ impl Registry {
         }
     }
 
-    /// Adds something that is asked for its values whenever they are read.
+    /// Adds a callback that supplies values whenever the metrics are read.
     pub fn source(&self, read: impl Fn(&mut Samples) + Send + Sync + 'static) {
         self.shared.sources.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(read));
     }
@@ -347,7 +347,7 @@ fn bounded_labels(labels: &[&str], count: usize, is_known: impl Fn(&LabelValues)
         label.get(..end).unwrap_or_default().to_owned()
     };
     let given: LabelValues = labels.iter().map(cut).collect();
-    // One place is kept for `other` itself.
+    // One series is reserved for `other` itself.
     if labels.is_empty() || count + 1 < SERIES_PER_METRIC_MAX || is_known(&given) {
         return given;
     }

@@ -1,11 +1,11 @@
-//! Which threads of the process go first when its processors are all busy.
+//! Thread priorities, for when all processors are busy.
 //!
-//! What senders wait for goes first; what reads much at once, such as queries and exports, goes behind it. On an idle
-//! machine that costs them nothing.
+//! Work that senders wait for comes first; bulk reads, such as queries and exports, come after it. On an idle machine
+//! that costs them nothing.
 //!
-//! Work that stands back has threads of its own ([`BackgroundThreads`]). The blocking threads of the runtime that serves
-//! the network will not do: a worker that blocks (`block_in_place`) gives its place to one of them, and one that has stood
-//! back for a query once would serve senders from behind for as long as it lives.
+//! Low-priority work has its own threads ([`BackgroundThreads`]). The blocking threads of the network runtime will not
+//! do: a worker that blocks (`block_in_place`) hands its role to one of them, and a thread that once lowered its
+//! priority for a query would then serve senders at low priority until it ends.
 
 use crate::limits::BACKGROUND_THREADS_MAX;
 use std::cell::Cell;
@@ -13,16 +13,15 @@ use std::fmt;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;
 
-/// The nice value of a thread that stands back: the kernel gives it about a third of what others get that want the same
-/// processor. With a tenth, a short search waited most of a second beside a flood of telemetry.
+/// The nice value of a low-priority thread: the kernel gives it about a third of the time that competing threads get.
+/// With a tenth, a short search waited most of a second during a flood of telemetry.
 const NICE: i32 = 5;
 
 thread_local! {
     static STANDS_BACK: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Puts the calling thread behind the others of the process, for as long as it runs. Where the operating system does not
-/// know priorities of threads, nothing is done.
+/// Lowers the priority of the calling thread for good. Does nothing if the operating system has no thread priorities.
 pub fn stand_back() {
     if STANDS_BACK.replace(true) {
         return;
@@ -33,9 +32,9 @@ pub fn stand_back() {
     }
 }
 
-/// Threads for work that stands back. One is started when none is free, and ends when nothing came for a while.
+/// Threads for low-priority work. One is started when none is free, and ends after being idle for a while.
 pub struct BackgroundThreads {
-    /// Nothing runs on it but its blocking threads. There until this is gone.
+    /// Only its blocking threads are used. `Some` until drop.
     runtime: Option<Runtime>,
 }
 
@@ -46,7 +45,7 @@ impl fmt::Debug for BackgroundThreads {
 }
 
 impl BackgroundThreads {
-    /// Threads of this name.
+    /// Creates a pool whose threads have this name.
     pub fn new(name: &str) -> BackgroundThreads {
         let runtime = Builder::new_current_thread()
             .thread_name(name)
@@ -58,7 +57,8 @@ impl BackgroundThreads {
         }
     }
 
-    /// Runs `work` on one of them. It goes on when the handle is dropped; a panic in it is the handle's.
+    /// Runs `work` on one of the threads. It continues if the handle is dropped; a panic is returned through the
+    /// handle.
     pub fn spawn<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
         self.runtime.as_ref().expect("it is there until this is gone").spawn_blocking(work)
     }
@@ -66,8 +66,8 @@ impl BackgroundThreads {
 
 impl Drop for BackgroundThreads {
     fn drop(&mut self) {
-        // A worker of another runtime may be the one that drops, and must not block. Work that still runs reads, or writes
-        // a backup that nobody has yet: who has to wait for it waits for its handle.
+        // This may be dropped on a worker of another runtime, which must not block. Work that still runs only reads, or
+        // writes a backup that has not been delivered; callers that need it to finish await its handle.
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
         }

@@ -1,4 +1,4 @@
-//! Why a request is answered before it reaches its face.
+//! Why a request is refused before it reaches its handler.
 
 use std::convert::Infallible;
 
@@ -10,7 +10,7 @@ use http_body_util::{BodyExt, Full};
 use crate::caller::Scope;
 use crate::server::ResponseBody;
 
-/// Why the front of the server refuses a request.
+/// Why access control refuses a request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The path is written in a way that routers and files read differently.
@@ -37,7 +37,7 @@ pub enum Refusal {
     #[error("the client certificate is valid, but no rule maps its subject names to scopes")]
     UnmappedCertificate,
     /// The credential may not do this.
-    #[error("this credential lacks the scope `{0}`, or may not act so for this tenant")]
+    #[error("this credential lacks the scope `{0}`, or may not use it for this tenant")]
     Scope(Scope),
     /// The credential may not act for the named tenant, or it is no tenant name.
     #[error("this credential may not act for the tenant that X-Scope-OrgID names")]
@@ -83,7 +83,7 @@ impl Refusal {
         }
     }
 
-    /// The reason as it stands in metric labels.
+    /// The reason as a metric label.
     pub fn name(&self) -> &'static str {
         match self {
             Refusal::Path => "path",
@@ -101,7 +101,7 @@ impl Refusal {
     }
 }
 
-/// Answers a refusal in JSON: `{"error":"…","message":"…"}`. Faces with a protocol of their own bring their own.
+/// Answers a refusal in JSON: `{"error":"…","message":"…"}`. Listeners with another protocol supply their own renderer.
 pub fn refuse_in_json(refusal: &Refusal, _request: &http::request::Parts) -> Response<ResponseBody> {
     let body = serde_json::json!({ "error": refusal.name(), "message": refusal.to_string() });
     let mut response = Response::new(full(body.to_string()));

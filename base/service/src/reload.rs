@@ -1,8 +1,8 @@
-//! Files that the operator may replace while the process runs: when to read them again.
+//! Decides when to re-read files that the operator may replace while the process runs.
 //!
 //! Always true:
-//! - a version counts as read only when reading it succeeded, so an error that passes is overcome at the next look;
-//! - an error that stays is told once per version of the files.
+//! - a version counts as read only if reading succeeded, so a transient error is retried at the next check;
+//! - a persistent error is reported once per version of the files.
 //!
 //! Start at [`Reload::look`].
 
@@ -11,30 +11,30 @@ use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
-/// What tells one version of a file from the next; `None` for a file that cannot be looked at.
+/// Identifies the version of each file; `None` for a file whose metadata cannot be read.
 type Stamps = Vec<Option<Stamp>>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Stamp {
     modified: Option<SystemTime>,
     bytes: u64,
-    /// Another file under the same name, though of the same time and length.
+    /// Detects a replaced file that has the same time and length.
     inode: u64,
     mode: u32,
-    /// When the system last saw the file change; nobody sets this back.
+    /// The status change time, which cannot be set back.
     changed: (i64, i64),
 }
 
 /// Remembers which version of some files is in use.
 #[derive(Debug)]
 pub(crate) struct Reload {
-    state: Mutex<State>,
+    state: Mutex<ReloadState>,
 }
 
 #[derive(Debug)]
-struct State {
+struct ReloadState {
     in_use: Stamps,
-    /// The last version that could not be read, and what was said about it.
+    /// The last version that could not be read, and the error that was reported.
     told: Option<(Stamps, String)>,
 }
 
@@ -44,7 +44,7 @@ impl Reload {
         // Stamped before reading: what changes meanwhile is read again.
         let in_use = stamps(paths);
         let found = read()?;
-        Ok((found, Reload { state: Mutex::new(State { in_use, told: None }) }))
+        Ok((found, Reload { state: Mutex::new(ReloadState { in_use, told: None }) }))
     }
 
     /// Reads the files again when they are not the version in use; `None` when there is nothing new.
@@ -59,7 +59,7 @@ impl Reload {
         }
         match read() {
             Ok(fresh) => {
-                *self.lock() = State { in_use: found, told: None };
+                *self.lock() = ReloadState { in_use: found, told: None };
                 Ok(Some(fresh))
             }
             Err(error) => {
@@ -74,7 +74,7 @@ impl Reload {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, ReloadState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

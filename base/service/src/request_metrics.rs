@@ -1,7 +1,7 @@
-//! What the listeners and the memory of a process show at `/metrics`, whatever houses run in it.
+//! The listener and memory metrics at `/metrics`, whichever services run in the process.
 //!
-//! Connections are counted by [`Server`] anyway and read when somebody asks. Only the time that requests take is measured on
-//! the way, by [`RequestMetrics`].
+//! Connections are counted by [`Server`] anyway and read on demand. Only the duration of requests is measured as they
+//! pass, by [`RequestMetrics`].
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -26,11 +26,11 @@ pub enum Metric {
     Requests,
     /// Time until an answer begins.
     RequestSeconds,
-    /// Requests refused before a face saw them.
+    /// Requests refused before they reached a handler.
     FrontRefusedRequests,
     /// Handlers that panicked.
     HandlerPanics,
-    /// Time that event loops stood still.
+    /// Duration of event loop stalls.
     EventLoopStallSeconds,
     /// Memory budget: the ceiling.
     MemoryLimitBytes,
@@ -38,7 +38,7 @@ pub enum Metric {
     MemoryReservedBytes,
 }
 
-/// Seconds that an event loop stood still.
+/// Bucket bounds for event loop stalls, in seconds.
 const STALL_BOUNDS: &[f64] = &[0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
 
 impl Metric {
@@ -65,7 +65,7 @@ impl Metric {
             }
             Metric::ClosedConnections => MetricDef::counter(
                 "outrigger_closed_connections_total",
-                "Connections closed by us: made_room (for a newcomer at a ceiling), over_cap, deadline or failed_handshake.",
+                "Connections closed by us: made_room (evicted for a new one at a ceiling), over_cap, deadline or failed_handshake.",
                 &["reason"],
             ),
             Metric::Requests => MetricDef::counter(
@@ -81,7 +81,7 @@ impl Metric {
             ),
             Metric::FrontRefusedRequests => MetricDef::counter(
                 "outrigger_front_refused_requests_total",
-                "Requests refused before any face saw them: host, origin, credentials, scope.",
+                "Requests refused before they reached a handler: host, origin, credentials, scope.",
                 &[],
             ),
             Metric::HandlerPanics => MetricDef::counter(
@@ -91,7 +91,7 @@ impl Metric {
             ),
             Metric::EventLoopStallSeconds => MetricDef::histogram(
                 "outrigger_event_loop_stall_seconds",
-                "Times for which an event loop or one of its workers stood still, from 0.1 s on; its connections waited.",
+                "Stalls of an event loop or one of its workers that lasted at least 0.1 s; its connections waited.",
                 &["loop"],
                 STALL_BOUNDS,
             ),
@@ -107,7 +107,7 @@ impl Metric {
     }
 }
 
-/// Shows what is counted anyway.
+/// Exposes values that are counted anyway.
 pub(crate) fn show(registry: &Registry, server: &Arc<Server>, budget: &MemoryBudget) {
     let (server, budget) = (Arc::clone(server), budget.clone());
     registry.source(move |samples| {
@@ -139,14 +139,14 @@ pub struct RequestMetrics {
 const STATUS_CLASSES: [&str; 4] = ["2xx", "3xx", "4xx", "5xx"];
 
 impl RequestMetrics {
-    /// Of the listener with this name.
+    /// Creates the metrics of the listener with this name.
     pub fn new(registry: &Registry, listener: &str) -> RequestMetrics {
         let seconds = registry.histogram(&Metric::RequestSeconds.def(), &[listener]);
         let answers = STATUS_CLASSES.map(|class| registry.counter(&Metric::Requests.def(), &[listener, class]));
         RequestMetrics { seconds, answers }
     }
 
-    /// Notes an answer by its status, or what a gRPC status in the header comes to.
+    /// Counts an answer by its status, or by the HTTP equivalent of a gRPC status in its header.
     pub fn note(&self, status: StatusCode, headers: &HeaderMap, took: Duration) {
         self.seconds.observe(took.as_secs_f64());
         let [ok, moved, refused, failed] = &self.answers;
@@ -160,8 +160,8 @@ impl RequestMetrics {
     }
 }
 
-/// The status, or what a gRPC status that stands in the header comes to. (gRPC says 200 to everything; a refusal has no
-/// body, so its status stands in the header.)
+/// The status, or the HTTP equivalent of a gRPC status in the header. (gRPC answers everything with 200; a refusal has
+/// no body, so its status is in the header.)
 fn status_of(status: StatusCode, headers: &HeaderMap) -> u16 {
     match headers.get("grpc-status").map(http::HeaderValue::as_bytes) {
         None | Some(b"0") => status.as_u16(),

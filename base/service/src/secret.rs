@@ -1,6 +1,6 @@
-//! Values that must not be seen: no `Debug`, no `Display`, no `Serialize` shows them.
+//! Values that must stay hidden from `Debug`, `Display` and `Serialize`.
 //!
-//! And what may be shown of texts that have secrets in them: [`shown`] of one value, [`shown_within`] of a message.
+//! Also redacts texts that contain secrets: [`shown`] for one value, [`shown_within`] for a message.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -63,10 +63,10 @@ impl Secret<String> {
     }
 }
 
-/// What may be shown of an address: its scheme and its host. A password stands before the `@`, the key of a webhook in the path
-/// or in the query. Other texts are shown as they are.
+/// Redacts an address to its scheme and host. A password comes before the `@`, and the key of a webhook is in the path
+/// or query. Other texts are returned unchanged.
 pub fn shown(text: &str) -> Cow<'_, str> {
-    // With a slip in its scheme it is still an address, and most often a message is about that slip.
+    // An address with a typo in its scheme is still an address, and the message is usually about that typo.
     let slip = ["://", "//", ":/"].into_iter().find_map(|sign| Some((text.split_once(sign)?, sign)));
     let (scheme, rest) = match slip {
         Some(((scheme, rest), sign)) if !scheme.is_empty() && !scheme.contains('/') => {
@@ -75,7 +75,7 @@ pub fn shown(text: &str) -> Cow<'_, str> {
         _ if text.contains('@') || text.contains('?') => (String::new(), text),
         _ => return Cow::Borrowed(text),
     };
-    // A password that was not encoded may have any sign in it, so the last `@` counts.
+    // An unencoded password may contain any character, so the last `@` counts.
     let (user, rest) = rest.rsplit_once('@').map_or(("", rest), |(_, host)| ("…@", host));
     let (host, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
     let sign = path.chars().next().filter(|_| path.len() > 1);
@@ -86,7 +86,7 @@ pub fn shown(text: &str) -> Cow<'_, str> {
     Cow::Owned(format!("{scheme}{user}{host}{path}"))
 }
 
-/// The same for every address in a message: a word, or what stands between quotes.
+/// Applies [`shown`] to every address in a message, whether it is a word or a quoted text.
 pub fn shown_within(message: &str) -> Cow<'_, str> {
     if !message.contains("://") {
         return Cow::Borrowed(message);

@@ -1,12 +1,12 @@
-//! The server under every HTTP and gRPC face: an accept loop with deadlines, caps, TLS and a guarded front.
+//! The server behind every HTTP and gRPC listener: an accept loop with deadlines, caps, TLS and access control.
 //!
 //! Always true:
-//! - every connection has a deadline at every moment of its life, and nothing it does can make it immortal;
-//! - no request reaches a face before [`Front::admit`](crate::front::Front::admit) has passed it, and every
+//! - every connection has a deadline at all times, and cannot stay open for ever whatever it does;
+//! - no request reaches a handler before [`AccessControl::admit`](crate::AccessControl::admit) has passed it, and every
 //!   request that does carries a [`Caller`](crate::Caller) in its extensions;
 //! - [`serve`] returns only when all its connections are closed.
 //!
-//! Start at [`serve`]. `watch` decides when a connection must go, `connection` acts on it.
+//! Start at [`serve`]. `watch` decides when a connection must close, `connection` acts on it.
 
 mod accept;
 mod answer;
@@ -35,9 +35,9 @@ pub use body::{Body, BodyError, BoxError, ResponseBody};
 pub use collect::{BodyLimits, CollectError, Pieces, collect, next_data, paid};
 pub use settings::ServerSettings;
 
-use crate::connections::{Connections, Place};
+use crate::access_control::AccessControl;
+use crate::connections::{ConnectionSlot, Connections};
 use crate::descriptors::ConnectionPlan;
-use crate::front::Front;
 use crate::limits::{CONNECTION_SHARE_OF_BUDGET, PROCESS_DRAIN};
 use crate::metrics::Registry;
 use crate::request_metrics;
@@ -61,13 +61,13 @@ pub struct ConnectionInfo {
 pub struct Server {
     /// Deadlines and caps.
     pub settings: ServerSettings,
-    /// Places of the connections to one port.
+    /// The connection slots of one port.
     pub connections: Arc<Connections>,
-    /// What happened so far.
+    /// Counters since the start.
     pub counts: Arc<ServerCounts>,
-    /// The places of all ports.
+    /// The connection slots of all ports.
     ports: Arc<Mutex<Vec<Arc<Connections>>>>,
-    /// What differs at the port of page and API, which has more places and smaller windows.
+    /// The settings of the port of the page and API, which has more slots and smaller windows.
     page: Arc<ServerSettings>,
 }
 
@@ -82,9 +82,9 @@ pub struct ServerCounts {
     pub timed_out: AtomicU64,
     /// TLS handshakes that failed or took too long.
     pub failed_handshakes: AtomicU64,
-    /// Requests that reached the front.
+    /// Requests that reached access control.
     pub requests: AtomicU64,
-    /// Requests refused by the front.
+    /// Requests refused by access control.
     pub refused: AtomicU64,
     /// Handlers that panicked.
     pub panics: AtomicU64,
@@ -99,8 +99,8 @@ impl Server {
         Arc::new(Server { settings, connections, counts: Arc::default(), ports, page })
     }
 
-    /// The server of a process: each port has as many connections as planned, what they may send before it is read fits into
-    /// the memory budget, and what they do is shown by the registry.
+    /// Creates the server of a process. Each port gets the planned number of connections, their unread bytes fit into
+    /// the memory budget, and their metrics are added to the registry.
     pub fn within(budget: &MemoryBudget, plan: &ConnectionPlan, registry: &Registry) -> Arc<Server> {
         let [others, page] = [plan.per_port, plan.page].map(|connections_max| {
             let settings = ServerSettings { drain: PROCESS_DRAIN, connections_max, ..ServerSettings::default() };
@@ -112,8 +112,7 @@ impl Server {
         server
     }
 
-    /// The same for one port more. Its connections have places of their own, so that those who crowd one port are in nobody's
-    /// way at another.
+    /// The server for one more port. It has its own connection slots, so a crowded port does not affect the others.
     #[must_use]
     pub fn for_port(&self) -> Arc<Server> {
         let connections = Connections::new(self.settings.connections_max, self.settings.connections_per_peer_max);
@@ -121,13 +120,13 @@ impl Server {
         Arc::new(Server { connections, ..self.clone() })
     }
 
-    /// The same for the port of page and API: [`Server::for_port`] then has its settings.
+    /// The server for the port of the page and API: [`Server::for_port`] on the result uses that port's settings.
     #[must_use]
     pub fn for_page(&self) -> Arc<Server> {
         Arc::new(Server { settings: (*self.page).clone(), ..self.clone() })
     }
 
-    /// Connections to all ports, and how many made room for others so far.
+    /// Connections to all ports, and how many were evicted so far.
     pub(crate) fn connection_counts(&self) -> (usize, u64) {
         let ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
         ports.iter().fold((0, 0), |(open, evicted), port| (open + port.count(), evicted + port.evicted_count()))
@@ -136,11 +135,16 @@ impl Server {
 
 /// Serves one listener until `shutdown` is requested and its connections are closed.
 ///
-/// `app` is cloned for every connection. It sees requests that `front` has admitted, with a
+/// `app` is cloned for every connection. It sees requests that `access_control` has admitted, with a
 /// [`Caller`](crate::Caller) and a [`ConnectionInfo`] in their extensions, and a [`Body`] that ends with
-/// [`BodyError::TooSlow`] when its sender dawdles. A panic of `app` costs the request it happened in.
-pub async fn serve<A, B>(listener: Listener, server: Arc<Server>, front: Arc<Front>, app: A, shutdown: Shutdown)
-where
+/// [`BodyError::TooSlow`] when its sender is too slow. A panic in `app` fails only that request.
+pub async fn serve<A, B>(
+    listener: Listener,
+    server: Arc<Server>,
+    access_control: Arc<AccessControl>,
+    app: A,
+    shutdown: Shutdown,
+) where
     A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Clone + Send + 'static,
     A::Future: Future + Send + 'static,
     B: http_body::Body<Data = Bytes> + Send + 'static,
@@ -155,8 +159,8 @@ where
             () = shutdown.requested() => break,
         };
         let Arrival::Connection { stream, peer } = arrival else { continue };
-        // Not within the choice above, which would drop a connection that waits for its place.
-        let Some(place) = server.connections.take_soon(peer).await else {
+        // Not inside the `select!` above, which would drop a connection that is waiting for its slot.
+        let Some(slot) = server.connections.take_soon(peer).await else {
             server.counts.over_cap.fetch_add(1, Ordering::Relaxed);
             tracing::warn!(peer = ?peer, "connection closed at once: too many");
             continue;
@@ -164,13 +168,13 @@ where
         server.counts.accepted.fetch_add(1, Ordering::Relaxed);
         let connection = Connection {
             server: Arc::clone(&server),
-            front: Arc::clone(&front),
+            access_control: Arc::clone(&access_control),
             tls: listener.tls(),
             peer,
             app: app.clone(),
             shutdown: shutdown.clone(),
         };
-        open.spawn(run(connection, stream, place));
+        open.spawn(run(connection, stream, slot));
     }
     drop(listener);
     let deadline = Instant::now() + server.settings.drain + crate::limits::CLOSE_GRACE;
@@ -178,15 +182,15 @@ where
     open.shutdown().await;
 }
 
-async fn run<A, B>(connection: Connection<A>, stream: tokio::net::TcpStream, place: Place)
+async fn run<A, B>(connection: Connection<A>, stream: tokio::net::TcpStream, slot: ConnectionSlot)
 where
     A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Clone + Send + 'static,
     A::Future: Future + Send + 'static,
     B: http_body::Body<Data = Bytes> + Send + 'static,
     B::Error: Into<BoxError>,
 {
-    connection.run(stream, &place).await;
-    drop(place);
+    connection.run(stream, &slot).await;
+    drop(slot);
 }
 
 #[cfg(test)]

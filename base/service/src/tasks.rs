@@ -20,29 +20,29 @@ use tokio::time::Instant;
 
 use crate::exit_code::ExitCode;
 
-/// The wish to stop. Clones share one wish; once made it stays.
+/// The shutdown signal. Clones share it; a request cannot be withdrawn.
 #[derive(Debug, Clone)]
 pub struct Shutdown {
     wish: watch::Sender<bool>,
 }
 
 impl Shutdown {
-    /// Nobody wishes to stop yet.
+    /// Creates a signal that has not been requested.
     pub fn new() -> Shutdown {
         Shutdown { wish: watch::Sender::new(false) }
     }
 
-    /// Wishes to stop.
+    /// Requests shutdown.
     pub fn request(&self) {
         self.wish.send_replace(true);
     }
 
-    /// Tells whether somebody wishes to stop.
+    /// Tells whether shutdown was requested.
     pub fn is_requested(&self) -> bool {
         *self.wish.borrow()
     }
 
-    /// Waits for the wish to stop.
+    /// Waits until shutdown is requested.
     pub async fn requested(&self) {
         let mut wish = self.wish.subscribe();
         // The sender lives in `self`, so waiting cannot fail.
@@ -75,7 +75,7 @@ pub async fn termination_signal() -> io::Result<&'static str> {
 pub enum ThreadKind {
     /// The thread owns data that others rely on: the process ends with 70, restart and replay follow.
     Writer,
-    /// The thread's work can be missing: the panic is logged.
+    /// The process can do without the thread's work: the panic is logged.
     Worker,
 }
 
@@ -98,7 +98,7 @@ enum Handle {
 }
 
 impl Tasks {
-    /// No task yet.
+    /// Creates an empty set.
     pub fn new() -> Tasks {
         Tasks::default()
     }
@@ -109,10 +109,10 @@ impl Tasks {
         self.keep(Running { name, handle: Handle::Task(tokio::spawn(work)) });
     }
 
-    /// Starts a thread. Tasks of the runtime can be reached from it when the caller runs inside one.
+    /// Starts a thread. It can reach the runtime's tasks if the caller runs inside a runtime.
     ///
     /// # Errors
-    /// When the operating system has no thread to give.
+    /// When the operating system cannot create a thread.
     pub fn thread(&self, name: &'static str, kind: ThreadKind, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
         let runtime = tokio::runtime::Handle::try_current().ok();
         // The kernel keeps 15 bytes of a thread's name.
@@ -126,19 +126,19 @@ impl Tasks {
         Ok(())
     }
 
-    /// Names of what runs.
+    /// Names of the running tasks and threads.
     pub fn running(&self) -> Vec<&'static str> {
         self.lock().iter().filter(|running| !running.handle.is_finished()).map(|running| running.name).collect()
     }
 
-    /// Waits until all that was started has ended, or `within` has passed; returns the names of what still runs.
+    /// Waits until all tasks and threads have ended, or `within` has passed; returns the names of those still running.
     ///
-    /// A late task is cancelled; a late thread cannot be, and stays.
+    /// A late task is cancelled; a late thread cannot be, and keeps running.
     pub async fn join(&self, within: Duration) -> Vec<&'static str> {
         let deadline = Instant::now() + within;
         let mut late = Vec::new();
         loop {
-            // One at a time, because what is joined may start more.
+            // One at a time, because a task may start others while it is joined.
             let next = self.lock().pop();
             let Some(Running { name, handle }) = next else { break };
             match handle {
@@ -181,7 +181,7 @@ impl Handle {
     }
 }
 
-/// A thread has no wake-up for its end, so it is looked at until the deadline.
+/// The end of a thread cannot be awaited, so it is polled until the deadline.
 async fn join_thread(name: &'static str, thread: JoinHandle<()>, deadline: Instant) -> bool {
     while !thread.is_finished() {
         if Instant::now() >= deadline {
@@ -195,9 +195,9 @@ async fn join_thread(name: &'static str, thread: JoinHandle<()>, deadline: Insta
     true
 }
 
-/// One step of stopping: a part of the process that must be quiet before the next one stops.
+/// One step of shutdown: a component that must have stopped before the next one stops.
 pub struct Stage {
-    /// What stops, as operators know it.
+    /// The component's name, as operators know it.
     pub name: &'static str,
     /// How long it may take.
     pub within: Duration,
@@ -205,9 +205,9 @@ pub struct Stage {
     pub stop: Pin<Box<dyn Future<Output = ()> + Send>>,
 }
 
-/// Stops the stages one behind the other, in the order data flows; returns those that missed their deadline.
+/// Stops the stages one after another, in the order data flows; returns those that missed their deadline.
 ///
-/// A stage that is late is left behind: what it holds is in the write-ahead log.
+/// A late stage is abandoned: its data is in the write-ahead log.
 pub async fn drain_in_order(stages: Vec<Stage>) -> Vec<&'static str> {
     let mut late = Vec::new();
     for stage in stages {
@@ -217,7 +217,7 @@ pub async fn drain_in_order(stages: Vec<Stage>) -> Vec<&'static str> {
         if is_done {
             tracing::debug!(stage = stage.name, took_ms, "stopped");
         } else {
-            tracing::warn!(stage = stage.name, took_ms, "stopping takes too long, going on without");
+            tracing::warn!(stage = stage.name, took_ms, "stopping takes too long; continuing without it");
             late.push(stage.name);
         }
     }
@@ -245,11 +245,11 @@ pub fn install_panic_hook(last_words: impl Fn() + Send + Sync + 'static) {
         let thread = std::thread::current();
         let (panic, place, thread) = (message.as_str(), place.as_str(), thread.name().unwrap_or("unnamed"));
         if basics::is_panic_contained() {
-            tracing::warn!(panic, place, thread, "a library stumbled over damaged bytes; they are reported as damage");
+            tracing::warn!(panic, place, thread, "a library panicked on damaged bytes; they are reported as damage");
             return;
         }
         let is_the_end = THREAD_KIND.get() == ThreadKind::Writer;
-        // Two places in the code, so that the end is told even when the limit for repeats holds other panics back.
+        // Two call sites, so that the fatal panic is logged even when the repeat limit suppresses others.
         if is_the_end {
             tracing::error!(
                 panic,

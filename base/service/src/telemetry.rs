@@ -1,21 +1,21 @@
-//! What the process says about itself: log lines, and logs, spans and metrics by OTLP.
+//! The process's own telemetry: log lines, and logs, spans and metrics over OTLP.
 //!
-//! Everything begins as a record or span of `tracing`. The `gate` decides what passes; what does goes to the
-//! `console`, and through OpenTelemetry's SDK into bounded queues, one per signal and destination. A thread of its own
-//! with its own runtime empties them, so that exports neither wait for requests nor hold them up.
+//! Everything begins as a record or span of `tracing`. The `gate` filters them; the rest goes to the `console`, and
+//! through OpenTelemetry's SDK into bounded queues, one per signal and destination. A dedicated thread with its own
+//! runtime drains them, so that exports neither wait for requests nor hold them up.
 //!
 //! | what | goes to |
 //! |---|---|
 //! | log records | standard error; with `self_logs` our own collector as tenant `_self`; the configured endpoint |
 //! | spans of requests, in the trace of the caller | with `self_traces` our own collector, in the caller's tenant; the configured endpoint |
-//! | metrics | whoever asks `/metrics`; the configured endpoint |
+//! | metrics | `/metrics`; the configured endpoint |
 //!
 //! Always true:
-//! - who reports never waits for an export; what finds a queue full is dropped and counted;
-//! - telemetry never reports on itself: its thread, and the requests by which it arrives, run in silence ([`quiet`]);
-//! - nothing is read from `OTEL_*` variables that would redirect what is sent, or to whom.
+//! - reporting never waits for an export; when a queue is full, the report is dropped and counted;
+//! - telemetry never reports on itself: its thread, and the requests that deliver it, are silenced ([`quiet`]);
+//! - no `OTEL_*` variable can change what is sent, or where.
 //!
-//! Start at [`init`]. A house that wants a span writes `tracing::info_span!` within a request, or a [`SpanReport`].
+//! Start at [`init`]. A service creates a span with `tracing::info_span!` within a request, or with a [`SpanReport`].
 
 mod config;
 mod console;
@@ -89,7 +89,7 @@ pub struct Telemetry {
     counts: Counts,
     repeats: Arc<Repeats>,
     endpoint: Option<Endpoint>,
-    /// What waits for our own collector, until it is there.
+    /// Telemetry queued for our own collector until it has started.
     own_inboxes: Mutex<Option<OwnInboxes>>,
     own_logs: Option<Outbox<LogReport>>,
     logs: Option<Outbox<LogReport>>,
@@ -98,7 +98,7 @@ pub struct Telemetry {
     thread: ExportThread,
 }
 
-/// What is said to our own collector.
+/// The queues for our own collector.
 #[derive(Debug)]
 struct OwnInboxes {
     logs: Option<Inbox<LogReport>>,
@@ -114,10 +114,10 @@ struct ExportThread {
     thread: JoinHandle<()>,
 }
 
-/// Starts log lines on standard error, and exports where they are configured. Call it once, before anything is said.
+/// Starts log lines on standard error, and exports where they are configured. Call it once, before anything is logged.
 ///
 /// # Errors
-/// [`TelemetryError`]: the endpoint cannot be used, or telemetry runs already.
+/// [`TelemetryError`]: the endpoint cannot be used, or telemetry is already running.
 pub fn init(config: &TelemetryConfig) -> Result<Telemetry, TelemetryError> {
     let is_terminal = std::io::stderr().is_terminal();
     let has_colour = is_terminal && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
@@ -127,7 +127,7 @@ pub fn init(config: &TelemetryConfig) -> Result<Telemetry, TelemetryError> {
     Ok(telemetry)
 }
 
-/// All of [`init`] but making it the telemetry of the process.
+/// Does the work of [`init`], except for installing the result globally.
 fn assemble(
     config: &TelemetryConfig,
     sink: Sink,
@@ -184,7 +184,7 @@ fn assemble(
     };
     let gate = Gate::new(config.log.level, spans_wanted, Arc::clone(&repeats), Arc::clone(&clock));
     let console = Console::new(config.log.format, has_colour, clock, sink);
-    // The last is asked first, and what it refuses none of the others sees.
+    // The last layer is asked first, and the others never see what it refuses.
     let subscriber = tracing_subscriber::registry().with(span_bridge).with(log_bridge).with(spans.clone());
     let subscriber = subscriber.with(console).with(gate);
     let dispatch = Dispatch::new(subscriber);
@@ -209,9 +209,9 @@ fn assemble(
 }
 
 impl Telemetry {
-    /// Sends this process's own log records and spans to its own collector: an OTLP gRPC listener without TLS on loopback, and
-    /// the token by which that knows us ([`Auth::own_token`](crate::auth::Auth::own_token)). What was said before goes along.
-    /// Does nothing where `self_logs` and `self_traces` are off.
+    /// Sends this process's log records and spans to its own collector, given an OTLP gRPC listener without TLS on
+    /// loopback and our token for it ([`Auth::own_token`](crate::auth::Auth::own_token)). Earlier records are sent too.
+    /// Does nothing if `self_logs` and `self_traces` are off.
     pub fn export_home(&self, endpoint: &str, token: &Secret<String>) {
         let held = self.own_inboxes.lock().unwrap_or_else(PoisonError::into_inner).take();
         let Some(OwnInboxes { logs, spans }) = held else { return };
@@ -241,7 +241,7 @@ impl Telemetry {
         }
     }
 
-    /// Adds what is counted about telemetry and the process to `registry` ([`Metric`]), and sends all of the registry to
+    /// Adds the metrics of telemetry and of the process to `registry` ([`Metric`]), and exports the whole registry to
     /// the configured endpoint.
     pub fn report(&self, registry: &Registry) {
         self.counts.register(registry, Arc::clone(&self.repeats), self.started);
@@ -254,16 +254,16 @@ impl Telemetry {
         self.thread.tasks.spawn("metric export", async move { sender.send_every(interval).await });
     }
 
-    /// Waits until what was said so far has been sent, or `within` has passed. To be called before the listeners
-    /// stop, because our own collector is behind one of them.
+    /// Waits until everything reported so far has been sent, or `within` has passed. Call it before the listeners stop,
+    /// because our own collector is behind one of them.
     pub async fn flush(&self, within: Duration) {
         let flushed = tokio::time::timeout(within, self.queues().flush()).await;
         if flushed.is_err() {
-            tracing::warn!(target: EXPORT_TARGET, "telemetry is not sent in time, going on without");
+            tracing::warn!(target: EXPORT_TARGET, "telemetry was not sent in time; continuing without it");
         }
     }
 
-    /// Gives up what is still said to our own collector, which has stopped: nothing waits for it any more.
+    /// Abandons further telemetry for our own collector, which has stopped, so that nothing waits for it.
     pub fn note_own_collector_stopped(&mut self) {
         self.own_logs = None;
         self.spans.own = None;
@@ -283,7 +283,7 @@ impl Telemetry {
                 if let Some(metrics) = metrics {
                     metrics.send().await;
                 }
-                basics::carry_on(done.try_send(()), "the deadline has passed, and nobody waits");
+                basics::carry_on(done.try_send(()), "the deadline has passed, and the caller has stopped waiting");
             });
         }
         if is_done.recv_timeout(deadline).is_err() {
@@ -293,7 +293,7 @@ impl Telemetry {
     }
 
     fn queues(&self) -> Queues {
-        // While nobody empties the queues for our own collector, waiting for them would not end.
+        // The queues for our own collector may not be drained yet; waiting for them would then never end.
         let is_held = self.own_inboxes.lock().unwrap_or_else(PoisonError::into_inner).is_some();
         let (own_logs, own_spans) =
             if is_held { (None, None) } else { (self.own_logs.clone(), self.spans.own.clone()) };
@@ -304,7 +304,7 @@ impl Telemetry {
     }
 }
 
-/// The queues that somebody empties.
+/// The queues that are being drained.
 struct Queues {
     logs: Vec<Outbox<LogReport>>,
     spans: Vec<Outbox<SpanData>>,
@@ -322,7 +322,7 @@ impl Queues {
 }
 
 impl ExportThread {
-    /// Starts the thread. It speaks through what is sent to it; when that is dropped instead, it ends.
+    /// Starts the thread. It logs through the dispatcher that is sent to it, and ends if the sender is dropped instead.
     fn start() -> Result<(ExportThread, oneshot::Sender<Dispatch>), TelemetryError> {
         let (give, given) = std::sync::mpsc::sync_channel(1);
         let (speak, dispatch) = oneshot::channel::<Dispatch>();
@@ -347,7 +347,7 @@ impl ExportThread {
         Ok((ExportThread { runtime, tasks: Tasks::new(), stop, thread }, speak))
     }
 
-    /// Ends the thread, and leaves it behind when it does not.
+    /// Ends the thread, and abandons it if it does not end in time.
     fn stop(self, end: Instant) {
         basics::carry_on(self.stop.send(()).map_err(|()| "unheard"), "the thread has ended already");
         while !self.thread.is_finished() && Instant::now() < end {
@@ -359,7 +359,7 @@ impl ExportThread {
     }
 }
 
-/// Both ends of a queue that is wanted.
+/// Both ends of a queue, if it is wanted.
 fn optional<T>(is_wanted: bool, make: impl FnOnce() -> (Outbox<T>, Inbox<T>)) -> (Option<Outbox<T>>, Option<Inbox<T>>) {
     is_wanted.then(make).unzip()
 }
@@ -368,7 +368,7 @@ fn health(signal: &'static str, endpoint: &Endpoint, counts: &SendCounts) -> Sen
     SendHealth::new(signal, endpoint.address(), counts.sent.clone(), counts.send_failed.clone())
 }
 
-/// Who speaks. Built from nothing, since the SDK's own detectors read `OTEL_RESOURCE_ATTRIBUTES`.
+/// Describes this process. It starts empty, since the SDK's own detectors read `OTEL_RESOURCE_ATTRIBUTES`.
 fn resource() -> Resource {
     let attributes = [
         KeyValue::new("service.name", "outrigger"),
@@ -387,9 +387,7 @@ async fn say_what_was_held_back(repeats: Arc<Repeats>, clock: Arc<dyn Clock>) {
         for summary in repeats.summaries(clock.monotonic()) {
             let place = format!("{}:{}", summary.site.file, summary.site.line);
             let suppressed = summary.suppressed;
-            aloud(|| {
-                tracing::warn!(suppressed, place = place.as_str(), "records repeated themselves and were not written")
-            });
+            aloud(|| tracing::warn!(suppressed, place = place.as_str(), "repeated log records were suppressed"));
         }
     }
 }

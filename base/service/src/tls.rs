@@ -43,22 +43,22 @@ pub enum TlsError {
     /// A file cannot be read or holds something else.
     #[error("cannot read {what} from {}: {reason}", path.display())]
     File {
-        /// What was looked for.
+        /// What the file should hold.
         what: &'static str,
-        /// Where.
+        /// The file.
         path: PathBuf,
-        /// What the reader said.
+        /// The parser's error.
         reason: String,
     },
     /// Certificate and key do not go together, or the authority cannot be used.
     #[error("cannot use {what}: {reason}")]
     Unusable {
-        /// Which files, and as what.
+        /// The files and their roles.
         what: String,
-        /// What the library said.
+        /// The library's error.
         reason: String,
     },
-    /// The system has no list of authorities where it is looked for.
+    /// The system has no list of authorities in the usual locations.
     #[error("this system has no list of trusted authorities; name a file with them")]
     NoAuthorities,
 }
@@ -89,23 +89,22 @@ impl Tls {
         Ok(Arc::new(Tls { files, config: ArcSwap::from_pointee(config), reload }))
     }
 
-    /// Reads the files again when one has changed. Files that are wrong change nothing, and are tried again at the
-    /// next call.
+    /// Re-reads the files if one has changed. Invalid files change nothing, and are tried again at the next call.
     ///
     /// # Errors
-    /// What is wrong with the changed files; told once per change.
+    /// What is wrong with the changed files; reported once per change.
     pub fn reload_if_changed(&self) -> Result<bool, TlsError> {
         let Some(config) = self.reload.look(&paths(&self.files), || read(&self.files))? else { return Ok(false) };
         self.config.store(Arc::new(config));
         Ok(true)
     }
 
-    /// Whether clients must show a certificate.
+    /// Whether clients must present a certificate.
     pub fn asks_for_certificates(&self) -> bool {
         self.files.client_authority.is_some()
     }
 
-    /// For a connection that begins now: the files as they were read last.
+    /// The acceptor for a new connection, from the files as last read.
     pub fn acceptor(&self) -> TlsAcceptor {
         TlsAcceptor::from(self.config.load_full())
     }

@@ -1,9 +1,9 @@
 //! Lays the entries of one group commit out as one write.
 //!
-//! Small bodies are copied next to their headers; long ones stay where they lie and are handed to the write call as
-//! slices of their own. The checksum of each body was made by the thread that appended it.
+//! Small bodies are copied next to their headers; long ones stay where they are and are passed to the write call as
+//! separate slices. The checksum of each body was computed by the thread that appended it.
 
-use crate::format::{BATCH_HEADER_BYTES, BatchHeader, ENTRY_HEADER_BYTES, PAGE, Place, entry_header, padded};
+use crate::format::{BATCH_HEADER_BYTES, BatchHeader, ChecksumContext, ENTRY_HEADER_BYTES, PAGE, entry_header, padded};
 use crate::limits::COPIED_SLICE_BYTES_MAX;
 use crate::{Done, NewEntry};
 use bytes::Bytes;
@@ -21,18 +21,18 @@ pub(crate) struct Queued {
 }
 
 impl Queued {
-    /// What it takes inside a batch.
+    /// Its size inside a batch.
     pub(crate) fn cost(&self) -> u64 {
         u64::from(self.body_bytes) + ENTRY_HEADER_BYTES as u64
     }
 }
 
-/// What a batch takes in the file, page padding included.
+/// The size of a batch in the file, page padding included.
 pub(crate) fn batch_bytes(entries: &[Queued]) -> u64 {
     padded(BATCH_HEADER_BYTES as u64 + entries.iter().map(Queued::cost).sum::<u64>())
 }
 
-/// Where a batch will stand.
+/// Where a batch will be written.
 #[derive(Clone, Copy)]
 pub(crate) struct BatchPlace {
     pub(crate) segment_id: u64,
@@ -41,7 +41,7 @@ pub(crate) struct BatchPlace {
     pub(crate) chain: u32,
 }
 
-enum Piece {
+enum BatchPiece {
     Copied(Range<usize>),
     Shared(Bytes),
 }
@@ -50,7 +50,7 @@ enum Piece {
 #[derive(Default)]
 pub(crate) struct EncodedBatch {
     copied: Vec<u8>,
-    pieces: Vec<Piece>,
+    pieces: Vec<BatchPiece>,
     length: u64,
     chain: u32,
 }
@@ -72,21 +72,21 @@ impl EncodedBatch {
         self.copied.extend_from_slice(&header.encode());
         let (mut chain, mut piece_from) = (place.chain, 0);
         for (sequence, queued) in (place.first..).zip(entries) {
-            let place = Place { chain, salt: place.salt, sequence };
+            let place = ChecksumContext { chain, salt: place.salt, sequence };
             let (head, crc) = entry_header(queued.entry.kind, queued.body_bytes, queued.body_crc, place);
             self.copied.extend_from_slice(&head);
             for slice in &queued.entry.slices {
                 if slice.len() <= COPIED_SLICE_BYTES_MAX {
                     self.copied.extend_from_slice(slice);
                 } else {
-                    self.pieces.push(Piece::Copied(piece_from..self.copied.len()));
-                    self.pieces.push(Piece::Shared(slice.clone()));
+                    self.pieces.push(BatchPiece::Copied(piece_from..self.copied.len()));
+                    self.pieces.push(BatchPiece::Shared(slice.clone()));
                     piece_from = self.copied.len();
                 }
             }
             chain = crc;
         }
-        self.pieces.push(Piece::Copied(piece_from..self.copied.len()));
+        self.pieces.push(BatchPiece::Copied(piece_from..self.copied.len()));
         self.length = length;
         self.chain = chain;
     }
@@ -106,8 +106,8 @@ impl EncodedBatch {
         let mut slices: Vec<IoSlice<'_>> = Vec::with_capacity(self.pieces.len() + 1);
         for piece in &self.pieces {
             slices.push(IoSlice::new(match piece {
-                Piece::Copied(range) => &self.copied[range.clone()],
-                Piece::Shared(bytes) => bytes,
+                BatchPiece::Copied(range) => &self.copied[range.clone()],
+                BatchPiece::Shared(bytes) => bytes,
             }));
         }
         let padding = usize::try_from(self.padded_bytes() - self.length).unwrap_or(0);
@@ -116,7 +116,7 @@ impl EncodedBatch {
         slices
     }
 
-    /// Lets go of the bodies.
+    /// Releases the bodies.
     pub(crate) fn clear(&mut self) {
         self.pieces.clear();
         // One giant batch must not keep its memory for ever.

@@ -5,7 +5,7 @@ use basics::ErrorClass;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Why the log did not do what it was asked for.
+/// Why an operation on the log failed.
 #[derive(Debug, thiserror::Error)]
 pub enum WalError {
     /// The live segments take all the space they may; trimming helps.
@@ -16,8 +16,8 @@ pub enum WalError {
         /// The budget.
         limit_bytes: u64,
     },
-    /// More waits in memory than may.
-    #[error("write-ahead log is busy: {pending_bytes} bytes wait to be written, {limit_bytes} may")]
+    /// Too much is waiting in memory.
+    #[error("write-ahead log is busy: {pending_bytes} bytes wait to be written, and the limit is {limit_bytes}")]
     Busy {
         /// Bytes that wait, this entry included.
         pending_bytes: u64,
@@ -29,22 +29,22 @@ pub enum WalError {
     EntryTooLarge {
         /// Its length.
         bytes: u64,
-        /// The longest that is taken.
+        /// The longest allowed entry.
         limit_bytes: u64,
     },
-    /// The disk has no room for another segment. Ends by itself once there is.
+    /// The disk has no space for another segment. Clears by itself once there is.
     #[error("the disk of the write-ahead log is full")]
     DiskFull,
-    /// The disk refused twice. Ends by itself once a new segment could be begun.
+    /// The disk failed twice. Clears by itself once a new segment can be started.
     #[error("write-ahead log is read-only after failed writes")]
     ReadOnly,
     /// [`crate::Wal::close`] was called.
     #[error("write-ahead log is closed")]
     Closed,
-    /// Entries that were written are gone or damaged; reading goes on behind them.
+    /// Entries that were written are gone or damaged; reading continues after them.
     #[error("entries {first} to {last} are lost: {} is damaged at byte {offset}; keep the file and look at the disk", path.display())]
     Lost {
-        /// The segment where they stood.
+        /// The segment that held them.
         path: PathBuf,
         /// Where in the segment the damage begins.
         offset: u64,
@@ -113,7 +113,7 @@ impl WalError {
         move |source| WalError::Disk { action, path, source }
     }
 
-    /// Tells whether more room on the disk would help.
+    /// Tells whether more disk space would help.
     pub(crate) fn is_disk_full(&self) -> bool {
         match self {
             WalError::DiskFull => true,
@@ -132,7 +132,7 @@ impl WalError {
         }
     }
 
-    /// The error of a failed batch as each of its waiters hears it.
+    /// The copy of a failed batch's error for each of its waiters.
     pub(crate) fn for_waiter(&self) -> WalError {
         match self {
             WalError::Disk { action, path, source } => {

@@ -3,9 +3,9 @@
 //! docs/formats/wal.md draws them. All numbers are little-endian. Nothing here reads or writes a file.
 //!
 //! Always true:
-//! - a length that was read is compared with the bytes at hand before it is used;
-//! - each entry's checksum continues the previous entry's, so that an entry that was dropped, moved, doubled or left over
-//!   from an earlier life of the file fails, not just a damaged one.
+//! - a length that was read is compared with the available bytes before it is used;
+//! - each entry's checksum continues the previous entry's, so that an entry that was dropped, moved, doubled or left
+//!   over from an earlier use of the file fails, not just a damaged one.
 //!
 //! Start at [`BatchHeader`].
 
@@ -37,16 +37,16 @@ pub(crate) const SEQUENCE_MAX: u64 = u64::MAX / 4;
 
 const _: () = assert!(PAGE as u64 == PAGE_BYTES);
 
-/// What a segment says of itself, once per life of its file.
+/// The header of a segment, written once for each use of its file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SegmentHeader {
     /// Rises with each segment; 0 for a spare, which holds nothing.
     pub(crate) id: u64,
-    /// Sequence of its first entry, which is also where the segment before it ends, whatever stands behind that there.
+    /// Sequence of its first entry. The previous segment ends there, whatever else its file holds.
     pub(crate) first: u64,
     /// Trimmed up to here when the segment was begun.
     pub(crate) kept_from: u64,
-    /// Differs from life to life of a file.
+    /// Differs for each use of a file.
     pub(crate) salt: u64,
     /// What the first entry's checksum continues.
     pub(crate) chain_seed: u32,
@@ -85,7 +85,7 @@ impl SegmentHeader {
         page
     }
 
-    /// For fuzzing: gives a page that may be a header the checksum of what it says.
+    /// For fuzzing: gives a page that may be a header the correct checksum.
     pub(crate) fn make_checksum_fit(page: &mut [u8]) {
         if let Some(used) = page.first_chunk_mut::<SEGMENT_HEADER_USED>() {
             let crc = crc32c(&used[..SEGMENT_HEADER_USED - 4]);
@@ -126,7 +126,7 @@ fn is_sequence(first: u64) -> bool {
     (1..=SEQUENCE_MAX).contains(&first)
 }
 
-/// What stands before the entries of one group commit.
+/// Precedes the entries of one group commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct BatchHeader {
     /// From the first byte of this header to the last one of the last body.
@@ -156,7 +156,7 @@ impl BatchHeader {
         bytes
     }
 
-    /// For fuzzing: gives bytes that may be a header the checksum of what they say.
+    /// For fuzzing: gives bytes that may be a header the correct checksum.
     pub(crate) fn make_checksum_fit(bytes: &mut [u8]) {
         if let Some(used) = bytes.first_chunk_mut::<BATCH_HEADER_BYTES>() {
             let crc = crc32c(&used[..BATCH_HEADER_BYTES - 4]);
@@ -191,14 +191,19 @@ impl BatchHeader {
         is_possible.then_some(header)
     }
 
-    /// Sequence behind the last entry.
+    /// Sequence after the last entry.
     pub(crate) fn end(&self) -> u64 {
         self.first + u64::from(self.count)
     }
 }
 
-/// Encodes what stands before a body. Returns the bytes and the checksum that the next entry continues.
-pub(crate) fn entry_header(kind: u8, body_bytes: u32, body_crc: u32, place: Place) -> ([u8; ENTRY_HEADER_BYTES], u32) {
+/// Encodes the header of an entry. Returns the bytes and the checksum that the next entry continues.
+pub(crate) fn entry_header(
+    kind: u8,
+    body_bytes: u32,
+    body_crc: u32,
+    place: ChecksumContext,
+) -> ([u8; ENTRY_HEADER_BYTES], u32) {
     let mut bytes = [0u8; ENTRY_HEADER_BYTES];
     bytes[0..4].copy_from_slice(&body_bytes.to_le_bytes());
     bytes[4] = kind;
@@ -210,13 +215,13 @@ pub(crate) fn entry_header(kind: u8, body_bytes: u32, body_crc: u32, place: Plac
 
 /// What an entry's checksum binds it to, beside its own bytes.
 #[derive(Clone, Copy)]
-pub(crate) struct Place {
+pub(crate) struct ChecksumContext {
     pub(crate) chain: u32,
     pub(crate) salt: u64,
     pub(crate) sequence: u64,
 }
 
-fn entry_crc(header: &[u8; ENTRY_HEADER_BYTES], place: Place) -> u32 {
+fn entry_crc(header: &[u8; ENTRY_HEADER_BYTES], place: ChecksumContext) -> u32 {
     let mut bound = [0u8; 28];
     bound[0..8].copy_from_slice(&place.salt.to_le_bytes());
     bound[8..16].copy_from_slice(&place.sequence.to_le_bytes());
@@ -260,7 +265,7 @@ pub(crate) fn verify_entries(batch: &[u8], header: &BatchHeader) -> Option<u32> 
         let entry = entry_at(batch, at)?;
         let head = batch.get(at..)?.first_chunk::<ENTRY_HEADER_BYTES>()?;
         let body = batch.get(entry.body_at..entry.body_at + entry.body_bytes)?;
-        let expected = entry_crc(head, Place { chain, salt: header.salt, sequence });
+        let expected = entry_crc(head, ChecksumContext { chain, salt: header.salt, sequence });
         let is_head_whole = entry.header_crc == expected || is_off(Protection::EntryChecksum);
         let is_body_whole = entry.body_crc == crc32c(body) || is_off(Protection::BodyChecksum);
         if !is_head_whole || !is_body_whole {
@@ -283,7 +288,7 @@ pub(crate) fn array<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
     out
 }
 
-/// Writes fields one behind the other.
+/// Writes fields consecutively.
 pub(crate) struct Out<'a> {
     pub(crate) bytes: &'a mut [u8],
     pub(crate) at: usize,

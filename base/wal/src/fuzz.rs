@@ -58,7 +58,7 @@ fn read_and_append(disk: &Arc<dyn Disk>, settings: &WalSettings, body: &Bytes) -
     let next = opened.recovery.next;
     let last_id = opened.wal.shared.lock().segments.back().map_or(0, |segment| segment.id);
     if last_id.max(next.0) > SEQUENCE_MAX / 2 {
-        // Nobody counts that far; what is read up to there must only not overflow.
+        // No real log counts that far; reading up to there only must not overflow.
         return None;
     }
     assert!(due.is_none_or(|due| due == next.0), "reading ends at {due:?}, the log at {next}");
@@ -100,7 +100,7 @@ fn write(disk: &dyn Disk, path: PathBuf, bytes: &[u8]) -> std::io::Result<()> {
     file.sync_all()
 }
 
-/// Gives the headers of a segment the checksums of what they say.
+/// Gives the headers of a segment the correct checksums.
 fn make_checksums_fit(segment: &mut [u8]) {
     for (number, page) in segment.chunks_mut(PAGE).enumerate() {
         if number == 0 {

@@ -1,15 +1,16 @@
-//! The write-ahead log: what was appended and answered with yes is found after any crash, once and in order.
+//! The write-ahead log: every acknowledged entry is found after any crash, once and in order.
 //!
-//! A log is a directory of segments. One thread writes: it takes all entries that wait, writes them as one batch, syncs
-//! once and answers each of them. Another thread keeps zero-filled files ready. Neither is started here: the front door
+//! A log is a directory of segments. One thread writes: it takes all waiting entries, writes them as one batch, syncs
+//! once and answers each of them. Another thread keeps zero-filled files ready. Neither is started here: the service
 //! runs [`WalWriter::run`] and [`SegmentPreparer::run`], and [`Wal::close`] ends both.
 //!
 //! Always true:
-//! - an entry is answered with yes only after the sync that covers it returned without error;
+//! - an entry is acknowledged only after the sync that covers it returned without error;
 //! - positions have no gaps and are never given twice;
-//! - reading hands out an entry only when all checksums up to it fit; damage is named, never passed over in silence;
-//! - a file that is used again cannot bring back what it held before;
-//! - nothing here decides to lose an entry: segments go only below a position that the reader's owner gave to [`Wal::trim`].
+//! - reading returns an entry only when all checksums up to it match; damage is reported, never silently skipped;
+//! - a reused file cannot bring back what it held before;
+//! - nothing here decides to lose an entry: segments are removed only below a position that the reader's owner gave to
+//!   [`Wal::trim`].
 //!
 //! docs/formats/wal.md draws the files byte by byte. Start at [`open`], then [`Wal::append`].
 

@@ -54,7 +54,7 @@ pub(crate) const FILL_SYNC_BYTES: u64 = 512 * KIB;
 /// processor and the disk for 80 ms, and commits meanwhile wait some 10 ms instead of 1 (`cargo xtask bench ack`).
 pub(crate) const FILL_PAUSE: Duration = Duration::from_millis(1);
 
-/// Bodies up to this length are copied into the batch; longer ones are handed to the write call where they lie.
+/// Bodies up to this length are copied into the batch; longer ones are passed to the write call in place.
 pub(crate) const COPIED_SLICE_BYTES_MAX: usize = 8 * 1024;
 
 /// Default free space below which no new file is begun: what positions, parts and the operator still need.
@@ -63,7 +63,7 @@ pub const RESERVE_BYTES: u64 = 64 * MIB;
 /// Default pause between two attempts to leave the refusing or read-only state.
 pub const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Starts that may end within the replay of one segment before replays pass that segment over.
+/// How many runs may die while replaying one segment before replays skip that segment.
 pub const REPLAY_ATTEMPTS_MAX: u32 = 3;
 
 /// Segments whose attempts are remembered. One more pushes the oldest out, which is then tried again.
@@ -74,8 +74,8 @@ const _: () = assert!(ENTRY_BYTES_MAX <= PENDING_BYTES_MAX);
 const _: () = assert!(ENTRY_BYTES_MAX + PAGE_BYTES < u32::MAX as u64);
 const _: () = assert!(SEARCH_BYTES.is_multiple_of(PAGE_BYTES) && FILL_SYNC_BYTES.is_multiple_of(FILL_BYTES));
 
-/// Room that may stay unused at the end of a segment. When more of it is unused the file is cut, so that it does not
-/// count against the budget for what it does not hold; it is removed, not used again, when it is trimmed.
+/// Space that may stay unused at the end of a segment. With more, the file is truncated so that the empty space does
+/// not count against the budget; such a file is removed, not reused, when it is trimmed.
 pub(crate) fn unused_bytes_max(segment_bytes: u64) -> u64 {
     segment_bytes / 4
 }

@@ -1,9 +1,9 @@
-//! What the handle, the writer and the preparer share, and the handle itself.
+//! The state shared by the handle, the writer and the preparer, and the handle itself.
 //!
 //! Always true:
 //! - the lock is held for a few lines and never while a file is touched;
-//! - segments stand in the order of their ids, which is the order of their entries;
-//! - the file of a segment that a reader holds is neither used again nor removed.
+//! - segments are in the order of their ids, which is the order of their entries;
+//! - the file of a segment that a reader holds is neither reused nor removed.
 //!
 //! Start at [`Wal::append`].
 
@@ -25,7 +25,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
-/// One thing to write: its body is the slices one behind the other.
+/// An entry to write; its body is the concatenation of the slices.
 #[derive(Debug, Clone)]
 pub struct NewEntry {
     /// What the body is; the log does not care.
@@ -34,7 +34,7 @@ pub struct NewEntry {
     pub slices: Vec<Bytes>,
 }
 
-/// What is called once an entry is durable, or is not going to be.
+/// Called once an entry is durable, or has failed.
 pub type Done = Box<dyn FnOnce(Result<Position, WalError>) + Send>;
 
 /// One segment that holds entries.
@@ -48,7 +48,7 @@ pub(crate) struct Segment {
     pub(crate) durable_bytes: AtomicU64,
     /// How long the file is, once it is no longer written.
     pub(crate) file_bytes: AtomicU64,
-    /// What the segment counts against the budget then: the file, or of an abandoned file what its entries take.
+    /// What the segment then counts against the budget: the whole file, or only its entries if it was abandoned.
     pub(crate) booked_bytes: AtomicU64,
     pub(crate) is_damaged: AtomicBool,
     pub(crate) is_suspect: AtomicBool,
@@ -78,16 +78,16 @@ pub(crate) struct Spare {
 pub enum WalState {
     /// Entries are taken.
     Ok,
-    /// Entries are refused for want of room; ends by itself.
+    /// Entries are refused for lack of space; clears by itself.
     Refusing {
-        /// Which room is wanting.
+        /// Which space has run out.
         reason: RefusalReason,
     },
     /// Entries are refused because writes failed; ends by itself once the disk works again.
     ReadOnly,
 }
 
-/// Which room is wanting.
+/// Which space has run out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RefusalReason {
     /// The disk's.
@@ -132,7 +132,7 @@ pub(crate) enum Health {
     ReadOnly,
 }
 
-pub(crate) struct State {
+pub(crate) struct LogState {
     pub(crate) pending: Vec<Queued>,
     pub(crate) pending_bytes: u64,
     pub(crate) health: Health,
@@ -144,12 +144,12 @@ pub(crate) struct State {
     pub(crate) retired: Vec<Arc<Segment>>,
     pub(crate) spares: Vec<Spare>,
     pub(crate) next_file: u64,
-    /// Sequence behind the last durable entry.
+    /// Sequence after the last durable entry.
     pub(crate) next: u64,
     pub(crate) kept_from: u64,
-    /// Of the segments that are not written any more.
+    /// Bytes of the segments that are no longer written.
     pub(crate) sealed_bytes: u64,
-    /// Written so far of the one that is.
+    /// Bytes written so far to the active segment.
     pub(crate) active_bytes: u64,
     pub(crate) syncs: u64,
     pub(crate) entries: u64,
@@ -158,7 +158,7 @@ pub(crate) struct State {
     pub(crate) quarantined_bytes: u64,
 }
 
-impl State {
+impl LogState {
     fn used_bytes(&self) -> u64 {
         self.sealed_bytes + self.active_bytes + self.pending_bytes
     }
@@ -170,17 +170,17 @@ impl State {
     }
 }
 
-pub(crate) struct Shared {
+pub(crate) struct SharedLog {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) settings: WalSettings,
-    pub(crate) state: Mutex<State>,
+    pub(crate) state: Mutex<LogState>,
     pub(crate) wake_writer: Condvar,
     pub(crate) wake_preparer: Condvar,
     pub(crate) position: Mutex<PositionFile>,
 }
 
-impl Shared {
-    pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
+impl SharedLog {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, LogState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -188,7 +188,7 @@ impl Shared {
         self.settings.dir.join(format!("{number:016x}.wal"))
     }
 
-    /// Books that entries `from..to` of a segment are lost, or that it is damaged elsewhere.
+    /// Records that entries `from..to` of a segment are lost, or that it is damaged elsewhere.
     pub(crate) fn note_damage(&self, segment: &Segment, from: u64, to: u64) {
         let mut state = self.lock();
         state.lost.add(from, to);
@@ -208,7 +208,7 @@ impl Shared {
 /// Handle of the log; clones are the same log.
 #[derive(Clone)]
 pub struct Wal {
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) shared: Arc<SharedLog>,
 }
 
 impl Wal {
@@ -223,7 +223,7 @@ impl Wal {
         if bytes > ENTRY_BYTES_MAX {
             return Err(too_large());
         }
-        // Made here, by the sender's thread, because the writer's thread is the one that everybody waits for.
+        // Computed here, on the sender's thread, because all senders wait for the writer's thread.
         let body_crc = entry.slices.iter().fold(0, |crc, slice| crc32c_append(crc, slice));
         let queued = Queued { entry, body_bytes, body_crc, done };
         let mut state = self.shared.lock();
@@ -239,7 +239,7 @@ impl Wal {
     }
 
     /// Why an entry that takes `bytes` cannot be taken.
-    fn refusal(&self, state: &State, bytes: u64) -> Option<WalError> {
+    fn refusal(&self, state: &LogState, bytes: u64) -> Option<WalError> {
         let settings = &self.shared.settings;
         match state.health {
             _ if state.is_closed => return Some(WalError::Closed),
@@ -263,13 +263,12 @@ impl Wal {
         WalReader::new(self.shared.clone(), from, false)
     }
 
-    /// Like [`Wal::reader`], for the replay after a start: remembers on disk which segment is being replayed. A segment
-    /// within whose replay the process has ended several times is passed over and reported as lost, from then on, so
-    /// that one poisonous entry cannot keep the process down for ever. Its file stays, and is set aside when it is
-    /// trimmed.
+    /// Like [`Wal::reader`], for the replay after a start: records on disk which segment is being replayed. A segment
+    /// during whose replay the process has died several times is skipped from then on and reported as lost, so that one
+    /// poisonous entry cannot keep the process down for ever. Its file stays, and is set aside when it is trimmed.
     ///
     /// [`Wal::end_replay`] must follow. Until then, dropping the reader takes its last attempt back, unless a panic
-    /// drops it: who stops in the middle of a replay on purpose has found nothing poisonous.
+    /// drops it: a deliberate stop in the middle of a replay is no sign of a poisonous entry.
     pub fn replay(&self, from: Position) -> WalReader {
         WalReader::new(self.shared.clone(), from, true)
     }
@@ -279,9 +278,9 @@ impl Wal {
         self.shared.remember(Remembered::replay_ended)
     }
 
-    /// Forgets whole segments that hold nothing from `before` on. The position is durable first.
+    /// Forgets whole segments that hold nothing from `before` on. The position is made durable first.
     ///
-    /// A position beyond the last durable entry counts as just behind it; an earlier one than before changes nothing.
+    /// A position beyond the last durable entry counts as just after it; one below an earlier trim changes nothing.
     pub fn trim(&self, before: Position) -> Result<(), WalError> {
         let mut file = self.shared.position.lock().unwrap_or_else(PoisonError::into_inner);
         let before = before.0.min(self.shared.lock().next);
@@ -311,7 +310,7 @@ impl Wal {
         }
     }
 
-    /// Uses again, removes or sets aside the files that nobody reads any more.
+    /// Reuses, removes or sets aside the files that no reader holds any more.
     fn reclaim(&self) {
         let settings = &self.shared.settings;
         let mut state = self.shared.lock();

@@ -1,8 +1,8 @@
-//! Which entries are lost, each counted once however often somebody comes across the damage.
+//! Which entries are lost, each counted once however often its damage is encountered.
 
 use std::collections::BTreeMap;
 
-/// Ranges that neither overlap nor touch, by their first sequence, each with the sequence behind its last.
+/// Ranges that neither overlap nor touch, by their first sequence, each with the sequence after its last.
 #[derive(Debug, Default)]
 pub(crate) struct LostRanges(BTreeMap<u64, u64>);
 

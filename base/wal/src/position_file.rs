@@ -23,7 +23,7 @@ const FORMAT: StateFormat = StateFormat {
 pub(crate) struct Remembered {
     /// Everything below is forgotten.
     pub(crate) kept_from: u64,
-    /// Segments within whose replay the process has ended, or is.
+    /// Segments that are being replayed, or during whose replay the process died.
     pub(crate) attempts: [Attempts; ATTEMPTS_KEPT_MAX],
 }
 
@@ -47,14 +47,14 @@ impl Remembered {
     pub(crate) const NOTHING: Remembered =
         Remembered { kept_from: 1, attempts: [Attempts { segment_id: 0, count: 0 }; ATTEMPTS_KEPT_MAX] };
 
-    /// A replay leaves the segment `behind` it and comes to `segment_id`. Segments that it got through are forgotten;
-    /// one that was given up is remembered, since it would bring the next replay down as well.
+    /// A replay moves from the segment `behind` to `segment_id`. Completed segments are forgotten; one that was given
+    /// up is remembered, since it would bring the next replay down as well.
     pub(crate) fn replay_comes_to(mut self, segment_id: u64, behind: Option<u64>) -> Verdict {
         if is_off(Protection::ReplayGuard) {
             return Verdict::Read(self);
         }
         self.attempts.iter_mut().filter(|kept| Some(kept.segment_id) == behind).for_each(Attempts::forget);
-        // The one that is not found is free or the one that was touched longest ago.
+        // Without a match, use the slot that is free or least recently used.
         let found = self.attempts.iter().position(|kept| kept.segment_id == segment_id);
         self.attempts[..=found.unwrap_or(ATTEMPTS_KEPT_MAX - 1)].rotate_right(1);
         let [latest, ..] = &mut self.attempts;
@@ -106,7 +106,7 @@ pub(crate) struct PositionFile {
 }
 
 impl PositionFile {
-    /// Reads the file; `None` beside it when there is none that can be believed.
+    /// Reads the file. The state is `None` if the file is missing or cannot be trusted.
     pub(crate) fn open(disk: Arc<dyn Disk>, dir: &Path) -> Result<(PositionFile, Option<Remembered>), WalError> {
         let mut file = StateFile::new(disk, dir.join(NAME), FORMAT);
         let found = match file.read() {
@@ -138,8 +138,8 @@ impl PositionFile {
         Ok(())
     }
 
-    /// Makes what a start has found out durable, unless the disk is full: then the next start finds it out again.
-    pub(crate) fn write_if_there_is_room(&mut self, remembered: Remembered) -> Result<(), WalError> {
+    /// Makes the findings of a start durable, unless the disk is full: the next start then finds them again.
+    pub(crate) fn write_unless_disk_is_full(&mut self, remembered: Remembered) -> Result<(), WalError> {
         if self.remembered == remembered && self.is_written {
             return Ok(());
         }
@@ -153,7 +153,7 @@ impl PositionFile {
     }
 }
 
-/// Tells whether there is a position file, however it is.
+/// Tells whether there is a position file, intact or not.
 pub(crate) fn is_among(listing: &[DiskEntry]) -> bool {
     listing.iter().any(|entry| entry.name == NAME)
 }

@@ -9,7 +9,7 @@
 use crate::error::WalError;
 use crate::format::SegmentHeader;
 use crate::limits::{FILL_BYTES, FILL_PAUSE, FILL_SYNC_BYTES, PAGE_BYTES, SPARES_PREPARED, SURPLUS_SPARES_KEPT_FOR};
-use crate::log::{Shared, Spare, State};
+use crate::log::{LogState, SharedLog, Spare};
 use crate::protection::{Protection, is_off};
 use crate::writer::Step;
 use basics::{OpenMode, carry_on};
@@ -19,7 +19,7 @@ use std::sync::{Arc, PoisonError};
 
 /// Fills spare segments with zeroes.
 pub struct SegmentPreparer {
-    shared: Arc<Shared>,
+    shared: Arc<SharedLog>,
     zeroes: Vec<u8>,
     /// Whether it pauses while it fills; only a thread of its own may.
     pauses: bool,
@@ -28,7 +28,7 @@ pub struct SegmentPreparer {
 }
 
 impl SegmentPreparer {
-    pub(crate) fn new(shared: Arc<Shared>) -> SegmentPreparer {
+    pub(crate) fn new(shared: Arc<SharedLog>) -> SegmentPreparer {
         let bytes = FILL_BYTES.min(shared.settings.segment_bytes);
         let zeroes = vec![0; usize::try_from(bytes).unwrap_or(0)];
         SegmentPreparer { shared, zeroes, pauses: false, last_segment: None }
@@ -44,7 +44,7 @@ impl SegmentPreparer {
                 Step::Idle => {
                     let state = self.shared.lock();
                     let wake = &self.shared.wake_preparer;
-                    let is_idle = |state: &mut State| !state.is_closed && state.spares.len() >= SPARES_PREPARED;
+                    let is_idle = |state: &mut LogState| !state.is_closed && state.spares.len() >= SPARES_PREPARED;
                     let woken = wake.wait_timeout_while(state, SURPLUS_SPARES_KEPT_FOR, is_idle);
                     let has_timed_out = woken.unwrap_or_else(PoisonError::into_inner).1.timed_out();
                     if has_timed_out {
@@ -64,7 +64,7 @@ impl SegmentPreparer {
         }
     }
 
-    /// Prepares one spare, when one is wanting. Deterministic: tests call it instead of [`SegmentPreparer::run`].
+    /// Prepares one spare if one is needed. Deterministic: tests call it instead of [`SegmentPreparer::run`].
     pub fn step(&mut self) -> Step {
         let mut state = self.shared.lock();
         if state.is_closed {
@@ -107,7 +107,7 @@ impl SegmentPreparer {
         let settings = &self.shared.settings;
         let disk = &self.shared.disk;
         let free_bytes = disk.free_bytes(&settings.dir).map_err(WalError::disk("look at", &settings.dir))?;
-        // Twice, because whoever writes while this fills must not find the disk full.
+        // Twice, because the writer must not find the disk full while this one is filled.
         if free_bytes < settings.reserve_bytes.saturating_add(2 * settings.segment_bytes) {
             return Err(WalError::DiskFull);
         }
@@ -143,7 +143,7 @@ impl SegmentPreparer {
             let wake = &self.shared.wake_preparer;
             let half = self.shared.settings.segment_bytes / 2;
             let has_time =
-                |state: &mut State| !state.is_closed && (state.active_bytes < half || !state.spares.is_empty());
+                |state: &mut LogState| !state.is_closed && (state.active_bytes < half || !state.spares.is_empty());
             drop(wake.wait_timeout_while(state, FILL_PAUSE, has_time).unwrap_or_else(PoisonError::into_inner));
         }
     }

@@ -38,11 +38,11 @@ pub(crate) enum Protection {
     SyncFailure,
     /// A segment ends where the next one's header says.
     EndMark,
-    /// A bad place is called the end only after a search for whole batches behind it.
+    /// A bad spot counts as the end only after a search for whole batches after it.
     TailSearch,
-    /// An orderly close writes a mark behind the last entries.
+    /// An orderly close writes a mark after the last entries.
     ClosingMark,
-    /// A place that does not fit is read a second time before it is called bad.
+    /// Bytes that fail their check are read a second time before they count as bad.
     SecondRead,
     /// A file with damage is set aside when it is trimmed, not used again.
     Quarantine,
@@ -50,7 +50,7 @@ pub(crate) enum Protection {
     QuarantineDirSync,
     /// A file whose sync has failed is removed when it is trimmed, not used again.
     SuspectFile,
-    /// A segment within whose replay the process keeps ending is passed over.
+    /// A segment during whose replay the process keeps dying is skipped.
     ReplayGuard,
 }
 

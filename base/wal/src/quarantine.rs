@@ -1,4 +1,4 @@
-//! Sets damaged files aside when nothing needs them any more. Nobody but the operator removes them.
+//! Sets damaged files aside when nothing needs them any more. Only the operator removes them.
 
 use crate::protection::{Protection, is_off};
 use basics::{Disk, carry_on};

@@ -1,16 +1,16 @@
 //! Reads entries back, in order, each at most once, with every checksum verified.
 //!
-//! A reader sees what was durable when it was made. Damage is reported once, as [`WalError::Lost`], and reading goes on
-//! behind it. The segments that a reader holds are neither used again nor removed while it lives.
+//! A reader sees what was durable when it was created. Damage is reported once, as [`WalError::Lost`], and reading
+//! continues after it. The segments that a reader holds are neither reused nor removed while it lives.
 
 use crate::Position;
 use crate::error::WalError;
 use crate::format::{BATCH_HEADER_BYTES, BatchHeader, entry_at};
 use crate::limits::PAGE_BYTES;
-use crate::log::{Segment, Shared};
+use crate::log::{Segment, SharedLog};
 use crate::position_file::Verdict;
 use crate::protection::{Protection, is_off};
-use crate::scan::{Found, ScanStart, SegmentScan};
+use crate::scan::{ScanItem, ScanStart, SegmentScan};
 use basics::{OpenMode, carry_on};
 use std::collections::VecDeque;
 use std::io;
@@ -23,7 +23,7 @@ use std::sync::atomic::Ordering;
 pub struct ReadEntry {
     /// Its place in the log.
     pub position: Position,
-    /// What the appender said it is.
+    /// The kind that it was appended with.
     pub kind: u8,
     /// Its bytes.
     pub body: Vec<u8>,
@@ -31,13 +31,13 @@ pub struct ReadEntry {
 
 /// Reads the log from one position to what was durable when it was made.
 pub struct WalReader {
-    shared: Arc<Shared>,
+    shared: Arc<SharedLog>,
     segments: VecDeque<Stretch>,
     /// Entries before this are passed over.
     from: u64,
-    /// Sequence behind the last entry that was handed out or reported lost.
+    /// Sequence after the last entry that was returned or reported lost.
     expected: u64,
-    /// Sequence behind the last entry that is to be read.
+    /// Sequence after the last entry to read.
     end: u64,
     current: Option<Current>,
     is_guarded: bool,
@@ -70,7 +70,7 @@ struct Batch {
 }
 
 impl WalReader {
-    pub(crate) fn new(shared: Arc<Shared>, from: Position, is_guarded: bool) -> WalReader {
+    pub(crate) fn new(shared: Arc<SharedLog>, from: Position, is_guarded: bool) -> WalReader {
         let state = shared.lock();
         let expected = from.0.max(state.kept_from);
         let mut segments = VecDeque::new();
@@ -100,7 +100,7 @@ impl WalReader {
 
     /// The next entry, or `None` at the end.
     ///
-    /// [`WalError::Lost`] names entries that cannot be read; the next call goes on behind them. Any other error means
+    /// [`WalError::Lost`] names entries that cannot be read; the next call continues after them. Any other error means
     /// that the disk could not be read; the next call tries again.
     #[allow(clippy::should_implement_trait, reason = "an iterator of results would end at the first error")]
     pub fn next(&mut self) -> Result<Option<ReadEntry>, WalError> {
@@ -115,10 +115,10 @@ impl WalReader {
                 }
                 let end = current.stretch.end;
                 match current.scan.next_batch()? {
-                    Found::Batch(header) if header.first >= end => self.end_segment()?,
-                    Found::Batch(header) => current.batch = Some(Batch::new(&header, end)),
-                    Found::Damage { at, from, to } => self.lose(at, from, to.min(end))?,
-                    Found::End(_) => self.end_segment()?,
+                    ScanItem::Batch(header) if header.first >= end => self.end_segment()?,
+                    ScanItem::Batch(header) => current.batch = Some(Batch::new(&header, end)),
+                    ScanItem::Damage { at, from, to } => self.lose(at, from, to.min(end))?,
+                    ScanItem::End(_) => self.end_segment()?,
                 }
                 continue;
             }
@@ -155,7 +155,7 @@ impl WalReader {
         }
         let file = match self.shared.disk.open(&segment.path, OpenMode::Read) {
             Ok(file) => file,
-            // Somebody has taken it away; asking again brings nothing.
+            // The file was removed; retrying would not help.
             Err(error) if error.kind() == io::ErrorKind::NotFound => return self.pass_over(&segment, end),
             Err(error) => return Err(WalError::disk("open", &segment.path)(error)),
         };
@@ -196,7 +196,7 @@ impl WalReader {
         self.report(&segment.path, at, from, to)
     }
 
-    /// Goes on behind a segment whose entries cannot be had.
+    /// Skips a segment whose entries cannot be read.
     fn pass_over(&mut self, segment: &Segment, end: u64) -> Result<(), WalError> {
         self.segments.pop_front();
         let from = self.expected;
@@ -214,7 +214,7 @@ impl WalReader {
         Err(WalError::Lost { path: path.to_path_buf(), offset, first: Position(first), last: Position(to - 1) })
     }
 
-    /// Counts the attempt at a segment, durably and before it is read. A disk that does not take the note is no reason to
+    /// Counts the attempt at a segment, durably and before it is read. Failing to write the count is no reason to
     /// withhold what can be read.
     fn must_pass_over(&mut self, segment: &Segment) -> bool {
         let mut must = false;

@@ -1,11 +1,11 @@
 //! Opens the log: finds which files are segments, in what order, where the log begins and where it ends.
 //!
-//! Only headers are read, and the last segment as a whole; the others are verified by whoever reads them. So the time
-//! to the first append depends on one segment, not on the length of the log. Nothing is repaired in place: a damaged
-//! file stays as it is until it is trimmed, and then it is set aside, not used again.
+//! Only the headers and the last segment are read; the others are verified when a reader reaches them. So the time to
+//! the first append depends on one segment, not on the length of the log. Nothing is repaired in place: a damaged file
+//! stays as it is until it is trimmed, and then it is set aside, not reused.
 //!
-//! After a process has died, what it wrote and did not sync is still in the system's memory and is found here as if it
-//! were durable. So everything that later steps build on is synced first: the names, the position, the end of the log.
+//! After a process has died, its unsynced writes are still in the page cache and look durable here. So everything that
+//! later steps build on is synced first: the names, the position, the end of the log.
 //!
 //! Start at [`open`].
 
@@ -14,14 +14,14 @@ mod segment_files;
 use crate::error::WalError;
 use crate::format::PAGE;
 use crate::limits::unused_bytes_max;
-use crate::log::{Health, Segment, Shared, State, Wal};
+use crate::log::{Health, LogState, Segment, SharedLog, Wal};
 use crate::lost_ranges::LostRanges;
 use crate::position_file::{self, PositionFile, Remembered};
 use crate::preparer::SegmentPreparer;
 use crate::protection::{Protection, is_off};
 use crate::quarantine;
 use crate::recovery::segment_files::{Candidate, SegmentFiles};
-use crate::scan::{Found, ScanStart, SegmentScan};
+use crate::scan::{ScanItem, ScanStart, SegmentScan};
 use crate::writer::{Start, WalWriter};
 use crate::{Position, WalSettings};
 use basics::{ByteSize, Disk, OpenMode};
@@ -54,13 +54,13 @@ pub struct Recovery {
     pub next: Position,
     /// Segments that hold entries.
     pub segments: usize,
-    /// Disk space of them; of an abandoned file only what its entries take.
+    /// Their disk space; for an abandoned file only that of its entries.
     pub live_bytes: u64,
     /// Bytes at the end that were begun and never acknowledged.
     pub torn_bytes: u64,
     /// Entries that are already known to be lost; readers report these and any that they find themselves.
     pub lost: Vec<LostRange>,
-    /// Files that are damaged and still in place. Which entries that cost, if any, `lost` and readers say.
+    /// Files that are damaged and still in place. `lost` and readers report the lost entries, if any.
     pub damaged_files: Vec<PathBuf>,
     /// True when the position file was missing or damaged although there were segments: trimmed entries may be read
     /// again.
@@ -78,7 +78,7 @@ pub struct LostRange {
     pub last: Position,
     /// The damaged file, or the one that follows the missing one.
     pub path: PathBuf,
-    /// True when the disk could not read what stood there, so that these are the most that can have been lost.
+    /// True when the disk could not read that region, so the range is only an upper bound.
     pub is_upper_bound: bool,
 }
 
@@ -114,7 +114,7 @@ impl fmt::Display for Recovery {
 
 /// Opens the log in `settings.dir`, which is created when it is missing.
 ///
-/// `salt_seed` should differ from start to start. One process may have the directory open; who starts it sees to that.
+/// `salt_seed` should differ from start to start. The caller ensures that only one process has the directory open.
 pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Result<Opened, WalError> {
     settings.check()?;
     let dir = &settings.dir;
@@ -153,14 +153,14 @@ pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Resul
         recovery.damaged_files.push(segment.path.clone());
         recovery.quarantined_bytes += segment.file_bytes.load(Ordering::Acquire);
     }
-    position.write_if_there_is_room(Remembered { kept_from, ..remembered.unwrap_or(Remembered::NOTHING) })?;
+    position.write_unless_disk_is_full(Remembered { kept_from, ..remembered.unwrap_or(Remembered::NOTHING) })?;
 
     let next = recovery.next.0;
     let mut lost = LostRanges::default();
     for range in &recovery.lost {
         lost.add(range.first.0, range.last.0 + 1);
     }
-    let state = State {
+    let state = LogState {
         pending: Vec::new(),
         pending_bytes: 0,
         health: Health::Ok,
@@ -180,7 +180,7 @@ pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Resul
         lost,
         quarantined_bytes: recovery.quarantined_bytes,
     };
-    let shared = Arc::new(Shared {
+    let shared = Arc::new(SharedLog {
         disk,
         settings,
         state: Mutex::new(state),
@@ -237,8 +237,8 @@ fn segment_of(candidate: &Candidate) -> Arc<Segment> {
     })
 }
 
-/// Walks the last segment to its end. What is found there may be in the system's memory only, so it is synced before
-/// anybody builds on it. Returns the checksum that the next entry continues.
+/// Walks the last segment to its end. Its contents may be in the page cache only, so they are synced before anything
+/// builds on them. Returns the checksum that the next entry continues.
 fn find_end(disk: &dyn Disk, last: &Segment, kept_from: u64, recovery: &mut Recovery) -> Result<Option<u32>, WalError> {
     let path = &last.path;
     let file = disk.open(path, OpenMode::ReadWrite).map_err(WalError::disk("open", path))?;
@@ -250,12 +250,12 @@ fn find_end(disk: &dyn Disk, last: &Segment, kept_from: u64, recovery: &mut Reco
     let mut scan = SegmentScan::new(file, path, start);
     loop {
         match scan.next_batch()? {
-            Found::Batch(_) => {}
-            Found::Damage { from, to, .. } => {
+            ScanItem::Batch(_) => {}
+            ScanItem::Damage { from, to, .. } => {
                 last.is_damaged.store(true, Ordering::Release);
                 recovery.add_lost(from..to, kept_from, path);
             }
-            Found::End(end) => {
+            ScanItem::End(end) => {
                 recovery.torn_bytes = end.torn_bytes;
                 recovery.next = Position(recovery.next.0.max(scan.expected));
                 recovery.add_unreadable(end.unreadable_entries_max, last);
@@ -266,8 +266,8 @@ fn find_end(disk: &dyn Disk, last: &Segment, kept_from: u64, recovery: &mut Reco
     }
 }
 
-/// Gives back the room behind the end that a process that died has left, so that each death does not cost a segment of
-/// the budget. Only where zeroes follow: anything else behind the end stays as it is, for whoever has to look at it.
+/// Frees the unused space that a dead process left after the end, so that each crash does not cost a segment of the
+/// budget. Only zeroes are cut off: anything else after the end is kept for inspection.
 fn cut_unused(disk: &dyn Disk, last: &Segment, end: u64, recovery: &mut Recovery) {
     let file_bytes = last.file_bytes.load(Ordering::Acquire);
     if last.is_damaged.load(Ordering::Acquire) || file_bytes.saturating_sub(end) <= unused_bytes_max(file_bytes) {
@@ -300,7 +300,7 @@ impl Recovery {
         }
     }
 
-    /// What the disk cannot read behind the end may have been acknowledged. Its positions are not given again.
+    /// Unreadable bytes after the end may hold acknowledged entries. Their positions are not given again.
     fn add_unreadable(&mut self, entries_max: u64, last: &Segment) {
         if entries_max == 0 {
             return;

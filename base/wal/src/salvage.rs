@@ -1,7 +1,7 @@
-//! Reads a file that may have places which the disk cannot give back.
+//! Reads a file that may have unreadable regions.
 //!
-//! One bad sector must not hide what lies before and behind it. An unreadable page therefore comes out as zeroes, which
-//! no checksum fits, and is found to be damage like any other. A disk that gives nothing back at all is an error.
+//! One bad sector must not hide the data before and after it. An unreadable page is therefore returned as zeroes, which
+//! match no checksum, and is detected as damage like any other. A disk that returns nothing at all is an error.
 
 use crate::format::PAGE;
 use basics::DiskFile;
@@ -23,8 +23,8 @@ impl SalvageFile {
         SalvageFile { file, good_at: None, unreadable_bytes: 0 }
     }
 
-    /// Fills `buffer` from `at`, the beginning of a page. Fails when at this moment nothing of the file can be read, not even
-    /// what could be before: then the disk is away, and may come back.
+    /// Fills `buffer` from `at`, the beginning of a page. Fails when nothing of the file can be read now, not even what
+    /// was readable before: the disk is then unavailable, and may come back.
     pub(crate) fn read(&mut self, buffer: &mut [u8], at: u64) -> io::Result<()> {
         let Err(error) = self.read_patiently(buffer, at) else {
             self.good_at = Some(at);

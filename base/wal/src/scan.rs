@@ -25,18 +25,17 @@ pub(crate) struct SegmentScan {
     at: u64,
     /// Sequence that is due.
     pub(crate) expected: u64,
-    /// Checksum that is due; unknown behind damage.
+    /// Checksum that is due; unknown after damage.
     pub(crate) chain: Option<u32>,
     /// The bytes of the last batch that was found.
     pub(crate) batch: Vec<u8>,
 }
 
-/// What stands next in a segment.
-pub(crate) enum Found {
+/// What comes next in a segment.
+pub(crate) enum ScanItem {
     /// A whole batch; its bytes are in [`SegmentScan::batch`].
     Batch(BatchHeader),
-    /// Entries from the first to before the second number are damaged; a whole batch follows. When the numbers are the
-    /// same, something is damaged that holds no entry.
+    /// Entries `from..to` are damaged; a whole batch follows. If the range is empty, the damaged bytes hold no entry.
     Damage { at: u64, from: u64, to: u64 },
     /// Nothing whole follows.
     End(ScanEnd),
@@ -81,7 +80,7 @@ impl SegmentScan {
     }
 
     /// Finds the next whole batch, damage before one, or the end. Fails only when the file cannot be read.
-    pub(crate) fn next_batch(&mut self) -> Result<Found, WalError> {
+    pub(crate) fn next_batch(&mut self) -> Result<ScanItem, WalError> {
         self.file.forget_unreadable();
         // A bit that flipped on its way from the disk is right the second time.
         let reads = if is_off(Protection::SecondRead) { 1 } else { 2 };
@@ -92,7 +91,7 @@ impl SegmentScan {
                 self.at += padded(u64::from(header.length));
                 self.expected = header.end();
                 self.chain = Some(chain);
-                return Ok(Found::Batch(header));
+                return Ok(ScanItem::Batch(header));
             }
         }
         let bad_at = self.at;
@@ -101,12 +100,12 @@ impl SegmentScan {
             self.at = at;
             self.expected = header.first;
             self.chain = None;
-            return Ok(Found::Damage { at: bad_at, from, to: header.first });
+            return Ok(ScanItem::Damage { at: bad_at, from, to: header.first });
         }
         let torn_bytes = self.torn_bytes(bad_at)?;
         let is_unreadable = self.file.unreadable_bytes() > 0;
         let entries_max = self.end.saturating_sub(bad_at) / ENTRY_HEADER_BYTES as u64;
-        Ok(Found::End(ScanEnd { torn_bytes, unreadable_entries_max: if is_unreadable { entries_max } else { 0 } }))
+        Ok(ScanItem::End(ScanEnd { torn_bytes, unreadable_entries_max: if is_unreadable { entries_max } else { 0 } }))
     }
 
     fn is_due(&self, header: &BatchHeader) -> bool {
@@ -117,7 +116,7 @@ impl SegmentScan {
         header.first == self.expected && is_chained
     }
 
-    /// Tells whether a header belongs to this life of the file.
+    /// Tells whether a header belongs to the current use of the file.
     fn is_own(&self, header: &BatchHeader) -> bool {
         (header.segment_id == self.id && header.salt == self.salt) || is_off(Protection::IdentityCheck)
     }
@@ -143,8 +142,8 @@ impl SegmentScan {
         Ok(verify_entries(&self.batch, &header).filter(|_| is_same).map(|chain| (header, chain)))
     }
 
-    /// Looks behind a bad place for a whole batch of this segment. Such a batch was written only after the sync of
-    /// what stood at the bad place had returned.
+    /// Searches after a bad spot for a whole batch of this segment. Such a batch was written only after the sync of the
+    /// bytes at the bad spot had returned.
     fn search(&mut self, bad_at: u64) -> Result<Option<(u64, BatchHeader)>, WalError> {
         if is_off(Protection::TailSearch) {
             return Ok(None);
@@ -169,7 +168,7 @@ impl SegmentScan {
         Ok(None)
     }
 
-    /// What of a batch was begun at the end: its length when that can be read.
+    /// The size of the torn batch at the end: its length, if that can be read.
     fn torn_bytes(&mut self, at: u64) -> Result<u64, WalError> {
         let mut head = [0u8; BATCH_HEADER_BYTES];
         if self.end.saturating_sub(at) < head.len() as u64 {

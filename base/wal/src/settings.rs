@@ -10,7 +10,7 @@ use std::time::Duration;
 /// How a log is kept.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WalSettings {
-    /// Its directory, which nobody else uses.
+    /// Its directory, which nothing else uses.
     pub dir: PathBuf,
     /// Length of an ordinary segment; whole pages of 4 KiB.
     pub segment_bytes: u64,

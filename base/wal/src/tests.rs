@@ -1,13 +1,13 @@
-//! The proofs of the log: on a disk that lies, against a witness who writes down what was answered.
+//! The proofs of the log: on a disk that lies, against an oracle that records what was answered.
 //!
 //! A proof returns what it found wrong instead of panicking, so that [`mutants`] can run it with one protection taken
 //! away and see it fail.
 
 mod bodies;
+mod oracle;
 mod plain_log;
 mod run;
 mod script;
-mod witness;
 
 mod flips;
 mod splices;

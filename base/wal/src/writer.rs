@@ -1,14 +1,14 @@
-//! The writer's thread: takes all that waits, writes it as one batch, syncs once, answers.
+//! The writer's thread: takes all waiting entries, writes them as one batch, syncs once, answers.
 //!
 //! There is no added wait: while one batch is synced the next one gathers in memory. A batch is never written before
 //! the sync of the one before it has returned, so whatever a crash tears is at the very end and was never acknowledged.
 //!
-//! A failed write or sync is never repeated on the same file, because the system may have thrown the bytes away and
-//! call the next sync a success. The segment is abandoned, and the batch, which is still in memory, goes to a new one.
-//! The new header's first sequence is where the old segment ends, whatever of the batch stands there. When that fails
-//! too, the batch is refused and so is everything else, until a new segment could be begun. An abandoned segment counts
-//! against the budget with what its entries take; one without entries is removed once the next one is begun, whose
-//! header carries on that a file before it is suspect.
+//! A failed write or sync is never repeated on the same file, because the system may have discarded the bytes and
+//! report the next sync as a success. The segment is abandoned, and the batch, which is still in memory, goes to a new
+//! one. The new header's first sequence marks the end of the old segment, however much of the batch reached it. When
+//! that fails too, the batch and all later entries are refused until a new segment can be started. An abandoned segment
+//! counts against the budget with the size of its entries. One without entries is removed once the next one is started,
+//! whose header records that an earlier file is suspect.
 //!
 //! Start at [`WalWriter::step`].
 
@@ -17,7 +17,7 @@ use crate::batch::{BatchPlace, EncodedBatch, Queued, batch_bytes};
 use crate::error::WalError;
 use crate::format::{BATCH_HEADER_BYTES, SegmentHeader, padded};
 use crate::limits::{BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, PAGE_BYTES, shared_entry_bytes_max, unused_bytes_max};
-use crate::log::{Health, Segment, Shared, Spare};
+use crate::log::{Health, Segment, SharedLog, Spare};
 use crate::protection::{Protection, is_off};
 use basics::{DiskFile, OpenMode, carry_on};
 use std::io::IoSlice;
@@ -25,7 +25,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError};
 
-/// What one step of a worker came to.
+/// The result of one step of a worker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
     /// Something was done; there may be more.
@@ -38,9 +38,9 @@ pub enum Step {
     Closed,
 }
 
-/// The only one who writes entries.
+/// The only writer of entries.
 pub struct WalWriter {
-    shared: Arc<Shared>,
+    shared: Arc<SharedLog>,
     active: Option<Active>,
     /// Sequence of the next entry.
     next: u64,
@@ -53,7 +53,7 @@ pub struct WalWriter {
     encoded: EncodedBatch,
 }
 
-/// Where a writer goes on.
+/// Where a writer continues.
 pub(crate) struct Start {
     pub(crate) next: u64,
     pub(crate) next_id: u64,
@@ -70,13 +70,13 @@ struct Active {
 }
 
 impl Active {
-    fn room(&self) -> u64 {
+    fn space(&self) -> u64 {
         self.limit_bytes.saturating_sub(self.written_bytes)
     }
 }
 
 impl WalWriter {
-    pub(crate) fn new(shared: Arc<Shared>, start: Start) -> WalWriter {
+    pub(crate) fn new(shared: Arc<SharedLog>, start: Start) -> WalWriter {
         WalWriter {
             shared,
             active: None,
@@ -156,12 +156,12 @@ impl WalWriter {
     fn next_batch(&self, pending: &[Queued]) -> usize {
         let settings = &self.shared.settings;
         let shared_max = shared_entry_bytes_max(settings.segment_bytes);
-        let fresh_room = settings.segment_bytes - PAGE_BYTES;
-        let room = self.active.as_ref().map_or(fresh_room, Active::room);
+        let fresh_space = settings.segment_bytes - PAGE_BYTES;
+        let space = self.active.as_ref().map_or(fresh_space, Active::space);
         let cost = |queued: &Queued| padded(BATCH_HEADER_BYTES as u64 + queued.cost());
-        // An entry that does not fit begins a new segment, and then all of that one is there for its batch.
-        let begins_new = pending.first().is_some_and(|queued| cost(queued) > room);
-        let most = BATCH_BYTES_MAX.min(if begins_new { fresh_room } else { room });
+        // An entry that does not fit begins a new segment, and its batch may then use all of that segment.
+        let begins_new = pending.first().is_some_and(|queued| cost(queued) > space);
+        let most = BATCH_BYTES_MAX.min(if begins_new { fresh_space } else { space });
         let mut bytes = BATCH_HEADER_BYTES as u64;
         let mut count = 0;
         for queued in pending.iter().take(BATCH_ENTRIES_MAX) {
@@ -213,7 +213,7 @@ impl WalWriter {
         }
     }
 
-    /// Refuses the batch, and all that waits behind it: what was accepted later must not become durable earlier.
+    /// Refuses the batch and all entries waiting after it: a later entry must not become durable before an earlier one.
     fn refuse(&mut self, batch: &mut Vec<Queued>, bytes: u64, error: &WalError) {
         let mut state = self.shared.lock();
         state.health = if error.is_disk_full() { Health::DiskFull } else { Health::ReadOnly };
@@ -235,7 +235,7 @@ impl WalWriter {
         let bytes = batch_bytes(batch);
         let shared_max = shared_entry_bytes_max(self.shared.settings.segment_bytes);
         let own_bytes = batch.iter().any(|queued| u64::from(queued.body_bytes) > shared_max).then_some(bytes);
-        if own_bytes.is_some() || self.active.as_ref().is_none_or(|active| active.room() < bytes) {
+        if own_bytes.is_some() || self.active.as_ref().is_none_or(|active| active.space() < bytes) {
             self.seal();
             self.begin_segment(own_bytes).inspect_err(|_| self.shared.lock().failures += 1)?;
         }
@@ -243,7 +243,7 @@ impl WalWriter {
         let segment = &active.segment;
         let place = BatchPlace { segment_id: segment.id, salt: segment.salt, first: self.next, chain: self.chain };
         self.encoded.encode(batch, place);
-        assert_eq!(self.encoded.padded_bytes(), bytes, "a batch takes the room that was reckoned for it");
+        assert_eq!(self.encoded.padded_bytes(), bytes, "a batch takes the space that was calculated for it");
         let written = active.file.write_all_at(&mut self.encoded.slices(), active.written_bytes);
         let synced = match written {
             Ok(()) if is_off(Protection::DataSync) => Ok(()),
@@ -268,7 +268,7 @@ impl WalWriter {
         let Some(active) = self.active.take() else { return };
         let segment = &active.segment;
         let is_suspect = segment.is_suspect.load(Ordering::Acquire);
-        if !is_suspect && active.room() > unused_bytes_max(active.limit_bytes) {
+        if !is_suspect && active.space() > unused_bytes_max(active.limit_bytes) {
             carry_on(active.file.set_len(active.written_bytes), "the file only stays longer than it need be");
         }
         let file_bytes = active.file.len().unwrap_or(active.limit_bytes).max(active.written_bytes);
@@ -337,8 +337,8 @@ impl WalWriter {
         Ok(())
     }
 
-    /// Removes the segments before the active one that were abandoned before they held an entry. Not earlier than this:
-    /// until the active one's header was durable, theirs told where the segment before them ends.
+    /// Removes the segments before the active one that were abandoned before they held an entry. This cannot happen
+    /// earlier: until the active header was durable, theirs marked the end of the segment before them.
     fn remove_abandoned(&self) {
         let mut abandoned = Vec::new();
         let mut state = self.shared.lock();

@@ -1,8 +1,9 @@
-//! An attribute by its key: the record's own, else its scope's, else its resource's; else what the key names as a path into
+//! Finds an attribute by its key: the record's own, else its scope's, else its resource's; else the key is a path into
 //! one of them that is a map or list.
 //!
-//! Of a record's own attributes the first of a key stands in one of the key's columns or, when it is of a rarer type, in the
-//! list; the others of that key stand in the list. Whoever has the key answers, whether a value passes or not.
+//! Among a record's own attributes, the first with a key is stored in one of the key's columns or, if its type is rare,
+//! in the list; further ones with that key are in the list. The first level that has the key decides, whether or not a
+//! value passes.
 
 use super::mask::Mask;
 use super::slice::Slice;
@@ -53,7 +54,7 @@ pub(crate) fn attribute(
     Ok(passed.or(at_path(key, test, slice, open.and_not(has_key), guard)?))
 }
 
-/// The same of an attribute that has a column and is nowhere else.
+/// Like `attribute`, for an attribute that is stored only in one column.
 fn in_only_column(
     number: usize,
     test: &impl ValueTest,
@@ -62,7 +63,7 @@ fn in_only_column(
     guard: &QueryGuard,
 ) -> Result<Mask, Stop> {
     let batch = slice.columns().batch();
-    // Where none of the distinct strings passes, what each record has of them is not read.
+    // If none of the distinct strings passes, the records' values are not read.
     if let Some(column) = batch.string_column(number)
         && none_passes(test, column, slice, candidates, guard)?
     {
@@ -73,7 +74,7 @@ fn in_only_column(
     if there.is_empty() { Ok(there) } else { in_column(column, test, slice, there, guard) }
 }
 
-/// The same of one that no record has itself.
+/// Like `attribute`, for an attribute that only streams have.
 fn in_streams(
     key: &str,
     test: &impl ValueTest,
@@ -134,7 +135,7 @@ fn in_column(
     }
 }
 
-/// What the list of rarer attributes tells.
+/// The result from the list of rarer attributes.
 struct InRest {
     /// An entry of the key passes.
     passed: Mask,
@@ -181,7 +182,7 @@ fn entry_passes(test: &impl ValueTest, rest: &RestColumn<'_>, entry: usize, guar
     }
 }
 
-/// The candidates in one of whose maps and lists the path names something that passes.
+/// The candidates that have a map or list in which the value at the path passes.
 fn at_path(
     path: &str,
     test: &impl ValueTest,
@@ -207,7 +208,8 @@ fn at_path(
     Ok(passed.or(in_stream))
 }
 
-/// What a path names in the maps and lists among a record's own attributes, all of which stand in the list of rarer ones.
+/// The values at a path in the maps and lists among a record's own attributes, all of which are in the list of rarer
+/// ones.
 pub fn own_values_at(batch: &Batch, row: usize, path: &str, guard: &QueryGuard) -> Result<Vec<Value>, Stop> {
     let rest = batch.rest();
     guard.spend(rest.entries(row).len() * WORK_PER_KEY)?;
@@ -215,7 +217,7 @@ pub fn own_values_at(batch: &Batch, row: usize, path: &str, guard: &QueryGuard) 
         return Ok(Vec::new());
     }
     for (first, behind) in path::halves(path) {
-        // The first entry of a key counts, and a column holds none but first ones.
+        // The first entry of a key counts, and columns hold only first entries.
         if batch.attribute_columns(first).any(|column| column.is_present(row)) {
             continue;
         }

@@ -7,7 +7,7 @@ use crate::guard::{QueryGuard, Stop};
 use crate::limits::SPARSE_CANDIDATES;
 use model::ValueKind;
 
-/// Those of the open records, which have a string, whose string passes.
+/// The undecided records whose string passes. Each of them has a string.
 fn open_that_pass(test: &impl ValueTest, slice: Slice<'_>, open: Mask, guard: &QueryGuard) -> Result<Mask, Stop> {
     let (columns, rows) = (slice.columns(), slice.rows());
     let are_few = open.count() * SPARSE_CANDIDATES < open.span().len();
@@ -38,7 +38,7 @@ pub(crate) fn body(
     guard: &QueryGuard,
 ) -> Result<Mask, Stop> {
     let columns = slice.columns();
-    // Of most row groups it is known without a look at the kinds.
+    // For most row groups this is known without reading the kinds.
     let group = columns.batch().group();
     let kinds = match group.is_some_and(|group| !group.has_other_messages()) {
         true => None,
@@ -52,7 +52,7 @@ pub(crate) fn body(
     let passed = match test.index().filter(|_| group.is_some()) {
         Some(index) => {
             let known = index.messages(slice, strings, guard);
-            // The texts are read only for what is open.
+            // Texts are read only for undecided records.
             let looked_at = match known.open.is_empty() {
                 true => Mask::EMPTY,
                 false => open_that_pass(test, slice, known.open, guard)?,

@@ -1,8 +1,7 @@
 //! `body.key`: a field within a structured body.
 //!
-//! Which bodies have fields and what a path names is said in `model`'s `filter/body_path.rs`. A body is read for one
-//! path, in one pass and without building anything of it: [`json`] and [`logfmt`] give out the piece of text that is the
-//! field's value.
+//! `model`'s `filter/body_path.rs` defines which bodies have fields and what a path names. A body is read for one path,
+//! in one pass and without building a tree: [`json`] and [`logfmt`] return the piece of text that is the field's value.
 
 mod json;
 mod logfmt;
@@ -11,7 +10,7 @@ use super::mask::Mask;
 use super::slice::Slice;
 use super::value_test::{ValueTest, stored_passes, value_passes};
 use crate::guard::{QueryGuard, Stop};
-use json::{Found, Syntax};
+use json::{JsonValue, Syntax};
 use logfmt::Word;
 use memchr::{memchr, memmem};
 use model::limits::{BODY_PATH_NAMES_MAX, STRUCTURED_BODY_BYTES_MAX};
@@ -31,7 +30,7 @@ pub(crate) fn body_path(
     let kinds = &kinds[slice.rows()];
     let start = slice.rows().start;
     let path = Path::new(path.as_str());
-    // Read when there is a first candidate for it.
+    // Read lazily, for the first candidate.
     let mut bodies = None;
     candidates.try_retain(|row| {
         let kind = kinds[row];
@@ -101,15 +100,15 @@ pub fn logfmt_fields(text: &str) -> Option<Vec<(&str, Value)>> {
     Some(fields)
 }
 
-fn json_value(found: Found<'_>, syntax: Syntax) -> Option<Value> {
+fn json_value(found: JsonValue<'_>, syntax: Syntax) -> Option<Value> {
     Some(match found {
-        Found::Null => Value::Empty,
-        Found::Bool(flag) => Value::Bool(flag),
-        Found::Str(text) => Value::Str(text.into()),
-        Found::Number(text) => json::number(text),
-        Found::Within(mut values) if values.len() == 1 => values.remove(0),
-        Found::Within(values) => Value::Array(values),
-        Found::Nested(text) => match syntax {
+        JsonValue::Null => Value::Empty,
+        JsonValue::Bool(flag) => Value::Bool(flag),
+        JsonValue::Str(text) => Value::Str(text.into()),
+        JsonValue::Number(text) => json::number(text),
+        JsonValue::Within(mut values) if values.len() == 1 => values.remove(0),
+        JsonValue::Within(values) => Value::Array(values),
+        JsonValue::Nested(text) => match syntax {
             Syntax::Json => Value::parse_text_form(&json::text_form(text))?,
             Syntax::TextForm => Value::parse_text_form(text)?,
         },
@@ -124,18 +123,18 @@ fn word_value(word: &Word<'_>) -> Value {
     }
 }
 
-/// What reading a body costs beside its text.
+/// The cost of reading a body, in addition to its text.
 const WORK_PER_BODY: usize = 64;
-/// How much faster this is than the slowest look at a text.
+/// How much faster this is than the slowest text operator.
 const BYTES_PER_WORK: usize = 4;
 
-/// A path, parted at its dots.
+/// A path, split at its dots.
 struct Path<'p> {
     text: &'p str,
     /// Where each name ends.
     ends: [usize; BODY_PATH_NAMES_MAX],
     name_count: usize,
-    /// The last name; it stands in each body that has the field, unless it is written with escapes.
+    /// The last name. It occurs in each body that has the field, unless it is written with escapes.
     last_name: memmem::Finder<'p>,
 }
 
@@ -157,13 +156,13 @@ impl<'p> Path<'p> {
     }
 }
 
-fn json_passes(test: &impl ValueTest, found: Found<'_>, syntax: Syntax, guard: &QueryGuard) -> Result<bool, Stop> {
+fn json_passes(test: &impl ValueTest, found: JsonValue<'_>, syntax: Syntax, guard: &QueryGuard) -> Result<bool, Stop> {
     Ok(match found {
-        Found::Null => test.empty(),
-        Found::Bool(flag) => test.bool(flag),
-        Found::Str(text) => test.text(&text),
-        Found::Number(text) => return value_passes(test, &json::number(text), guard),
-        Found::Within(values) => {
+        JsonValue::Null => test.empty(),
+        JsonValue::Bool(flag) => test.bool(flag),
+        JsonValue::Str(text) => test.text(&text),
+        JsonValue::Number(text) => return value_passes(test, &json::number(text), guard),
+        JsonValue::Within(values) => {
             for value in &values {
                 if value_passes(test, value, guard)? {
                     return Ok(true);
@@ -171,14 +170,14 @@ fn json_passes(test: &impl ValueTest, found: Found<'_>, syntax: Syntax, guard: &
             }
             false
         }
-        Found::Nested(text) => {
+        JsonValue::Nested(text) => {
             guard.spend(text.len())?;
             let kind = if text.starts_with('[') { ValueKind::Array } else { ValueKind::Map };
             match syntax {
                 Syntax::Json => return stored_passes(test, kind, &json::text_form(text), guard),
                 Syntax::TextForm if text.starts_with("{\"$bytes\":") => test.bytes(text),
                 Syntax::TextForm if text.starts_with("{\"$double\":") => {
-                    // The three doubles that JSON has no word for.
+                    // The three doubles that JSON cannot express.
                     let number = if text.contains("NaN") { f64::NAN } else { f64::INFINITY };
                     test.double(if text.contains('-') { -number } else { number })
                 }

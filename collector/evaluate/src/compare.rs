@@ -1,7 +1,7 @@
-//! `field>5`, `field<="m"`, `level>=warn`, `time>-1h`: how a value stands to a literal.
+//! `field>5`, `field<="m"`, `level>=warn`, `time>-1h`: compares a value with a literal.
 //!
-//! Numbers are compared by value, strings with a number too where they are one in full; amounts with a unit by how much they
-//! are; strings with a text by code point. What cannot be compared does not match.
+//! Numbers are compared by value, as are strings that consist entirely of a number; amounts with a unit by magnitude;
+//! strings with a text by code point. Values that cannot be compared do not match.
 
 use super::id::hexadecimal;
 use super::number::Number;

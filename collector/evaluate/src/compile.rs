@@ -1,4 +1,4 @@
-//! From a filter to conditions: folds terms, settles what is always so, and puts cheap conditions first.
+//! Compiles a filter into conditions: folds terms, simplifies constant parts, and puts cheap conditions first.
 
 use super::compare::{CompareAmount, CompareNumber, CompareText, holds};
 use super::equals::EqualsTest;
@@ -137,7 +137,7 @@ fn text(target: &TextTarget, test: TextTest) -> Node {
     }
 }
 
-/// A literal of another kind than the field's is never in any relation to it.
+/// A literal of a different kind than the field never matches.
 fn comparing(field: &Field, comparison: Comparison, literal: &Literal) -> Node {
     let condition = match (field, literal) {
         (Field::Time, Literal::Time(time)) => Condition::Time { comparison, nanos: time.0 },
@@ -190,7 +190,7 @@ fn cost(node: &Node) -> u32 {
     }
 }
 
-/// Roughly how long it takes to come by a field's value.
+/// Roughly how long it takes to read a field's value.
 fn reading(field: &Field) -> u32 {
     match field {
         Field::Time | Field::Service | Field::ScopeName | Field::Level => 0,
@@ -200,7 +200,7 @@ fn reading(field: &Field) -> u32 {
     }
 }
 
-/// Times outside of which a filter matches nothing, as far as that is plain to see.
+/// The time range outside which a filter matches nothing, as far as that is obvious.
 pub(crate) fn time_range(filter: &Filter) -> TimeRange {
     match filter {
         Filter::And(parts) => parts.iter().fold(TimeRange::ALL, |range, part| match part {

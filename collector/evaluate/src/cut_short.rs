@@ -1,9 +1,9 @@
-//! Why an answer is not whole.
+//! Why an answer is incomplete.
 
-/// Why an answer is not whole. Where several hold, the one listed first is said.
+/// Why an answer is incomplete. If several reasons apply, the one listed first is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CutShort {
-    /// Records of the time before a restart are still being read back; any place of the answer may lack some.
+    /// Records from before a restart are still being replayed; any part of the answer may lack some.
     Replaying,
     /// A part is damaged. Its records are missing; it is named in the log of the process.
     Damaged,
@@ -14,7 +14,7 @@ pub enum CutShort {
 }
 
 impl CutShort {
-    /// The reason as it stands in answers.
+    /// The reason as it is written in answers.
     pub fn name(self) -> &'static str {
         match self {
             CutShort::Replaying => "replaying",

@@ -6,18 +6,18 @@ use basics::ErrorClass;
 /// Why there is no answer at all.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
-    /// Whoever asked has gone.
+    /// The caller has gone.
     #[error("the query was cancelled")]
     Cancelled,
-    /// Parentheses in parentheses.
+    /// Parentheses are nested too deeply.
     #[error("a filter is at most {FILTER_DEPTH_MAX} deep")]
     FilterTooDeep,
     /// Too many words and comparisons.
     #[error("a filter has at most {FILTER_CONDITIONS_MAX} conditions")]
     FilterTooLarge,
-    /// A regular expression that is none, or is too long or too large. The language tells why; this is for filters that
-    /// did not come through it.
-    #[error("a regular expression of the filter is mistaken or too large")]
+    /// A regular expression is invalid, too long or too large. The query language reports the details; this is for
+    /// filters that were built without it.
+    #[error("a regular expression of the filter is invalid or too large")]
     RegexRefused,
     /// Two columns of one name could not be told apart.
     #[error("two columns have the same name; give one of them another with as")]
@@ -25,9 +25,9 @@ pub enum QueryError {
     /// A pipe asks for a column that the table before it does not have.
     #[error("no column is called `{name}`; there are {columns}")]
     UnknownColumn {
-        /// What was asked for.
+        /// The requested column.
         name: Box<str>,
-        /// What there is.
+        /// The available columns.
         columns: Box<str>,
     },
     /// All fields that are named are also left out.
@@ -36,8 +36,8 @@ pub enum QueryError {
     /// A record always has its time, and a body is left out whole.
     #[error("time and parts of the body cannot be left out; name the fields to show instead")]
     FieldStays,
-    /// What stands around a record is only known of whole records.
-    #[error("context is about records; it stands before fields, stats, top and patterns")]
+    /// Context is only available for whole records.
+    #[error("context works on records; put it before fields, stats, top and patterns")]
     ContextWithoutRecords,
     /// A bucket of a histogram has no width.
     #[error("a bucket must have a width")]
@@ -54,7 +54,7 @@ impl QueryError {
     /// Who must act.
     pub fn class(&self) -> ErrorClass {
         match self {
-            // Nobody is there to read it.
+            // No caller is left to read it.
             QueryError::Cancelled => ErrorClass::Unavailable,
             QueryError::FilterTooDeep
             | QueryError::FilterTooLarge

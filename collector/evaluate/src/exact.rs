@@ -1,7 +1,7 @@
-//! `'Timeout'`: a term whose case counts.
+//! `'Timeout'`: a case-sensitive term.
 //!
-//! Text and term are compared after canonical composition (NFC) and without folding; where words must end and what white
-//! space matches is as for terms that are folded.
+//! Text and term are compared after canonical composition (NFC) and without folding; word boundaries and white space
+//! are handled as for folded terms.
 
 use super::occurrences::Occurrences;
 use model::Term;

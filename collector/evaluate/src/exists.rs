@@ -2,7 +2,7 @@
 
 use super::value_test::ValueTest;
 
-/// Passes whatever is there.
+/// Passes any value.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ExistsTest;
 

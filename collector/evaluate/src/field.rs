@@ -24,7 +24,7 @@ pub(crate) fn field(
 ) -> Result<Mask, Stop> {
     let columns = slice.columns();
     match field {
-        // Times are only compared, and compiling a filter leaves nothing else over.
+        // Times are only compared; compiling a filter removes every other test of them.
         Field::Time => Ok(Mask::EMPTY),
         Field::Body => body(test, slice, candidates, guard),
         Field::Service => stream(slice, candidates, guard, |stream| match stream.service() {
@@ -46,7 +46,7 @@ pub(crate) fn field(
     }
 }
 
-/// The candidates whose string passes, in a column that holds an empty one where there is none, or that is not there.
+/// The candidates whose string passes. An empty string in the column means no value, and the column may be missing.
 pub(crate) fn nonempty_strings(
     test: &impl ValueTest,
     column: Option<&StringArray>,

@@ -1,10 +1,10 @@
-//! What ends a query before its own end: its deadline, its memory, its caller's going.
+//! Ends a query early: at its deadline, at its memory limit, or when its caller has gone.
 
-use crate::crew::{Alone, Crew, Workers};
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
 use crate::limits::{GROUPS_PER_WORKER, LET_OTHERS_EVERY, SLICE_RECORDS, WORK_PER_LOOK};
 use crate::series_guard::SeriesGuard;
+use crate::worker_pool::{Alone, WorkerPool, Workers};
 use basics::{Clock, MemoryBudget, Reservation};
 use std::cell::Cell;
 use std::fmt;
@@ -12,20 +12,20 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Tells a running query when to stop. Every loop over records tells it what it does.
+/// Tells a running query when to stop. Every loop over records reports its work to it.
 pub struct QueryGuard {
     clock: Arc<dyn Clock>,
     deadline: Duration,
     is_cancelled: Arc<AtomicBool>,
     memory: MemoryBudget,
-    crew: Arc<dyn Crew>,
-    /// Set when another worker of the same query has stopped: there is no sense in going on.
+    worker_pool: Arc<dyn WorkerPool>,
+    /// Set when another worker of the same query has stopped, so there is no point in continuing.
     is_given_up: Arc<AtomicBool>,
     /// Most records in a slice; the guard is checked at least that often.
     slice_records: usize,
     groups_per_worker: usize,
     work: Cell<usize>,
-    /// When other threads were let go first last.
+    /// When this thread last yielded to others.
     let_others: Cell<Duration>,
 }
 
@@ -34,7 +34,7 @@ pub struct QueryGuard {
 pub enum Stop {
     /// What was found so far is the answer.
     CutShort(CutShort),
-    /// Nobody waits for an answer.
+    /// The caller no longer waits for an answer.
     Cancelled,
     /// Another worker of the query has stopped, and knows why.
     GivenUp,
@@ -49,13 +49,13 @@ impl QueryGuard {
         is_cancelled: Arc<AtomicBool>,
         memory: MemoryBudget,
     ) -> QueryGuard {
-        let (crew, is_given_up) = (Arc::new(Alone), Arc::default());
+        let (worker_pool, is_given_up) = (Arc::new(Alone), Arc::default());
         QueryGuard {
             clock,
             deadline,
             is_cancelled,
             memory,
-            crew,
+            worker_pool,
             is_given_up,
             slice_records: SLICE_RECORDS,
             groups_per_worker: GROUPS_PER_WORKER,
@@ -64,10 +64,10 @@ impl QueryGuard {
         }
     }
 
-    /// The same with a crew to share work with.
+    /// Adds a worker pool to share work with.
     #[must_use]
-    pub fn with_crew(mut self, crew: Arc<dyn Crew>) -> QueryGuard {
-        self.crew = crew;
+    pub fn with_worker_pool(mut self, worker_pool: Arc<dyn WorkerPool>) -> QueryGuard {
+        self.worker_pool = worker_pool;
         self
     }
 
@@ -93,18 +93,18 @@ impl QueryGuard {
         self.slice_records
     }
 
-    /// The same limits for a question about series.
+    /// A guard with the same limits for a query about series.
     pub fn for_series(&self) -> SeriesGuard {
         let (clock, is_cancelled) = (self.clock.clone(), self.is_cancelled.clone());
-        SeriesGuard::new(clock, self.deadline, is_cancelled, self.crew.clone(), self.memory.clone())
+        SeriesGuard::new(clock, self.deadline, is_cancelled, self.worker_pool.clone(), self.memory.clone())
     }
 
-    /// Workers for pieces of work of this query, as many as are free and at most so many.
+    /// The free workers for this query, up to `most`.
     pub fn workers(&self, most: usize) -> Workers<'_> {
-        Workers::of(&*self.crew, most)
+        Workers::of(&*self.worker_pool, most)
     }
 
-    /// A guard for each of so many workers: the first that stops stops all of them.
+    /// One guard for each of `count` workers. When one stops, all stop.
     pub fn for_workers(&self, count: usize) -> Vec<QueryGuard> {
         let is_given_up = Arc::new(AtomicBool::new(false));
         let one = || QueryGuard { is_given_up: is_given_up.clone(), ..self.later(Duration::ZERO) };
@@ -116,14 +116,14 @@ impl QueryGuard {
         self.is_given_up.store(true, Ordering::Release);
     }
 
-    /// A guard with the same caller and memory whose deadline is later: to bring to an end what was found in time.
+    /// A guard with the same caller and memory but a later deadline, for finishing what was found in time.
     pub fn later(&self, grace: Duration) -> QueryGuard {
         QueryGuard {
             clock: self.clock.clone(),
             deadline: self.deadline.saturating_add(grace),
             is_cancelled: self.is_cancelled.clone(),
             memory: self.memory.clone(),
-            crew: self.crew.clone(),
+            worker_pool: self.worker_pool.clone(),
             is_given_up: Arc::default(),
             slice_records: self.slice_records,
             groups_per_worker: self.groups_per_worker,
@@ -132,13 +132,14 @@ impl QueryGuard {
         }
     }
 
-    /// A guard with the same caller and memory that ends by then, or sooner where this one does.
+    /// A guard with the same caller and memory that ends after `within`, or at this guard's deadline if that is sooner.
     pub fn sooner(&self, within: Duration) -> QueryGuard {
         let by_then = self.clock.monotonic().saturating_add(within);
         QueryGuard { deadline: self.deadline.min(by_then), ..self.later(Duration::ZERO) }
     }
 
-    /// Counts work (bytes of text, values compared), and looks whether to stop when enough was done since the last look.
+    /// Counts work (bytes of text, values compared), and checks whether to stop once enough was done since the last
+    /// check.
     #[inline]
     pub fn spend(&self, work: usize) -> Result<(), Stop> {
         let done = self.work.get().saturating_add(work);
@@ -150,15 +151,15 @@ impl QueryGuard {
         self.look()
     }
 
-    /// Looks whether to stop, and lets other questions go first when it is their time. Now and then lets threads go first that wait
-    /// for the processor: the kernel leaves it to a thread of low priority for milliseconds at a time, which senders would wait for
-    /// several times over.
+    /// Checks whether to stop, and lets other queries run when it is their turn. Also yields the processor now and
+    /// then: the kernel lets a low-priority thread run for milliseconds at a time, and senders would wait for several
+    /// such periods.
     pub fn look(&self) -> Result<(), Stop> {
         if self.is_cancelled() {
             return Err(Stop::Cancelled);
         }
         let now = self.clock.monotonic();
-        self.crew.pause(now);
+        self.worker_pool.pause(now);
         if now >= self.deadline {
             return Err(Stop::CutShort(CutShort::Deadline));
         }
@@ -172,14 +173,15 @@ impl QueryGuard {
         Ok(())
     }
 
-    /// Tells whether nobody waits for the answer any more.
+    /// Tells whether the caller has stopped waiting for the answer.
     pub fn is_cancelled(&self) -> bool {
         self.is_cancelled.load(Ordering::Acquire)
     }
 
-    /// For whoever makes something of an answer: lets other questions go first if it is their time, and tells whether to go on.
+    /// For code that post-processes an answer: lets other queries run if it is their turn, and tells whether to
+    /// continue.
     pub fn may_go_on(&self) -> bool {
-        self.crew.pause(self.clock.monotonic());
+        self.worker_pool.pause(self.clock.monotonic());
         !self.is_cancelled()
     }
 
@@ -195,7 +197,7 @@ impl QueryGuard {
 }
 
 impl Stop {
-    /// Of what several workers came to: why they stopped, if they did.
+    /// Why a group of workers stopped, if any of them did.
     pub fn first(stops: impl IntoIterator<Item = Option<Stop>>) -> Option<Stop> {
         stops.into_iter().flatten().find(|stop| *stop != Stop::GivenUp)
     }
@@ -207,7 +209,7 @@ impl Stop {
     pub fn cut_short(self) -> Result<CutShort, QueryError> {
         match self {
             Stop::CutShort(reason) => Ok(reason),
-            // Only a worker of several meets the last one, and the one that gave up first tells the reason.
+            // `GivenUp` only occurs with several workers, and the one that stopped first reports the reason.
             Stop::Cancelled | Stop::GivenUp => Err(QueryError::Cancelled),
         }
     }

@@ -27,8 +27,7 @@ pub(crate) fn id(
     })
 }
 
-/// Where the wanted id stands among ids that lie one behind the other: a search for its bytes is many times faster than a
-/// comparison with each.
+/// Finds the wanted id among contiguous ids. Searching for its bytes is many times faster than comparing each id.
 fn equal_ids(ids: &[u8], width: usize, wanted: &[u8]) -> Mask {
     let mut found = Mask::EMPTY;
     if wanted.len() != width || wanted.iter().all(|byte| *byte == 0) {
@@ -38,7 +37,7 @@ fn equal_ids(ids: &[u8], width: usize, wanted: &[u8]) -> Mask {
     let mut from = 0;
     while let Some(at) = finder.find(&ids[from..]) {
         let at = from + at;
-        // Between two ids its bytes may stand by chance.
+        // Its bytes may occur by chance across two ids.
         if at % width == 0 {
             found.set(at / width);
         }

@@ -1,9 +1,9 @@
-//! What the index of a part tells about something to find, before any text is read.
+//! Uses a part's index to decide a search term before any text is read.
 //!
-//! For each record of a row group the message's shape says that the message matches, that it does not, or that its
-//! variables decide; whether they can is known from the words and letters of the row group. Only what is left open is
-//! looked at as text. The index may leave too much open, never too little; what cannot be read of it leaves all open. So does
-//! an older part whose words lack those behind escapes, where it has any.
+//! For each record of a row group, the message's shape says that the message matches, that it does not, or that its
+//! variables decide; the words and letters of the row group show whether the variables can match. Only undecided
+//! ("open") records are read as text. The index may leave too many open, never too few; an unreadable index leaves all
+//! open. So does an older part whose words lack those that follow escapes, if it has any.
 
 use super::mask::Mask;
 use super::regex::Automaton;
@@ -22,7 +22,7 @@ use text_index::{
     required_word_keys,
 };
 
-/// What is known of every text that matches: needles that occur in it.
+/// The needles that occur in every matching text.
 #[derive(Debug, Clone)]
 pub(crate) struct IndexTest {
     matcher: ShapeMatcher,
@@ -34,11 +34,11 @@ pub(crate) struct IndexTest {
     characters: CharacterSet,
     /// Reads shapes.
     automaton: Option<Arc<Automaton>>,
-    /// What the automaton takes.
+    /// The automaton's memory.
     automaton_memory: RefCell<Option<Rc<Reservation>>>,
-    /// By part what its shapes tell. Few parts are met at a time.
+    /// The verdicts on the shapes of each part. Few parts are read at a time.
     verdicts: RefCell<HashMap<usize, Rc<Verdicts>>>,
-    /// What is known of the row group that was asked about last, which is read in slices: by the number it was opened under.
+    /// The result for the last row group, which is read in slices, keyed by the number it was opened under.
     last_group: RefCell<Option<(u64, InGroup)>>,
 }
 
@@ -51,20 +51,21 @@ struct InGroup {
     in_unshaped: bool,
     /// No message matches.
     is_out: bool,
-    /// What shapes tell; `None` where that is not known.
+    /// The verdicts on its shapes; `None` if unknown.
     verdicts: Option<Rc<Verdicts>>,
 }
 
-/// What the shapes of a part tell, by number, and the memory that it takes.
+/// The verdicts on a part's shapes, by number, and their memory.
 #[derive(Debug)]
 struct Verdicts {
     by_shape: Vec<Verdict>,
-    /// Classes as they were asked for last.
+    /// The most recently requested classes.
     classes: RefCell<Option<(NeedleSet, Rc<[u8]>)>>,
     _memory: Reservation,
 }
 
-/// What a shape tells: a bit for each needle that must be there with help of variables, or one of the others.
+/// The verdict on a shape: a bit for each needle that can only occur with the help of variables, or one of the special
+/// values.
 type Verdict = u8;
 
 const NEVER: Verdict = 1 << 7;
@@ -76,22 +77,22 @@ const _: () = assert!(NEEDLES_MAX <= 6);
 pub(crate) struct Known {
     /// Those that match.
     pub(crate) passed: Mask,
-    /// Those that must be looked at.
+    /// Those whose text must be read.
     pub(crate) open: Mask,
 }
 
 impl IndexTest {
-    /// Of something that matches exactly where the needle occurs.
+    /// For a test that matches exactly where the needle occurs.
     pub(crate) fn exact(needle: Needle<'_>) -> IndexTest {
         IndexTest::new(ShapeMatcher::new(needle), &[needle], None)
     }
 
-    /// Of something that matches only where all of the needles occur in one reading of a text.
+    /// For a test that matches only if all needles occur in one reading of a text.
     pub(crate) fn parts(needles: &[Needle<'_>]) -> IndexTest {
         IndexTest::new(ShapeMatcher::of_parts(needles), needles, None)
     }
 
-    /// Of something that matches only where all of the needles occur in a text as it stands, and where the automaton does.
+    /// For a test that matches only if all needles occur in the text as written, and the automaton matches.
     pub(crate) fn automaton(needles: &[Needle<'_>], automaton: Arc<Automaton>) -> IndexTest {
         let judge = automaton.clone();
         let matcher = ShapeMatcher::of_all(needles, move |shape| judge.judge(shape));
@@ -119,9 +120,9 @@ impl IndexTest {
         }
     }
 
-    /// Words that stand in a variable or a value of every record that matches; none when shapes may hold them.
+    /// Words that occur in a variable or value of every matching record; none if shapes may hold them.
     ///
-    /// A message that is no string has its words nowhere, so a part's words tell nothing where there are such messages.
+    /// The words of a non-string message are not indexed, so a part's words prove nothing if it has such messages.
     pub(crate) fn variable_keys(&self) -> impl Iterator<Item = u64> {
         self.in_variables_only().flat_map(|(_, needle)| needle.variable_keys()).copied()
     }
@@ -141,7 +142,7 @@ impl IndexTest {
         self.characters
     }
 
-    /// False when no message of a row group matches, as far as can be told without looking at their shapes.
+    /// False if no message of a row group matches, as far as is known without reading shapes.
     pub(crate) fn may_be_in_messages(&self, group: &StoredGroup) -> bool {
         group.has_other_messages()
             || self.in_variables_only().all(|(_, needle)| may_be_in_variables(needle, group))
@@ -247,7 +248,7 @@ impl IndexTest {
         }
         let verdicts = Rc::new(Verdicts { by_shape, classes: RefCell::default(), _memory: memory });
         let mut known = self.verdicts.borrow_mut();
-        // As many parts as have row groups open; those before them are done with, or asked again.
+        // Keep as many parts as can have open row groups; earlier ones are finished, or are computed again.
         if known.len() >= OPEN_GROUPS_MAX {
             known.clear();
         }
@@ -275,7 +276,7 @@ impl Verdicts {
     }
 }
 
-/// The folded characters of a needle but white space, of which any finds any.
+/// The folded characters of a needle, except white space, which matches any other white space.
 fn characters_of(text: &str) -> CharacterSet {
     let folded = fold(text);
     let words = folded.split(char::is_whitespace).map(|word| CharacterSet::of(word.as_bytes()));
@@ -292,7 +293,7 @@ fn may_be_in_variables(needle: &ShapeNeedle, group: &StoredGroup) -> bool {
     words.unwrap_or(true) && group.may_hold_letters(needle.variable_trigrams()).unwrap_or(true)
 }
 
-/// What is known where every message has a shape: most row groups are so.
+/// Decides records that all have a shape, as in most row groups.
 fn by_shape(numbers: &[u32], classes: &[u8], strings: Mask) -> Known {
     let mut known = Known { passed: Mask::EMPTY, open: Mask::EMPTY };
     for (word, numbers) in numbers.chunks(u64::BITS as usize).enumerate() {
@@ -309,7 +310,7 @@ fn by_shape(numbers: &[u32], classes: &[u8], strings: Mask) -> Known {
     Known { passed: known.passed.and(strings), open: known.open.and(strings) }
 }
 
-/// Classes of shapes in a row group: their messages match, or are open; those of no class do neither.
+/// Classes of shapes in a row group: their messages match, or are open. Those of other shapes do not match.
 const PASSED: u8 = 1;
 const OPEN: u8 = 2;
 

@@ -1,6 +1,6 @@
 //! `field:10.0.0.0/8`: whether a value is an IP address within a range, and whether a body's text holds one.
 //!
-//! What an address is, and when one stands in a text by itself, is said in `model`'s `filter/ip_range.rs`.
+//! `model`'s `filter/ip_range.rs` defines what an address is, and how it is delimited in a text.
 
 use super::exact::is_word;
 use super::strings::any_string;
@@ -15,7 +15,7 @@ pub(crate) struct WholeValueTest {
     pub(crate) range: IpRange,
 }
 
-/// An address in the range stands in the text.
+/// The text contains an address in the range.
 #[derive(Debug, Clone)]
 pub(crate) struct InTextTest {
     pub(crate) range: IpRange,

@@ -10,12 +10,12 @@ use model::{Level, Severity};
 /// Severities, 0 (none) among them.
 const SEVERITIES: usize = 25;
 
-/// What holds for each severity.
+/// The result of a test for each severity.
 #[derive(Debug, Clone)]
 pub(crate) struct BySeverity([bool; SEVERITIES]);
 
 impl BySeverity {
-    /// What holds for the severities whose level passes.
+    /// Tests the level of each severity.
     pub(crate) fn of(passes: impl Fn(Level) -> bool) -> BySeverity {
         let mut holds = [false; SEVERITIES];
         for (severity, holds) in (0..).zip(&mut holds) {
@@ -24,12 +24,12 @@ impl BySeverity {
         BySeverity(holds)
     }
 
-    /// Whether it holds for a severity.
+    /// Whether a severity passes.
     pub(crate) fn holds(&self, severity: u8) -> bool {
         self.0.get(usize::from(severity)).is_some_and(|holds| *holds)
     }
 
-    /// The candidates for whose severity it holds.
+    /// The candidates whose severity passes.
     pub(crate) fn rows(&self, slice: Slice<'_>, candidates: Mask, guard: &QueryGuard) -> Result<Mask, Stop> {
         let severities = &slice.columns().severity()[slice.rows()];
         scalars_that_pass(candidates, guard, |row| self.holds(severities[row]))

@@ -1,15 +1,15 @@
-//! Which records of a slice match a filter.
+//! Decides which records of a slice match a filter.
 //!
-//! A filter is compiled once per query into a tree of conditions; a condition is one of the operators below put to the
-//! values of one field. A condition is asked about a set of records and answers with those of them that match, so each
-//! one sees only what the cheaper ones before it left open.
+//! A filter is compiled once per query into a tree of conditions; a condition applies one of the operators below to the
+//! values of one field. It takes a set of records and returns those that match, so each condition sees only what the
+//! cheaper ones before it left undecided.
 //!
 //! The operators, one file each: [`text`] (words, and beside it [`exact`], [`wildcard`] and [`regex`]), [`equals`] and
-//! [`one_of`] (whole values), [`ip_range`], [`compare`] (order), [`exists`]. [`row`] puts all of them to one row.
-//! Where the values come from: [`field`] and the files it names.
+//! [`one_of`] (whole values), [`ip_range`], [`compare`] (order), [`exists`]. [`row`] applies all of them to one row.
+//! The values come from [`field`] and the files it names.
 //!
-//! Every loop over records checks a [`QueryGuard`], so the guards and their errors are defined here too. `query` decides
-//! which slices are read.
+//! Every loop over records checks a [`QueryGuard`], so the guards and their errors are defined here too. `query`
+//! decides which slices are read.
 //!
 //! Start at [`Question`].
 
@@ -19,7 +19,6 @@ mod body;
 mod body_path;
 mod compare;
 mod compile;
-mod crew;
 mod cut_short;
 mod equals;
 mod error;
@@ -49,10 +48,10 @@ mod strings;
 mod text;
 mod value_test;
 mod wildcard;
+mod worker_pool;
 
 pub use attribute::own_values_at;
 pub use body_path::{json_fields, logfmt_fields, value_at_path};
-pub use crew::{Crew, Piece, Workers};
 pub use cut_short::CutShort;
 pub use error::QueryError;
 pub use guard::{QueryGuard, Stop};
@@ -63,6 +62,7 @@ pub use regex::compile as compile_regex;
 pub use row::{RowQuestion, RowValues};
 pub use series_guard::SeriesGuard;
 pub use slice::Slice;
+pub use worker_pool::{Job, WorkerPool, Workers};
 
 #[cfg(test)]
 mod tests;

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-/// Records that are decided at once. Small enough that the masks of a slice lie in the first cache and that a filter
-/// which matches often stops early, large enough that the columns, not the calls, take the time.
+/// Records that are decided at once. Small enough that the masks of a slice fit the L1 cache and that a filter which
+/// matches often stops early, large enough that the columns, not the calls, take the time.
 pub const SLICE_RECORDS: usize = 1_024;
 
-/// Work between two looks at the clock and the caller, in bytes of text or comparisons of values. The slowest operator does
-/// about 50 of them in a microsecond, so a look comes within two milliseconds, or within the 20 that one text of 1 MiB
-/// takes there.
+/// Work between two checks of the clock and the caller, in bytes of text or comparisons of values. The slowest operator
+/// does about 50 per microsecond, so a check comes within two milliseconds, or within the 20 that it needs for one text
+/// of 1 MiB.
 pub const WORK_PER_LOOK: usize = 64 * 1_024;
 
-/// A query gives the processor to others that wait for it this often.
+/// How often a query yields the processor.
 pub(crate) const LET_OTHERS_EVERY: Duration = Duration::from_millis(1);
 
 /// Deepest nesting of a filter. Compiling and evaluating recurse this deep; a deeper filter is refused.
@@ -25,17 +25,18 @@ const _: () = assert!(search_lang::limits::CLAUSES_MAX * 2 <= FILTER_CONDITIONS_
 /// Most buckets of a histogram; more are refused. Twice what the API lets through.
 pub const BUCKETS_MAX: u64 = 20_000;
 
-/// Below one candidate in so many records, a text condition looks at each candidate instead of the whole column.
+/// With fewer than one candidate in this many records, a text condition reads each candidate instead of the whole
+/// column.
 pub(crate) const SPARSE_CANDIDATES: usize = 8;
 
-/// A text condition is put to all distinct strings of a row group's column unless there are this many times more of them
-/// than candidates in a slice: a row group has 16 slices, and what most strings are asked is only the quick look.
+/// A text condition tests all distinct strings of a row group's column, unless they outnumber a slice's candidates by
+/// this factor: a row group has 16 slices, and most strings only go through the prefilter.
 pub(crate) const DISTINCT_PER_CANDIDATE: usize = 64;
-/// Most columns of which a condition remembers what it said of their strings. Each takes a bit for each string.
+/// Most columns for which a condition caches its results. Each takes one bit per string.
 pub(crate) const MEMO_COLUMNS_MAX: usize = 1_024;
 
-/// So many steps an expression's automaton takes over the shapes of one part, some ten milliseconds; beyond them, the messages
-/// of a shape are looked at.
+/// Most steps of an expression's automaton over the shapes of one part, about ten milliseconds. Beyond that, the
+/// messages of a shape are read.
 pub(crate) const AUTOMATON_STEPS_MAX: usize = 2 << 20;
 /// Most states that are followed at once. An expression that needs more counts parts of the text, which no shape shows.
 pub(crate) const AUTOMATON_STATES_MAX: usize = 32;

@@ -91,7 +91,7 @@ impl Mask {
         })
     }
 
-    /// Hands out the records in order; faster than [`Mask::rows`] where there are many side by side.
+    /// Visits the records in order; faster than [`Mask::rows`] when many are adjacent.
     #[inline]
     pub fn for_each_row(self, mut each: impl FnMut(usize)) {
         for (index, mut word) in self.words.into_iter().enumerate() {

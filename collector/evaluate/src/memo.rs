@@ -1,7 +1,7 @@
-//! What a test said of the distinct strings of a row group's columns.
+//! Caches a test's results for the distinct strings of a row group's columns.
 //!
-//! A row group is read in slices, and most of its columns hold few distinct strings. So a test is put to each of them
-//! once, and every slice only looks the answers up.
+//! A row group is read in slices, and most of its columns hold few distinct strings. So each string is tested once, and
+//! every slice only looks the results up.
 
 use super::prefilter::Sight;
 use super::value_test::{ValueTest, WORK_PER_VALUE};
@@ -12,11 +12,11 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::rc::Rc;
 
-/// The answers of one test. A copy of it knows nothing.
+/// The results of one test. A clone starts empty.
 #[derive(Debug, Default)]
 pub(crate) struct Memo {
-    /// By the row group and the place of the column's strings in memory, which is its own as long as the row group is
-    /// open; and no row group is ever opened under the number of another one.
+    /// Keyed by the row group's number and the address of the column's strings. The address is unique while the row
+    /// group is open, and numbers are never reused.
     known: RefCell<HashMap<(u64, usize), Rc<Passing>>>,
 }
 
@@ -34,7 +34,7 @@ impl Clone for Memo {
 }
 
 impl Memo {
-    /// Which of the distinct strings pass; `None` when it is less work to ask about the strings of so many candidates.
+    /// Which of the distinct strings pass; `None` if testing the candidates' own strings is less work.
     pub(crate) fn passing(
         &self,
         test: &impl ValueTest,

@@ -31,7 +31,7 @@ impl Number {
         Number::of(&Literal::number(text)?)
     }
 
-    /// How it stands to another one; `None` when either is NaN.
+    /// Compares it with another number; `None` when either is NaN.
     #[inline]
     pub fn compare(self, other: Number) -> Option<Ordering> {
         match (self, other) {

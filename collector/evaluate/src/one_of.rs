@@ -1,6 +1,6 @@
 //! `field in (a, b)`: the field's whole value is one of many, found in one look-up however many there are.
 //!
-//! Each value means what it means behind `=`, see `equals.rs`.
+//! Each value means the same as after `=`, see `equals.rs`.
 
 use super::equals::{base64_of, bytes_of};
 use super::memo::Memo;
@@ -19,7 +19,7 @@ pub(crate) struct OneOfTest {
     memo: Memo,
 }
 
-/// The same for numbers that are equal by value, an integer and a double among them.
+/// A key that is the same for numbers of equal value, whether integer or double.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 enum NumberKey {
     Int(i64),

@@ -1,20 +1,21 @@
-//! A quick look at many strings for a piece of a term that every match must hold as it is.
+//! Quickly scans many strings for a piece of a term that every match must contain literally.
 //!
-//! The strings of a column lie one behind the other, so one pass over their bytes finds the few that are worth the
-//! exact look of `text-index`. That a piece must be there holds because of three facts about folding, which tests over
-//! all of Unicode prove:
+//! The strings of a column are contiguous, so one pass over their bytes finds the few that are worth the exact matcher
+//! of `text-index`. The piece must be present because of three facts about folding, which tests over all of Unicode
+//! prove:
 //! - ASCII characters fold within ASCII, and only four others ([`LOOKALIKES`]) fold to ASCII; so a run of ASCII in a
-//!   folded term stands in each match in either case, unless one of the four stands there;
+//!   folded term occurs in each match in upper or lower case, unless the match uses one of the four;
 //! - Hangul syllables fold to themselves, and nothing composes or folds to them but conjoining jamo, which are written
 //!   with the byte [`JAMO_LEAD`];
 //! - an ASCII text folds to ASCII.
 //!
-//! Of a term that is looked for behind escapes too, a run of ASCII letters and digits stands in each text that has it in any
-//! reading ([`text_index::any_reading`]). So among texts with escapes that is what is looked for, and all else elsewhere.
+//! If a term is also searched through escapes, a run of its ASCII letters and digits occurs in each text that has the
+//! term in any reading ([`text_index::any_reading`]). So that run is the piece for texts with escapes, and the ordinary
+//! piece is used elsewhere.
 //!
-//! The piece has no quote, backslash, white space or control character, so it also stands in the text form of an array
-//! or map whose strings hold it. What passes may still not match, but for terms of Hangul syllables alone: they have no
-//! borders, so where one stands, it matches ([`Sight::Certain`]).
+//! The piece has no quote, backslash, white space or control character, so it also occurs in the text form of an array
+//! or map whose strings hold it. A text that passes may still not match, except for terms of Hangul syllables alone:
+//! they need no word boundaries, so every occurrence matches ([`Sight::Certain`]).
 
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::StringArray;
@@ -30,13 +31,13 @@ const JAMO_LEAD: u8 = 0xe1;
 /// Looks for a piece of one term.
 #[derive(Debug, Clone)]
 pub(crate) struct Prefilter {
-    piece: Piece,
-    /// What is looked for among texts with escapes, where it is something else.
-    behind_escapes: Option<Piece>,
+    piece: PrefilterPiece,
+    /// The piece for texts with escapes, if it differs.
+    behind_escapes: Option<PrefilterPiece>,
     reads_escapes: bool,
     /// An ASCII text can hold no match.
     needs_more_than_ascii: bool,
-    /// The piece is the term, and needs no borders.
+    /// The piece is the whole term, and needs no word boundaries.
     is_all: bool,
 }
 
@@ -50,10 +51,10 @@ pub(crate) enum Sight {
 }
 
 #[derive(Debug, Clone)]
-enum Piece {
+enum PrefilterPiece {
     Ascii(AsciiPiece),
     Hangul(Box<memmem::Finder<'static>>),
-    /// Nothing that must be there as it is.
+    /// No piece has to occur literally.
     Nothing,
 }
 
@@ -61,7 +62,7 @@ enum Piece {
 #[derive(Debug, Clone)]
 struct AsciiPiece {
     text: Box<[u8]>,
-    /// Places of its rarest bytes, of different ones first; the same ones again when it is short.
+    /// Positions of its rarest bytes, distinct bytes first; repeated if the piece is short.
     rarest: [usize; SIGHTED],
     /// Characters that may stand for one of its own.
     lookalikes: Vec<memmem::Finder<'static>>,
@@ -76,29 +77,29 @@ impl Prefilter {
         let hangul = longest_run(&folded, is_hangul);
         let piece = match (ascii, hangul) {
             (_, hangul) if !hangul.is_empty() => {
-                Piece::Hangul(Box::new(memmem::Finder::new(hangul.as_bytes()).into_owned()))
+                PrefilterPiece::Hangul(Box::new(memmem::Finder::new(hangul.as_bytes()).into_owned()))
             }
-            (ascii, _) if !ascii.is_empty() => Piece::Ascii(AsciiPiece::new(ascii.as_bytes())),
-            _ => Piece::Nothing,
+            (ascii, _) if !ascii.is_empty() => PrefilterPiece::Ascii(AsciiPiece::new(ascii.as_bytes())),
+            _ => PrefilterPiece::Nothing,
         };
         let is_all = !folded.is_empty() && folded.chars().all(is_hangul);
-        // White space finds all white space, ASCII's too.
+        // White space matches all white space, including ASCII's.
         let needs_more_than_ascii = folded.chars().any(|character| !character.is_ascii() && !character.is_whitespace());
         let run = longest_run(&folded, |character| character.is_ascii_alphanumeric());
         let behind_escapes = match (&piece, run) {
-            (Piece::Ascii(piece), run) if *piece.text == *run.as_bytes() => None,
-            (_, "") => Some(Piece::Nothing),
-            (_, run) => Some(Piece::Ascii(AsciiPiece::new(run.as_bytes()))),
+            (PrefilterPiece::Ascii(piece), run) if *piece.text == *run.as_bytes() => None,
+            (_, "") => Some(PrefilterPiece::Nothing),
+            (_, run) => Some(PrefilterPiece::Ascii(AsciiPiece::new(run.as_bytes()))),
         };
         Prefilter { piece, behind_escapes, reads_escapes: true, needs_more_than_ascii, is_all }
     }
 
-    /// Looks for a text that each match holds, folded, but which is not all that is asked.
+    /// Looks for a text that each match contains after folding, but which is only part of the test.
     pub(crate) fn of_part(text: &str) -> Prefilter {
         Prefilter { is_all: false, ..Prefilter::new(text) }
     }
 
-    /// The same of what is looked for in texts as they stand alone.
+    /// Like `of_part`, for tests that see texts only as written.
     pub(crate) fn of_text_as_written(text: &str) -> Prefilter {
         Prefilter { behind_escapes: None, reads_escapes: false, ..Prefilter::of_part(text) }
     }
@@ -136,7 +137,8 @@ impl Prefilter {
             while place(index + 1) <= at + found {
                 index += 1;
             }
-            // One that goes on into the next text is none, and none that is whole can begin behind it in this text.
+            // An occurrence that runs into the next text does not count, and no complete one can begin after it in this
+            // text.
             if at + found + piece.len() <= place(index + 1) {
                 visit(texts.start + index, sight)?;
             }
@@ -147,16 +149,16 @@ impl Prefilter {
     }
 }
 
-/// How much faster this look is than the exact one.
+/// How much faster the prefilter is than the exact matcher.
 const BYTES_PER_WORK: usize = 16;
 
-impl Piece {
+impl PrefilterPiece {
     /// True when each match within these bytes holds the piece.
     fn is_decisive(&self, bytes: &[u8]) -> bool {
         match self {
-            Piece::Nothing => false,
-            Piece::Hangul(_) => memchr(JAMO_LEAD, bytes).is_none(),
-            Piece::Ascii(piece) => {
+            PrefilterPiece::Nothing => false,
+            PrefilterPiece::Hangul(_) => memchr(JAMO_LEAD, bytes).is_none(),
+            PrefilterPiece::Ascii(piece) => {
                 piece.lookalikes.is_empty()
                     || bytes.is_ascii()
                     || piece.lookalikes.iter().all(|lookalike| lookalike.find(bytes).is_none())
@@ -166,34 +168,34 @@ impl Piece {
 
     fn len(&self) -> usize {
         match self {
-            Piece::Nothing => 0,
-            Piece::Hangul(finder) => finder.needle().len(),
-            Piece::Ascii(piece) => piece.text.len(),
+            PrefilterPiece::Nothing => 0,
+            PrefilterPiece::Hangul(finder) => finder.needle().len(),
+            PrefilterPiece::Ascii(piece) => piece.text.len(),
         }
     }
 
     /// Where the piece begins first.
     fn find(&self, bytes: &[u8]) -> Option<usize> {
         match self {
-            Piece::Nothing => Some(0).filter(|_| !bytes.is_empty()),
-            Piece::Hangul(finder) => finder.find(bytes),
-            Piece::Ascii(piece) => piece.find(bytes),
+            PrefilterPiece::Nothing => Some(0).filter(|_| !bytes.is_empty()),
+            PrefilterPiece::Hangul(finder) => finder.find(bytes),
+            PrefilterPiece::Ascii(piece) => piece.find(bytes),
         }
     }
 }
 
-/// Places that the quick loop compares. Where texts are full of digits and ids, two of them are met too often.
+/// Positions that the fast loop compares. In texts full of digits and ids, two would match too often.
 const SIGHTED: usize = 4;
 /// Bytes compared at once: a loop of this length without a branch becomes vector instructions.
 const LANES: usize = 64;
-/// Puts letters of both cases into one, and other bytes together in pairs, which the second look parts again.
+/// Merges upper and lower case. It also merges pairs of other bytes, which the second comparison tells apart.
 const CASE: u8 = 0x20;
 
 impl AsciiPiece {
     fn new(text: &[u8]) -> AsciiPiece {
         let mut places: Vec<usize> = (0..text.len()).collect();
         places.sort_by_key(|place| std::cmp::Reverse(rarity(text[*place])));
-        // Of equal bytes one tells nearly as much as all of them.
+        // A repeated byte is hardly more selective than one of them.
         let mut seen = [false; 1 << u8::BITS];
         let (mut different, equal): (Vec<usize>, Vec<usize>) =
             places.into_iter().partition(|place| !std::mem::replace(&mut seen[usize::from(text[*place])], true));
@@ -214,7 +216,7 @@ impl AsciiPiece {
         }
     }
 
-    /// Compares so many places of the piece, and where all of them are met the whole of it.
+    /// Compares `N` positions of the piece, and the whole piece where all of them match.
     fn find_by<const N: usize>(&self, bytes: &[u8]) -> Option<usize> {
         let starts = (bytes.len() + 1).checked_sub(self.text.len())?;
         let wanted: [u8; N] = std::array::from_fn(|number| self.text[self.rarest[number]] | CASE);
@@ -245,7 +247,8 @@ impl AsciiPiece {
     }
 }
 
-/// True when all lanes have what is wanted at one place. Without a branch inside, so that it becomes vector instructions.
+/// True when all lanes have the wanted byte at the same position. It has no branch, so that it becomes vector
+/// instructions.
 fn is_met<const N: usize>(lanes: &[&[u8; LANES]; N], wanted: &[u8; N]) -> bool {
     let mut any = false;
     for place in 0..LANES {

@@ -19,14 +19,14 @@ use crate::guard::{QueryGuard, Stop};
 use model::{Comparison, Field, Filter, RecordField, TimeRange};
 use parts::StoredGroup;
 
-/// A filter made ready to be put to many slices.
+/// A filter compiled for use on many slices.
 #[derive(Debug)]
 pub struct Question {
     root: Node,
     time_range: TimeRange,
 }
 
-/// A compiled filter. The parts of And and Or stand in the order of their cost, and none of them is All or Nothing.
+/// A compiled filter. The parts of And and Or are ordered by cost, and none of them is All or Nothing.
 #[derive(Debug)]
 pub(crate) enum Node {
     All,
@@ -37,7 +37,7 @@ pub(crate) enum Node {
     Condition(Condition),
 }
 
-/// One operator put to one field.
+/// One operator applied to one field.
 #[derive(Debug)]
 pub(crate) enum Condition {
     Time {
@@ -79,7 +79,7 @@ impl Question {
         self.root.may_match(group)
     }
 
-    /// Words of every record that matches, wherever they stand in it. None when that is not plain to see.
+    /// Words that occur somewhere in every matching record. None if that is not obvious.
     pub fn required_keys(&self) -> Vec<u64> {
         let mut keys = Vec::new();
         self.root.required_keys(&mut keys);
@@ -123,7 +123,7 @@ impl Node {
 impl Node {
     fn may_match(&self, group: &StoredGroup) -> bool {
         match self {
-            // What does not match is in no index.
+            // No index can rule out a negation.
             Node::All | Node::Not(_) => true,
             Node::Nothing => false,
             Node::And(parts) => parts.iter().all(|part| part.may_match(group)),
@@ -163,7 +163,7 @@ impl Condition {
             Condition::Text(Field::Attribute(key), test) if group.has_strings_in_column_only(key) => {
                 test.index().is_none_or(|index| index.may_be_in_values(group))
             }
-            // An attribute may be one of the stream, which has no part in the words.
+            // An attribute may belong to the stream, whose words are not indexed.
             Condition::Time { .. }
             | Condition::Observed { .. }
             | Condition::Duration(_)
@@ -180,7 +180,7 @@ impl Condition {
         }
     }
 
-    /// Only what lies in variables or values: a word of a shape is not among the words of a part.
+    /// Only words in variables or values: a word of a shape is not among the words of a part.
     fn required_keys(&self, keys: &mut Vec<u64>) {
         match self {
             Condition::Anywhere(test) if test.number().is_some() => {}

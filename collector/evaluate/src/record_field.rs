@@ -1,4 +1,4 @@
-//! What records also have: severity as sent, times of observation, flags, places, and what only spans have.
+//! The remaining fields of records: severity as sent, times of observation, flags, locations, and the fields of spans.
 
 use super::body::body;
 use super::field::nonempty_strings;

@@ -12,7 +12,7 @@ use crate::error::QueryError;
 use model::limits::{REGEX_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX};
 use regex::{Regex, RegexBuilder};
 
-/// Compiles an expression; too long and too large ones are refused like mistaken ones.
+/// Compiles an expression; one that is too long or too large is refused like an invalid one.
 pub fn compile(text: &str) -> Result<Regex, QueryError> {
     if text.len() > REGEX_BYTES_MAX {
         return Err(QueryError::RegexRefused);

@@ -1,4 +1,4 @@
-//! A filter put to one row whose values are at hand, fields that pipes made among them.
+//! Applies a filter to one row whose values are in memory, including fields that pipes computed.
 
 use super::anywhere::has_number;
 use super::compare::holds;
@@ -15,7 +15,7 @@ use model::{Field, Filter, RecordField, Value};
 pub trait RowValues {
     /// What a field holds; nothing when the row lacks it. A level has up to two texts.
     fn values(&self, field: &Field, guard: &QueryGuard) -> Result<Vec<Value>, Stop>;
-    /// What a term without a field is looked for in, the body aside.
+    /// The values that a term without a field is searched in, apart from the body.
     fn own_values(&self) -> Vec<Value>;
     /// The row's time.
     fn time(&self) -> Option<Timestamp>;
@@ -23,7 +23,7 @@ pub trait RowValues {
     fn severity(&self) -> Option<u8>;
 }
 
-/// A filter made ready to be put to many rows.
+/// A filter compiled for use on many rows.
 #[derive(Debug)]
 pub struct RowQuestion {
     root: Node,
@@ -66,7 +66,7 @@ fn node_matches(node: &Node, row: &dyn RowValues, guard: &QueryGuard) -> Result<
     }
 }
 
-/// What one condition costs beside its texts.
+/// The cost of one condition, in addition to its texts.
 const WORK_PER_CONDITION: usize = 64;
 
 fn condition_matches(condition: &Condition, row: &dyn RowValues, guard: &QueryGuard) -> Result<bool, Stop> {
@@ -95,7 +95,7 @@ fn condition_matches(condition: &Condition, row: &dyn RowValues, guard: &QueryGu
             if test.number().is_some() && own.iter().any(|value| has_number(value, test)) {
                 return Ok(true);
             }
-            // The text of a number or bool is looked for where its field is named.
+            // The text of a number or bool is only searched when its field is named.
             own.retain(|value| matches!(value, Value::Str(_) | Value::Array(_) | Value::Map(_)));
             any_passes(&**test, &own, guard)
         }

@@ -1,7 +1,7 @@
-//! Questions about series run under the same limits as those about records: a deadline, memory, and a caller who waits.
+//! Queries about series run under the same limits as those about records: a deadline, memory, and a waiting caller.
 
-use crate::crew::{Crew, Piece, Workers};
 use crate::limits::WORK_PER_LOOK;
+use crate::worker_pool::{Job, WorkerPool, Workers};
 use basics::{Clock, MemoryBudget, Reservation};
 use model::{QuestionWatch, SeriesError};
 use std::fmt;
@@ -9,12 +9,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// Ends a question about series in time, and lends it threads. All threads of a question share one.
+/// Ends a query about series in time, and lends it threads. All threads of a query share one guard.
 pub struct SeriesGuard {
     clock: Arc<dyn Clock>,
     deadline: Duration,
     is_cancelled: Arc<AtomicBool>,
-    crew: Arc<dyn Crew>,
+    worker_pool: Arc<dyn WorkerPool>,
     budget: MemoryBudget,
     memory: Mutex<Held>,
     worked: AtomicUsize,
@@ -26,7 +26,7 @@ struct Held {
     reserved: Option<Reservation>,
 }
 
-/// Memory is reserved so many bytes at a time.
+/// Memory is reserved in steps of this size.
 const RESERVE_STEP_BYTES: u64 = 1 << 20;
 
 impl SeriesGuard {
@@ -34,19 +34,19 @@ impl SeriesGuard {
         clock: Arc<dyn Clock>,
         deadline: Duration,
         is_cancelled: Arc<AtomicBool>,
-        crew: Arc<dyn Crew>,
+        worker_pool: Arc<dyn WorkerPool>,
         budget: MemoryBudget,
     ) -> SeriesGuard {
         let (memory, worked) = (Mutex::default(), AtomicUsize::new(0));
-        SeriesGuard { clock, deadline, is_cancelled, crew, budget, memory, worked }
+        SeriesGuard { clock, deadline, is_cancelled, worker_pool, budget, memory, worked }
     }
 
     fn look(&self) -> Result<(), SeriesError> {
         if self.is_cancelled.load(Ordering::Acquire) {
-            return Err(SeriesError::Stopped("nobody waits for the answer any more".to_owned()));
+            return Err(SeriesError::Stopped("the caller no longer waits for the answer".to_owned()));
         }
         let now = self.clock.monotonic();
-        self.crew.pause(now);
+        self.worker_pool.pause(now);
         if now >= self.deadline {
             let message = "the query took longer than collector.query.timeout allows; ask for a shorter time, fewer series or a \
                            longer step";
@@ -62,7 +62,7 @@ impl QuestionWatch for SeriesGuard {
         if samples == 0 {
             return self.look();
         }
-        // A sample is a number or two to look at, about eight bytes of a text.
+        // A sample is one or two numbers, about as much work as eight bytes of text.
         let work = samples.saturating_mul(8);
         if self.worked.fetch_add(work, Ordering::Relaxed).saturating_add(work) < WORK_PER_LOOK {
             return Ok(());
@@ -101,14 +101,14 @@ impl QuestionWatch for SeriesGuard {
     }
 }
 
-impl promql::Hands for SeriesGuard {
+impl promql::WorkerThreads for SeriesGuard {
     fn together(&self, most: usize, work: &(dyn Fn() + Sync)) {
-        let workers = Workers::of(&*self.crew, most);
+        let workers = Workers::of(&*self.worker_pool, most);
         if workers.count() <= 1 {
             return work();
         }
-        let pieces = (0..workers.count()).map(|_| -> Piece<'_> { Box::new(work) }).collect();
-        self.crew.run(pieces);
+        let pieces = (0..workers.count()).map(|_| -> Job<'_> { Box::new(work) }).collect();
+        self.worker_pool.run(pieces);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Some neighbouring records of one batch.
+//! A run of consecutive records of one batch.
 
 use super::mask::Mask;
 use crate::limits::SLICE_RECORDS;
@@ -6,7 +6,7 @@ use arrow_buffer::NullBuffer;
 use signals::RecordColumns;
 use std::ops::Range;
 
-/// At least one and at most [`SLICE_RECORDS`] neighbouring records of one batch.
+/// At least one and at most [`SLICE_RECORDS`] consecutive records of one batch.
 #[derive(Debug, Clone, Copy)]
 pub struct Slice<'a> {
     columns: RecordColumns<'a>,

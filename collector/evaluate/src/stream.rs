@@ -1,4 +1,4 @@
-//! What is said about a record's stream, decided once for each stream of a slice.
+//! Conditions on a record's stream, decided once for each stream of a slice.
 
 use super::mask::Mask;
 use super::slice::Slice;

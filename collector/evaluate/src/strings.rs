@@ -1,20 +1,20 @@
 //! The strings of an array or map, read from its text form.
 //!
-//! The text form is JSON without white space (see [`model::Value`]): every string stands in quotes, a quoted text behind
-//! which a colon stands is a key, and an object with the single key `$bytes` or `$double` is no map. So one walk over
-//! the quotes finds the strings at any depth, without recursion and without building the value.
+//! The text form is JSON without white space (see [`model::Value`]): every string is quoted, a quoted text followed by
+//! a colon is a key, and an object with the single key `$bytes` or `$double` is not a map. So one walk over the quotes
+//! finds the strings at any depth, without recursion and without building the value.
 
 use memchr::{memchr, memchr2};
 use std::borrow::Cow;
 
-/// True when `test` takes any string of the value. Keys of maps are no strings of it. Any text is survived.
+/// True when `test` accepts any string of the value. Map keys do not count. Malformed text is safe.
 pub(crate) fn any_string(text_form: &str, mut test: impl FnMut(&str) -> bool) -> bool {
     let mut rest = text_form;
     let mut is_inside_word = false;
     while let Some((quoted, behind)) = next_quoted(rest) {
         rest = behind;
         if behind.starts_with(':') {
-            // A key that was sent so has one more `$`.
+            // A key that was sent with this name has one more `$`.
             is_inside_word = matches!(quoted, "$bytes" | "$double");
         } else if std::mem::take(&mut is_inside_word) {
             continue;
@@ -25,7 +25,7 @@ pub(crate) fn any_string(text_form: &str, mut test: impl FnMut(&str) -> bool) ->
     false
 }
 
-/// The next quoted text, without its quotes and with its escapes, and what stands behind it.
+/// The next quoted text, without its quotes and with its escapes, and the text after it.
 fn next_quoted(text: &str) -> Option<(&str, &str)> {
     let start = memchr(b'"', text.as_bytes())? + 1;
     let mut at = start;
@@ -54,7 +54,7 @@ fn unescaped(quoted: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// The character of an escape, and what stands behind it. What is none stands for a backslash.
+/// The character of an escape, and the text after it. An invalid escape yields a backslash.
 fn escaped(escape: &str) -> (char, &str) {
     let simple = [('"', '"'), ('\\', '\\'), ('n', '\n'), ('r', '\r'), ('t', '\t')];
     for (written, meant) in simple {

@@ -1,10 +1,10 @@
-//! Words: something to find in a string, in any string of an array or map, or in the text of a number or bool.
+//! Text search in a string, in any string of an array or map, or in the text of a number or bool.
 //!
-//! What is found differs, a file each: a term (`text-index`'s knowledge), a term whose case counts ([`ExactMatcher`]),
-//! a wildcard ([`WildcardMatcher`]), a regular expression. A term without stars, such as `5`, also finds a number that is
-//! five however it is written (`5.0`). Bytes are found as they are printed, in base64.
+//! Each kind of search has its own file: a term (in `text-index`), a case-sensitive term ([`ExactMatcher`]), a wildcard
+//! ([`WildcardMatcher`]), a regular expression. A term without stars, such as `5`, also finds the number five however
+//! it is written (`5.0`). Bytes are found as they are printed, in base64.
 //!
-//! A regular expression is put to a text as it was sent; all else to each reading of it ([`text_index::any_reading`]).
+//! A regular expression sees a text as it was sent; the others see each reading of it ([`text_index::any_reading`]).
 
 use super::equals::base64_of;
 use super::exact::ExactMatcher;
@@ -27,7 +27,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 use text_index::{Matcher, Needle, compose, part_kept_by_folding};
 
-/// Something to find, ready to be looked for.
+/// A compiled text search.
 #[derive(Debug, Clone)]
 pub(crate) struct TextTest {
     matcher: TextMatcher,
@@ -98,7 +98,7 @@ impl TextTest {
         &self.prefilter
     }
 
-    /// The number that it is: what a number without a field is compared with.
+    /// The term as a number, for comparing numeric attributes when no field is named.
     pub(crate) fn number(&self) -> Option<Number> {
         self.number
     }
@@ -109,17 +109,17 @@ impl TextTest {
     }
 }
 
-/// What the index is asked about texts that are parts of everything that matches; nothing when there are none.
+/// The index test for texts that every match contains; `None` if there are none.
 fn parts_of_text(mut parts: Vec<&str>) -> Option<IndexTest> {
     parts.retain(|part| !part.is_empty());
-    // The longest tell most.
+    // The longest are the most selective.
     parts.sort_by_key(|part| std::cmp::Reverse(part.len()));
     let needle = |text| Needle { text, is_open_start: true, is_open_end: true };
     let needles: Vec<Needle<'_>> = parts.into_iter().map(needle).collect();
     (!needles.is_empty()).then(|| IndexTest::parts(&needles))
 }
 
-/// The number that a term without stars is.
+/// A term without stars, parsed as a number.
 fn number_of(term: &Term) -> Option<Number> {
     Number::parse(&term.text).filter(|_| !term.is_open_start && !term.is_open_end)
 }

@@ -10,7 +10,7 @@ use arrow_array::{Array, StringArray};
 use model::{Value, ValueKind};
 use parts::{StringColumn, Strings, Texts};
 
-/// An operator with its right-hand side. Absent fields are never put to it. A value fails unless the operator
+/// An operator with its right-hand side. It is never applied to absent fields. A value fails unless the operator
 /// implements the method for its type.
 pub(crate) trait ValueTest {
     /// A string.
@@ -56,12 +56,12 @@ pub(crate) trait ValueTest {
         None
     }
 
-    /// What the index of a part is asked. Most operators ask nothing.
+    /// The test for a part's index. Most operators have none.
     fn index(&self) -> Option<&IndexTest> {
         None
     }
 
-    /// Calls `visit` with the strings that may pass, in order, by their numbers. Most operators know no quick way to tell.
+    /// Calls `visit` with the numbers of the strings that may pass, in order. Most operators have no quick way to tell.
     fn visit_possible(
         &self,
         strings: &StringArray,
@@ -71,13 +71,12 @@ pub(crate) trait ValueTest {
         (0..strings.len()).try_for_each(|number| visit(number, Sight::Possible))
     }
 
-    /// Where is kept what was said of distinct strings. Operators that are as quick as looking there have nothing.
+    /// The cache of results for distinct strings. Operators that are as fast as a look-up have none.
     fn memo(&self) -> Option<&Memo> {
         None
     }
 
-    /// What a quick look at the strings of the candidates tells, whose first one stands at `start`. Most operators have
-    /// none.
+    /// Prefilters the strings of the candidates, the first of which is at `start`. Most operators have no prefilter.
     fn look(
         &self,
         _column: &StringArray,
@@ -89,16 +88,16 @@ pub(crate) trait ValueTest {
     }
 }
 
-/// What a quick look at many strings tells.
+/// The result of prefiltering many strings.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Looked {
     /// Those that pass.
     pub(crate) passed: Mask,
-    /// Those that may pass; each of them is looked at exactly.
+    /// Those that may pass; each is then tested exactly.
     pub(crate) open: Mask,
 }
 
-/// What deciding one value costs beside its text.
+/// The cost of deciding one value, in addition to its text.
 pub(super) const WORK_PER_VALUE: usize = 16;
 
 /// The candidates whose string passes. Each of them has one.
@@ -132,7 +131,7 @@ pub(crate) fn texts_that_pass(
     Ok(passed.or(others))
 }
 
-/// The same of a typed column.
+/// Like `strings_that_pass`, for a typed column.
 pub(crate) fn typed_strings_that_pass(
     test: &impl ValueTest,
     column: Strings<'_>,

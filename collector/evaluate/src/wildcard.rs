@@ -1,8 +1,8 @@
 //! `conn*refused`: pieces of a text with anything but white space between them.
 //!
-//! Each piece is followed from all places where the piece before it may have ended. Of these only the last one before an
-//! occurrence counts: what is free of white space from further back is so from there too. So a piece takes one pass over
-//! the text, however often pieces occur.
+//! Each piece is searched from all positions where the previous piece may have ended. Only the last such position
+//! before an occurrence matters: a gap without white space from an earlier position has none from the later one either.
+//! So a piece takes one pass over the text, however often pieces occur.
 
 use super::exact::{is_word, one_space};
 use super::occurrences::Occurrences;
@@ -69,7 +69,7 @@ impl WildcardMatcher {
     }
 }
 
-/// Where the piece ends when it begins behind one of these ends, without white space between.
+/// Where the piece ends when it begins after one of these ends, without white space between.
 fn follow(piece: &Occurrences, text: &str, ends: &[usize]) -> Vec<usize> {
     let mut reached = Vec::new();
     let mut ends = ends.iter().copied().peekable();

@@ -1,15 +1,15 @@
-//! What is wrong, where, and since when, before anybody asks more.
+//! Finds what is wrong, where, and since when, without further input.
 //!
-//! Counted facts only. What happens in the range is held against an equally long time before it, and at least an hour; what was there
-//! all along, or has no calm time to be held against, is no finding. Where time or memory did not reach for all that had to be counted, there are
-//! no findings of that kind, and the answer says why.
+//! Only counted facts are reported. The range is compared with an equally long time before it, and at least an hour; a
+//! problem that was there all along, or has no calm time to be compared with, is not a finding. If time or memory ran
+//! out before everything was counted, there are no findings of that kind, and the answer says why.
 //!
-//! - [`Fault`]: work that fails or is slow, at the place where that began: the deepest span that failed or took the time. Who
-//!   only waited for it or passed it on is named beside it.
+//! - [`Fault`]: work that fails or is slow, at its origin: the deepest span that failed or took the time. Services that
+//!   only waited for it or passed it on are listed with it.
 //! - [`NewPattern`]: messages of level warn or above that were not there before, or were far fewer.
 //! - [`Release`]: a `service.version` that comes after another one of its service.
 //!
-//! Start at [`findings`]. How an episode is told from chance stands in [`episodes`].
+//! Start at [`findings`]. [`episodes`] explains how an episode is told from chance.
 
 mod episodes;
 mod faults;
@@ -24,7 +24,7 @@ mod shared;
 pub use faults::{Called, Caller, Fault, FaultFigures, FaultKind};
 pub use messages::NewPattern;
 pub use releases::Release;
-pub use shared::Shared;
+pub use shared::SharedValue;
 
 use basics::Timestamp;
 use episodes::{Episode, Grid};
@@ -34,13 +34,13 @@ use releases::Course;
 use signals::Snapshot;
 use std::time::Duration;
 
-/// A range is held against at least so much time before it: of one that is shorter a fault would soon take all, and be usual.
+/// A range is compared with at least this much time before it: a fault would soon fill a shorter time, and look normal.
 const COMPARED_MIN: Duration = Duration::from_secs(3_600);
 
 /// What is asked.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FindingsRequest {
-    /// When something must be wrong. It has an end.
+    /// The range to examine. It must have an end.
     pub range: TimeRange,
     /// Most findings of each kind: the clearest ones.
     pub limit: usize,
@@ -49,7 +49,7 @@ pub struct FindingsRequest {
 /// What was found.
 #[derive(Debug, Default)]
 pub struct FindingsAnswer {
-    /// Where the time begins that the range is held against.
+    /// The start of the time that the range is compared with.
     pub compared_from: Timestamp,
     /// Where work fails or is slow, the earliest first.
     pub faults: Vec<Fault>,
@@ -67,7 +67,7 @@ pub struct FindingsAnswer {
     pub work: Work,
 }
 
-/// One question of several that share a guard, and what they came to so far.
+/// Several queries that share a guard, and their totals so far.
 struct Inquiry<'a> {
     guard: &'a QueryGuard,
     request: &'a FindingsRequest,
@@ -89,7 +89,7 @@ pub fn findings(
 ) -> Result<FindingsAnswer, QueryError> {
     let range = request.range;
     let compared_from = range.start.saturating_sub(range.end.since(range.start).max(COMPARED_MIN));
-    // A fault may come in the first minutes that anything is known of.
+    // A fault may begin within the first minutes of data.
     let known_from = compared_from.max(oldest(logs).min(oldest(spans))).min(range.end);
     let grid = Grid::over(TimeRange { start: known_from, end: range.end });
     let mut inquiry =
@@ -112,9 +112,9 @@ fn oldest(snapshot: &Snapshot) -> Timestamp {
     in_memory.chain(in_parts).min().unwrap_or(Timestamp::MAX)
 }
 
-/// An episode is not over before it was quiet for so long,
+/// An episode is not over until it has been quiet for this long,
 const QUIET_MIN: Duration = Duration::from_secs(3 * 60);
-/// and for so many times the time between two of its cases.
+/// and for this many times the interval between its cases.
 const QUIET_CASES: u32 = 10;
 
 impl Inquiry<'_> {
@@ -128,7 +128,8 @@ impl Inquiry<'_> {
         self.grid.cell_of(self.request.range.start.0).unwrap_or(0)
     }
 
-    /// Counts what a reading took. True when it may be judged by: where much was not read, all that was would seem new.
+    /// Counts the work of a scan. True when its result is usable: if much was not read, all that was read would seem
+    /// new.
     fn count(&mut self, scanned: u64, cut_short: Option<CutShort>, work: Work) -> bool {
         self.scanned += scanned;
         self.cut_short = self.cut_short.into_iter().chain(cut_short).min();
@@ -139,8 +140,9 @@ impl Inquiry<'_> {
         }
     }
 
-    /// True for an episode that reaches the end of the range. The last cell may hold next to nothing yet, and is wide where the range
-    /// is long: so the episode is over as well when it was quiet for much longer than it was between two of its `count` cases.
+    /// True for an episode that reaches the end of the range. The last cell may be nearly empty, and is wide if the
+    /// range is long; so the episode is also over when it has been quiet for much longer than the interval between its
+    /// `count` cases.
     fn goes_on(&self, episode: Episode, (first, last): (Timestamp, Timestamp), count: u64) -> bool {
         let end = self.request.range.end;
         let reaches_end = self.grid.cell_of(end.0.saturating_sub(1)).is_none_or(|last| last <= episode.until);
@@ -148,13 +150,13 @@ impl Inquiry<'_> {
         reaches_end && end.since(last) <= QUIET_MIN.max(between * QUIET_CASES)
     }
 
-    /// Leaves the first ones, as many as were asked for.
+    /// Keeps the first findings, up to the requested number.
     fn limit<T>(&mut self, findings: &mut Vec<T>) {
         self.has_more |= findings.len() > self.request.limit;
         findings.truncate(self.request.limit);
     }
 
-    /// The filter of a question that was written here.
+    /// Parses a query that this module wrote.
     fn parse(&self, question: &str, signal: Signal) -> Option<Filter> {
         let present = Present { signal, ..Present::from(self.request.range.end) };
         let parsed = search_lang::parse(question, present);

@@ -1,13 +1,13 @@
-//! The way of one request from the gateway to the last consumer: services, what they asked of caches, databases and queues, the time that
-//! messages waited, and how much of the whole each of them took.
+//! The path of one request from the gateway to the last consumer: services, their calls to caches, databases and
+//! queues, the time that messages waited, and each one's share of the total.
 //!
-//! Where a waterfall has a line for each span, a journey has one for each place: five calls of one cache by one service are one step,
-//! and so are three attempts of one call.
+//! A waterfall has a line for each span; a journey has one for each place: five calls of one cache by one service are
+//! one step, and so are three attempts of one call.
 //!
 //! Always true:
-//! - a step stands below the one that asked for it, in the order in which they began;
-//! - what a step took by itself is the time in which nobody worked that it waited for; so no time is told twice among services that wait
-//!   for each other.
+//! - a step is listed below the one that called it, in the order in which they began;
+//! - a step's own time excludes the work that it waited for, so no time is counted twice among services that wait for
+//!   each other.
 //!
 //! Start at [`journey`].
 
@@ -17,29 +17,29 @@ use model::{Level, PeerKind, Record, SpanId, SpanKind, SpanStatus, Value};
 use query::engine::UNNAMED_SERVICE;
 use std::collections::{BTreeMap, HashMap};
 
-/// Deepest step that is told; what lies deeper belongs to it.
+/// Deepest step that is listed; deeper work is attributed to it.
 const DEPTH_MAX: u32 = 32;
-/// Where a topic is named.
+/// The attribute that names a topic.
 const DESTINATION: &str = "messaging.destination.name";
 
 /// One place on the way.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Step {
+pub struct RequestStep {
     /// What it is.
     pub kind: StepKind,
-    /// The service, or what was asked: `valkey/0`, `outrigger/orders`.
+    /// The service, or what was called: `valkey/0`, `outrigger/orders`.
     pub name: Box<str>,
     /// What was done there first.
     pub work: Box<str>,
-    /// How many steps stand above it.
+    /// How many steps are above it.
     pub depth: u32,
     /// When it began.
     pub start: Timestamp,
     /// From its first beginning to its last end, in nanoseconds.
     pub duration_nanos: i64,
-    /// The part of that in which it waited for nobody.
+    /// The part of that in which it did not wait for another step.
     pub own_nanos: i64,
-    /// How often it was asked.
+    /// How often it was called.
     pub times: u32,
     /// How many of those failed.
     pub errors: u32,
@@ -56,9 +56,9 @@ pub enum StepKind {
     Service,
     /// A service that took a message.
     Consumer,
-    /// A cache that was asked.
+    /// A cache that was called.
     Cache,
-    /// A database that was asked.
+    /// A database that was called.
     Database,
     /// A queue or topic that got a message.
     Queue,
@@ -84,7 +84,7 @@ impl StepKind {
 }
 
 /// The steps of a trace, from its spans and the log records that name it.
-pub fn journey(spans: &[Record], logs: &[Record]) -> Vec<Step> {
+pub fn journey(spans: &[Record], logs: &[Record]) -> Vec<RequestStep> {
     let way = Way::new(spans, logs);
     let mut steps = Vec::new();
     way.tell(&way.roots, 0, &mut steps);
@@ -108,8 +108,8 @@ struct Way<'a> {
     logs: HashMap<&'a str, (u32, u32)>,
 }
 
-/// What is one step: those below one place that are of one kind and name.
-type Place = (StepKind, Box<str>);
+/// Identifies a step among the children of one place: its kind and name.
+type StepKey = (StepKind, Box<str>);
 
 #[derive(Default)]
 struct Gathered {
@@ -151,8 +151,8 @@ impl<'a> Way<'a> {
         self.children.get(&place).map_or(&[], Vec::as_slice)
     }
 
-    /// What a span is on the way; `None` for work within its service.
-    fn place_of(&self, place: usize, of: Option<&str>) -> Option<Place> {
+    /// The step that a span belongs to; `None` for work within its service.
+    fn place_of(&self, place: usize, of: Option<&str>) -> Option<StepKey> {
         let span = &self.spans[place];
         if let Some(topic) = waited_in(span.record) {
             return Some((StepKind::Waiting, topic.into()));
@@ -164,7 +164,7 @@ impl<'a> Way<'a> {
         if is_elsewhere || span.kind == SpanKind::Server {
             return Some((StepKind::Service, span.service.into()));
         }
-        // Whoever was asked tells it better.
+        // The callee's span describes the call better.
         let is_answered = self.below(place).iter().any(|child| self.spans[*child].service != span.service);
         if !span.kind.is_call() || is_answered {
             return None;
@@ -179,8 +179,8 @@ impl<'a> Way<'a> {
         Some((kind, peer.name))
     }
 
-    /// Finds the steps among spans and what lies below them within the same service.
-    fn gather(&self, spans: &[usize], of: Option<&str>, found: &mut BTreeMap<Place, Gathered>) {
+    /// Finds the steps among spans and their descendants within the same service.
+    fn gather(&self, spans: &[usize], of: Option<&str>, found: &mut BTreeMap<StepKey, Gathered>) {
         let mut left: Vec<usize> = spans.to_vec();
         while let Some(place) = left.pop() {
             match self.place_of(place, of) {
@@ -194,17 +194,17 @@ impl<'a> Way<'a> {
         }
     }
 
-    fn tell(&self, spans: &[usize], depth: u32, steps: &mut Vec<Step>) {
+    fn tell(&self, spans: &[usize], depth: u32, steps: &mut Vec<RequestStep>) {
         self.tell_of(spans, None, depth, steps);
     }
 
-    fn tell_of(&self, spans: &[usize], of: Option<&str>, depth: u32, steps: &mut Vec<Step>) {
+    fn tell_of(&self, spans: &[usize], of: Option<&str>, depth: u32, steps: &mut Vec<RequestStep>) {
         if depth > DEPTH_MAX {
             return;
         }
         let mut found = BTreeMap::new();
         self.gather(spans, of, &mut found);
-        let mut found: Vec<(Place, Gathered)> = found.into_iter().collect();
+        let mut found: Vec<(StepKey, Gathered)> = found.into_iter().collect();
         found.sort_by_key(|(_, gathered)| gathered.members.iter().map(|member| self.spans[*member].start).min());
         for ((kind, name), Gathered { members, below }) in found {
             let service = self.spans[members[0]].service;
@@ -214,14 +214,14 @@ impl<'a> Way<'a> {
         }
     }
 
-    fn step(&self, kind: StepKind, name: Box<str>, depth: u32, members: &[usize], below: &[usize]) -> Step {
+    fn step(&self, kind: StepKind, name: Box<str>, depth: u32, members: &[usize], below: &[usize]) -> RequestStep {
         let spans = || members.iter().map(|member| &self.spans[*member]);
         let first = spans().min_by_key(|span| span.start).expect("a step has a span");
         let end = spans().map(|span| span.end).max().unwrap_or(first.end);
-        // Only who works elsewhere is waited for.
+        // Only work in other places counts as waiting.
         let mut elsewhere = BTreeMap::new();
         self.gather(below, Some(first.service), &mut elsewhere);
-        // A message is left behind: nobody waits while it lies in a queue.
+        // The sender does not wait while its message is in a queue.
         elsewhere.retain(|(kind, _), _| !matches!(kind, StepKind::Waiting | StepKind::Consumer));
         let waits = elsewhere.values().flat_map(|gathered| &gathered.members).map(|member| &self.spans[*member]);
         let waits: Vec<(i64, i64)> = waits.map(|span| (span.start, span.end)).collect();
@@ -231,7 +231,7 @@ impl<'a> Way<'a> {
             StepKind::Cache | StepKind::Database | StepKind::Queue | StepKind::Waiting | StepKind::External => (0, 0),
         };
         let is_error = |span: &&Seen<'_>| span.record.span.is_some_and(|span| span.status == SpanStatus::Error);
-        Step {
+        RequestStep {
             kind,
             name,
             work: match &first.record.body {

@@ -13,15 +13,15 @@ mod nothing;
 mod services;
 
 pub use findings::{
-    Called, Caller, Fault, FaultFigures, FaultKind, FindingsAnswer, FindingsRequest, NewPattern, Release, Shared,
+    Called, Caller, Fault, FaultFigures, FaultKind, FindingsAnswer, FindingsRequest, NewPattern, Release, SharedValue,
     findings,
 };
-pub use journey::{Step, StepKind, journey};
+pub use journey::{RequestStep, StepKind, journey};
 pub use limits::NAME_BYTES_MAX;
 pub use names::{
     FoundName, MetricSources, Name, NameKind, NameSources, NamesAnswer, NamesError, NamesRequest, TenantNames,
 };
-pub use nothing::{Counted, Near, NothingAnswer, NothingRequest, nothing};
+pub use nothing::{CountedFilter, Near, NothingAnswer, NothingRequest, nothing};
 pub use services::{
     Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ServicesAnswer, ServicesRequest, operations,
     service_graph, services,

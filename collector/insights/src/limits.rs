@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-/// Conditions of a question without an answer that are looked at one by one; those beyond are taken together.
+/// Conditions of a query without matches that are examined one by one; further ones are taken together.
 pub(crate) const NOTHING_CONDITIONS_MAX: usize = 8;
-/// Matches of one of them are counted up to here.
+/// Matches of one condition are counted up to this number.
 pub(crate) const NOTHING_COUNT_MAX: usize = 1_000;
-/// How long is looked for why nothing was found.
+/// Time limit for explaining why nothing was found.
 pub(crate) const NOTHING_TIME: Duration = Duration::from_secs(2);
 /// Records among which near words are looked for: the newest ones.
 pub(crate) const NEAR_SAMPLE_RECORDS: usize = 10_000;
@@ -25,7 +25,7 @@ pub(crate) const fn names_max(kind: crate::NameKind) -> usize {
 }
 /// A longer text is not indexed as a name.
 pub const NAME_BYTES_MAX: usize = 256;
-/// The same for the value of a field, where a long text is usually a message.
+/// The limit for the value of a field, where a long text is usually a message.
 pub(crate) const VALUE_BYTES_MAX: usize = 128;
 /// A longer help text of a metric is cut off.
 pub(crate) const HELP_BYTES_MAX: usize = 512;
@@ -57,7 +57,7 @@ pub(crate) const SOURCE_OPERATIONS_MAX: usize = 1_000;
 pub(crate) const SOURCE_FIELDS_MAX: usize = 5_000;
 /// Most distinct values that are counted in one batch or part; later ones are not candidates.
 pub(crate) const SOURCE_VALUES_MAX: usize = 50_000;
-/// The same for one field.
+/// Most distinct values that are counted for one field.
 pub(crate) const FIELD_VALUES_MAX: usize = 1_000;
 /// A value is frequent when one in this many records with its field has it.
 pub(crate) const FREQUENT_VALUE_ONE_IN: u64 = 200;

@@ -1,12 +1,12 @@
-//! Why nothing was found: which condition matches nothing, what is near to it, and when there was something.
+//! Explains why nothing was found: which condition matches nothing, what is similar to it, and when there were matches.
 //!
-//! The conditions are those that all have to hold. Each is counted alone in the range that was asked for, up to a number;
-//! when each alone matches something, the question is counted without each. What is near to a word that nothing has is
-//! looked for among the newest records of the range: words and values with few other letters or that begin so, and names
-//! of fields.
+//! The conditions are those that must all hold. Each is counted alone in the requested range, up to a limit; if each
+//! matches something alone, the query is counted without each in turn. Alternatives to a word without matches come from
+//! the newest records of the range: words and values that differ in a few letters or begin the same way, and names of
+//! fields.
 //!
-//! Everything is read as every question reads, under a time of its own; what was not reached is missing, and the answer
-//! says so.
+//! All reading uses the ordinary scan, with its own time limit; what was not reached is missing, and the answer says
+//! so.
 
 mod rewritten;
 
@@ -22,12 +22,12 @@ use std::collections::HashMap;
 use std::time::Duration;
 use text_index::{CharacterKind, character_kind};
 
-/// What is asked: a question that was answered with nothing.
+/// A query that found nothing.
 #[derive(Debug, Clone, PartialEq)]
 pub struct NothingRequest {
     /// What should have matched.
     pub filter: Filter,
-    /// When it should have been.
+    /// The range that was searched.
     pub range: TimeRange,
 }
 
@@ -35,10 +35,10 @@ pub struct NothingRequest {
 #[derive(Debug, Default)]
 pub struct NothingAnswer {
     /// The conditions that all have to hold, each alone in the range.
-    pub conditions: Vec<Counted>,
+    pub conditions: Vec<CountedFilter>,
     /// When each of several conditions matches something alone: the question without each of them.
-    pub without: Vec<Counted>,
-    /// What is near to conditions that match nothing.
+    pub without: Vec<CountedFilter>,
+    /// Alternatives to conditions that match nothing.
     pub near: Vec<Near>,
     /// The newest match before the range.
     pub last_before: Option<Timestamp>,
@@ -48,14 +48,14 @@ pub struct NothingAnswer {
     pub cut_short: Option<CutShort>,
 }
 
-/// A question and how many records match it.
+/// A filter and how many records match it.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Counted {
-    /// The question.
+pub struct CountedFilter {
+    /// The filter.
     pub filter: Filter,
     /// How many match.
     pub records: u64,
-    /// True when there may be more: counting stops at a number.
+    /// True when there may be more: counting stops at a limit.
     pub is_more: bool,
 }
 
@@ -64,15 +64,15 @@ pub struct Counted {
 pub struct Near {
     /// Which of the conditions.
     pub condition: usize,
-    /// What stands in the condition: a word, a value or the name of a field.
+    /// What the condition asks for: a word, a value or the name of a field.
     pub asked: Box<str>,
-    /// What there is.
+    /// The existing alternative.
     pub found: Box<str>,
-    /// The whole question with that instead.
+    /// The whole filter with the alternative substituted.
     pub filter: Filter,
 }
 
-/// Looks into a question that was answered with nothing.
+/// Explains a query that found nothing.
 ///
 /// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn nothing(snapshot: &Snapshot, request: &NothingRequest, guard: &QueryGuard) -> Result<NothingAnswer, QueryError> {
@@ -141,7 +141,7 @@ fn look(
     Ok(())
 }
 
-/// What all has to hold, as far as it is plain to see.
+/// The conditions that must all hold, as far as they are obvious.
 fn conditions(filter: &Filter) -> Vec<Filter> {
     let mut parts = Vec::new();
     flatten(filter, &mut parts);
@@ -160,7 +160,7 @@ fn flatten(filter: &Filter, parts: &mut Vec<Filter>) {
     }
 }
 
-/// The question with another condition at a place, or without that one.
+/// The filter with the condition at `place` replaced or removed.
 fn with(parts: &[Filter], place: usize, instead: Option<Filter>) -> Filter {
     let mut parts = parts.to_vec();
     match instead {
@@ -174,14 +174,14 @@ fn with(parts: &[Filter], place: usize, instead: Option<Filter>) -> Filter {
     }
 }
 
-/// How far is looked at first behind the range, and by what that grows.
+/// The first span that is read after the range, and the factor by which it grows.
 const FIRST_SPAN: Duration = Duration::from_secs(60);
 const GROWTH: u32 = 16;
 
 impl SnapshotReader<'_> {
-    fn count(&mut self, filter: &Filter, range: TimeRange) -> Result<Counted, Interrupted> {
+    fn count(&mut self, filter: &Filter, range: TimeRange) -> Result<CountedFilter, Interrupted> {
         let found = self.matching(filter, range, Some(NOTHING_COUNT_MAX))?;
-        Ok(Counted { filter: filter.clone(), records: found.matched, is_more: found.has_more })
+        Ok(CountedFilter { filter: filter.clone(), records: found.matched, is_more: found.has_more })
     }
 
     /// The time of the newest match in a range.
@@ -236,7 +236,7 @@ impl SnapshotReader<'_> {
     }
 }
 
-/// What a condition asks for, when something may be near to it.
+/// What a condition asks for, if it can have alternatives.
 #[derive(Debug, Clone, PartialEq)]
 struct Asked {
     target: TextTarget,
@@ -273,7 +273,7 @@ fn field_of(filter: &Filter) -> Option<&Field> {
     }
 }
 
-/// The same condition about another field.
+/// Applies the condition to another field.
 fn about(filter: &Filter, other: &Field) -> Filter {
     let mut filter = filter.clone();
     match &mut filter {
@@ -353,7 +353,7 @@ fn last_name(name: &str) -> String {
     text_index::fold(name.rsplit('.').next().unwrap_or(name)).into_owned()
 }
 
-/// The same condition with another text.
+/// Replaces the text of the condition.
 fn saying(filter: &Filter, text: &str) -> Filter {
     let mut filter = filter.clone();
     match &mut filter {
@@ -365,7 +365,7 @@ fn saying(filter: &Filter, text: &str) -> Filter {
     filter
 }
 
-/// A text in which one of its words is another one.
+/// Replaces one word of a text.
 fn replaced(text: &str, word: &str, other: &str) -> String {
     let is_in_word = |next: char| character_kind(next) != CharacterKind::Separator;
     let mut out = String::new();
@@ -381,7 +381,7 @@ fn replaced(text: &str, word: &str, other: &str) -> String {
     out
 }
 
-/// What there is in the newest records, for each condition that asks for a text.
+/// The words in the newest records, for each condition that asks for a text.
 struct Sample<'a> {
     asked: &'a [(usize, Asked)],
     /// Folded words, or whole values, and how often they were seen.
@@ -460,7 +460,7 @@ fn strings_of(value: &Value, out: &mut Vec<String>) {
     }
 }
 
-/// Pairs of a word that was asked for and one that there is, the nearest first.
+/// Pairs of a requested word and an existing one, the nearest first.
 fn nearest_words(asked: &Asked, words: &HashMap<Box<str>, u64>) -> Vec<(Box<str>, Box<str>)> {
     let wanted: Vec<Box<str>> = match asked.is_whole {
         true => vec![asked.text.clone()],

@@ -1,7 +1,7 @@
-//! Services and what they are asked: how often, how often in vain, how long it takes, and who asks whom.
+//! The requests of services: how many, how many failed, how long they took, and which service calls which.
 //!
-//! A *request* is a span that answers others (server, consumer), or one that nobody asked for (no parent). The work within a
-//! service and its calls to others are none. Quantiles are within half a per cent of the exact ones.
+//! A *request* is a span that answers others (server, consumer), or one without a parent. Work within a service and its
+//! calls to others are not requests. Quantiles are within half a per cent of the exact ones.
 //!
 //! Start at [`services`] and [`service_graph`].
 
@@ -36,11 +36,11 @@ pub struct Figures {
     pub requests: u64,
     /// How many of them failed.
     pub errors: u64,
-    /// Half of them took no longer, in nanoseconds; `None` without any.
+    /// The median duration in nanoseconds; `None` without requests.
     pub p50_nanos: Option<i64>,
-    /// 95 of 100 took no longer.
+    /// The 95th percentile.
     pub p95_nanos: Option<i64>,
-    /// 99 of 100 took no longer.
+    /// The 99th percentile.
     pub p99_nanos: Option<i64>,
 }
 
@@ -59,7 +59,7 @@ pub struct GroupFigures {
     pub last: Timestamp,
 }
 
-/// What is done: the name of spans, and their kind.
+/// An operation: the name of spans, and their kind.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Operation {
     /// The name.
@@ -75,7 +75,7 @@ pub struct ServicesAnswer {
     pub groups: Vec<GroupFigures>,
     /// How many spans were looked at.
     pub scanned: u64,
-    /// Why not all of them.
+    /// Why not all spans were read.
     pub cut_short: Option<CutShort>,
     /// What it took.
     pub work: Work,
@@ -90,7 +90,7 @@ pub fn services(
     grouped(snapshot, request, false, guard)
 }
 
-/// The same for each operation of a service. All of its spans count, whatever their kind.
+/// Like [`services`], for each operation of a service. All of its spans count, whatever their kind.
 pub fn operations(
     snapshot: &Snapshot,
     service: &str,
@@ -114,7 +114,7 @@ fn grouped(
 ) -> Result<ServicesAnswer, QueryError> {
     let make = || Ok(Groups { by_operation, found: HashMap::new() });
     let scan = scan_all(snapshot, &request.filter, request.range, guard, make)?;
-    let mut all: HashMap<Key, Counted> = HashMap::new();
+    let mut all: HashMap<Key, GroupCounts> = HashMap::new();
     for (key, counted) in scan.outputs.into_iter().flatten() {
         all.entry(key).or_default().absorb(&counted);
     }
@@ -135,25 +135,25 @@ fn grouped(
 
 type Key = (Box<str>, Option<Operation>);
 
-/// What a group takes once more when it is shown, as JSON and as text. Names of spans with an id in each make as many groups as
-/// there are spans.
+/// The extra memory of a group when it is shown, as JSON and as text. Span names that contain an id make as many groups
+/// as there are spans.
 const SHOWN_BYTES: u64 = 1_536;
 
 /// What one worker has counted.
 struct Groups {
     by_operation: bool,
-    found: HashMap<Key, Counted>,
+    found: HashMap<Key, GroupCounts>,
 }
 
 #[derive(Debug, Clone, Default)]
-struct Counted {
+struct GroupCounts {
     requests: Requests,
     spans: u64,
     last: i64,
 }
 
-impl Counted {
-    fn absorb(&mut self, other: &Counted) {
+impl GroupCounts {
+    fn absorb(&mut self, other: &GroupCounts) {
         self.requests.absorb(&other.requests);
         self.spans += other.spans;
         self.last = self.last.max(other.last);
@@ -168,7 +168,7 @@ pub(crate) struct Requests {
 }
 
 impl Requests {
-    /// Counts one. Returns the bytes that it takes beyond those before it.
+    /// Counts a request. Returns the additional bytes that it needs.
     pub(crate) fn add(&mut self, nanos: i64, is_error: bool) -> u64 {
         self.errors += u64::from(is_error);
         self.durations.add(nanos)
@@ -191,7 +191,7 @@ impl Requests {
 }
 
 impl ParallelAccumulator for Groups {
-    type Output = HashMap<Key, Counted>;
+    type Output = HashMap<Key, GroupCounts>;
 
     fn finish(self) -> Self::Output {
         self.found
@@ -227,7 +227,7 @@ impl Accumulator for Groups {
             let key = (service.into(), operation);
             if !self.found.contains_key(&key) {
                 let name = key.1.as_ref().map_or(0, |operation| operation.name.len());
-                held.take(ENTRY_BYTES + SHOWN_BYTES + (size_of::<(Key, Counted)>() + service.len() + name) as u64)?;
+                held.take(ENTRY_BYTES + SHOWN_BYTES + (size_of::<(Key, GroupCounts)>() + service.len() + name) as u64)?;
             }
             let counted = self.found.entry(key).or_default();
             counted.spans += 1;

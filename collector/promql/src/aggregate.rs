@@ -44,14 +44,14 @@ pub(crate) fn rows(
     }
 }
 
-/// Places of rows by the labels of their group, in the order in which groups come.
+/// Indexes of rows by the labels of their group, in order of first appearance.
 struct Grouped<'m> {
     groups: Vec<(LabelSet, Vec<usize>)>,
-    /// While they are needed.
+    /// Holds their memory.
     _held: Borrowed<'m>,
 }
 
-/// What a row takes in its group.
+/// The memory of a row in its group.
 const MEMBER_BYTES: usize = 16;
 
 fn grouped<'m>(meter: &'m Meter<'m>, rows: &[Row], grouping: &LabelChoice) -> Result<Grouped<'m>, PromqlError> {
@@ -76,7 +76,7 @@ fn grouped<'m>(meter: &'m Meter<'m>, rows: &[Row], grouping: &LabelChoice) -> Re
     Ok(Grouped { groups, _held: held })
 }
 
-/// The parser sees to it that there is one.
+/// The parser guarantees that there is one.
 fn parameter(aggregate: &Aggregate) -> Result<&Node, PromqlError> {
     aggregate.parameter.as_ref().ok_or_else(|| PromqlError::Evaluation("an aggregation lacks its parameter".to_owned()))
 }

@@ -7,7 +7,7 @@ use crate::evaluate::{Evaluator, Outcome};
 use crate::limits::{DURATION_MS_MAX, STEPS_MAX, TIME_MS_MAX};
 use crate::plan::{Kind, Node, Range, ValueKind};
 use crate::rows::{Grid, Numbers, Row, is_gap, size_of_labels, without_name};
-use crate::{Hands, PromqlError, Query, Settings};
+use crate::{PromqlError, Query, Settings, WorkerThreads};
 use model::{LabelSet, QuestionWatch, Samples, SeriesSource};
 
 /// The moments of a range query: from the first on, a step apart, up to the last.
@@ -15,7 +15,7 @@ use model::{LabelSet, QuestionWatch, Samples, SeriesSource};
 pub struct Steps {
     /// In milliseconds.
     pub first_ms: i64,
-    /// In milliseconds; a moment itself only if a whole number of steps leads there.
+    /// In milliseconds; itself a step only if it is a whole number of steps after the first.
     pub last_ms: i64,
     /// In milliseconds, more than 0.
     pub step_ms: i64,
@@ -29,8 +29,8 @@ pub struct Engine<'a> {
     /// Ends a query that takes too long or holds too much.
     pub watch: &'a dyn QuestionWatch,
     /// Threads to share the work with; [`crate::Alone`] when there are none.
-    pub hands: &'a dyn Hands,
-    /// The same that the query was parsed with.
+    pub workers: &'a dyn WorkerThreads,
+    /// The settings that the query was parsed with.
     pub settings: &'a Settings,
 }
 
@@ -104,7 +104,7 @@ impl Evaluator<'_> {
         Answer { value, warnings, infos, samples_read }
     }
 
-    /// Names that no longer fit are gone from here on.
+    /// Removes the metric names that no longer apply.
     fn with_final_names(&self, mut rows: Vec<Row>) -> Result<Vec<Row>, PromqlError> {
         if !self.engine.settings.are_names_dropped_late {
             return Ok(rows);
@@ -150,7 +150,7 @@ impl Evaluator<'_> {
         Ok(series)
     }
 
-    /// What stands in the source: the answer to `x[5m]`.
+    /// The stored samples: the answer to `x[5m]`.
     fn raw_samples(&self, range: &Range, grid: Grid) -> Result<Vec<Series>, PromqlError> {
         let frame = Frame::new(self, range.selector.moment, range.range_ms, grid);
         let times = (frame.first_ms(), frame.last_ms());
@@ -172,7 +172,7 @@ impl Evaluator<'_> {
     }
 }
 
-/// Those that are no gaps; `count` says how many that are, or rather more.
+/// The values that are not gaps; `count` is an upper bound for their number.
 pub(crate) fn samples_of(values: &[f64], grid: Grid, count: usize) -> Samples {
     let mut samples = Samples { times_ms: Vec::with_capacity(count), values: Vec::with_capacity(count) };
     let filled = values.iter().enumerate().filter(|(_, value)| !is_gap(**value));

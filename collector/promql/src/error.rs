@@ -7,11 +7,11 @@ use std::fmt;
 /// Why a query has no answer.
 #[derive(Debug, thiserror::Error)]
 pub enum PromqlError {
-    /// The text is no query. Prometheus calls that `bad_data`.
+    /// The text is not a valid query. Prometheus calls that `bad_data`.
     #[error("{}parse error: {message}", Prefix(*place))]
     Text {
         /// Where in the text, when that is known.
-        place: Option<Place>,
+        place: Option<Location>,
         /// What is wrong there.
         message: String,
     },
@@ -26,9 +26,9 @@ pub enum PromqlError {
     Damaged(String),
 }
 
-/// A place in the text of a query.
+/// A location in the text of a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Place {
+pub struct Location {
     /// From the beginning of the text, in bytes.
     pub offset: usize,
     /// From 1 on.
@@ -37,22 +37,22 @@ pub struct Place {
     pub column: usize,
 }
 
-impl Place {
-    pub(crate) fn in_text(text: &str, offset: usize) -> Place {
+impl Location {
+    pub(crate) fn in_text(text: &str, offset: usize) -> Location {
         let before = &text.as_bytes()[..offset.min(text.len())];
         let line = before.iter().filter(|&&byte| byte == b'\n').count() + 1;
         let column = before.iter().rev().take_while(|&&byte| byte != b'\n').count() + 1;
-        Place { offset, line, column }
+        Location { offset, line, column }
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for Location {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}:{}", self.line, self.column)
     }
 }
 
-struct Prefix(Option<Place>);
+struct Prefix(Option<Location>);
 
 impl fmt::Display for Prefix {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

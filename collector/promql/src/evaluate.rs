@@ -1,7 +1,8 @@
 //! Evaluates a plan over the steps of a query.
 //!
-//! What happens to each series by itself, such as `rate(x[5m]) * 8`, is a [`flow::Flow`]: series are read, changed and handed on one by
-//! one, on several threads. Whoever needs all series at once, such as `topk` or a join of two vectors, takes [`Evaluator::rows`].
+//! An operation on each series by itself, such as `rate(x[5m]) * 8`, is a [`flow::Flow`]: series are read, changed and
+//! passed on one by one, on several threads. Operations that need all series at once, such as `topk` or a join of two
+//! vectors, use [`Evaluator::rows`].
 //!
 //! Start at [`Evaluator::value`].
 
@@ -22,7 +23,7 @@ use crate::plan::{Kind, Node, ValueKind};
 use crate::rows::{Grid, Numbers, Row, is_gap};
 use crate::{Engine, PromqlError};
 use meter::Meter;
-use select::Shared;
+use select::SharedSelectors;
 
 pub(crate) struct Evaluator<'a> {
     pub(crate) engine: &'a Engine<'a>,
@@ -32,10 +33,10 @@ pub(crate) struct Evaluator<'a> {
     pub(crate) end_ms: i64,
     pub(crate) notes: Notes,
     pub(crate) meter: Meter<'a>,
-    pub(crate) shared: Shared,
+    pub(crate) shared: SharedSelectors,
 }
 
-/// What a node comes to.
+/// The result of a node.
 pub(crate) enum Outcome {
     Numbers(Numbers),
     Text(String),
@@ -45,7 +46,7 @@ pub(crate) enum Outcome {
 impl<'a> Evaluator<'a> {
     pub(crate) fn new(engine: &'a Engine<'a>, plan: &Node, whole: Grid, end_ms: i64) -> Evaluator<'a> {
         let meter = Meter::new(engine.watch, engine.settings.samples_max);
-        Evaluator { engine, whole, end_ms, notes: Notes::default(), meter, shared: Shared::of(plan) }
+        Evaluator { engine, whole, end_ms, notes: Notes::default(), meter, shared: SharedSelectors::of(plan) }
     }
 
     pub(crate) fn value(&self, node: &Node, grid: Grid) -> Result<Outcome, PromqlError> {
@@ -76,7 +77,7 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// The series of a node. None of them is without any value.
+    /// The series of a node. Each has at least one value.
     pub(crate) fn rows(&self, node: &Node, grid: Grid) -> Result<Vec<Row>, PromqlError> {
         if node.is_fixed && grid.count > 1 {
             return self.repeated(self.rows(node, Grid::one(grid.first_ms))?, grid);

@@ -1,4 +1,4 @@
-//! The functions, by name. What a function does stands in the file of its group.
+//! The functions, by name. Each is implemented in the file of its group.
 
 pub(crate) mod absence;
 pub(crate) mod buckets;

@@ -22,8 +22,8 @@ pub fn promql(data: &[u8]) {
 }
 
 fn evaluate(query: &Query, settings: &Settings) {
-    let (world, watch) = (World::new(), Patience::default());
-    let engine = Engine { source: &world, watch: &watch, hands: &Alone, settings };
+    let (dataset, watch) = (Dataset::new(), Patience::default());
+    let engine = Engine { source: &dataset, watch: &watch, workers: &Alone, settings };
     if let Ok(answer) = engine.instant(query, 400_000) {
         check(&answer.value);
     }
@@ -50,11 +50,11 @@ fn check(value: &Value) {
     assert_eq!(different.len(), labels.len(), "labels tell series apart");
 }
 
-/// Two counters, a histogram, and what tells about their source.
-struct World(Vec<(LabelSet, Samples)>);
+/// Two counters, a histogram, and the info series of their source.
+struct Dataset(Vec<(LabelSet, Samples)>);
 
-impl World {
-    fn new() -> World {
+impl Dataset {
+    fn new() -> Dataset {
         let series: [(&[(&str, &str)], f64); 7] = [
             (&[("__name__", "a_total"), ("job", "x"), ("instance", "1")], 1.5),
             (&[("__name__", "a_total"), ("job", "x"), ("instance", "2")], 2.5),
@@ -73,11 +73,11 @@ impl World {
             }
             (LabelSet::new(labels), samples)
         });
-        World(series.into())
+        Dataset(series.into())
     }
 }
 
-impl SeriesSource for World {
+impl SeriesSource for Dataset {
     fn find(&self, selection: &SeriesSelection, _: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let series = self.0.iter().zip(0..).map(|((labels, _), place)| FoundSeries { labels: labels.clone(), place });
         let fits = |found: &FoundSeries| {

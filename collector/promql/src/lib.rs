@@ -1,20 +1,22 @@
 //! PromQL: text to a plan, and a plan to an answer over any [`model::SeriesSource`].
 //!
-//! The text is read by the crate `promql-parser`; what it means is decided here. A plan is evaluated one series at a time over all
-//! steps, so that a query holds its result and one series of samples for each thread, not all that it reads.
+//! The text is read by the crate `promql-parser`; what it means is decided here. A plan is evaluated one series at a
+//! time over all steps, so that a query holds its result and one series of samples for each thread, not all that it
+//! reads.
 //!
 //! Always true:
-//! - nothing here starts a thread, reads a clock or opens a file: [`Hands`] lend threads, [`model::QuestionWatch`] ends a query;
+//! - nothing here starts a thread, reads a clock or opens a file: [`WorkerThreads`] lends threads,
+//!   [`model::QuestionWatch`] ends a query;
 //! - an answer does not depend on how many threads worked on it;
-//! - no text that somebody sends makes this crate panic or hold more than the watch allows.
+//! - no query text makes this crate panic or hold more than the watch allows.
 //!
 //! Start at [`Query::parse`] and [`Engine`].
 
 mod answer;
 mod engine;
 mod error;
-mod hands;
 mod query;
+mod worker_threads;
 
 mod parse;
 mod plan;
@@ -37,9 +39,9 @@ mod sum;
 
 pub use answer::{Answer, Point, Series, Value};
 pub use engine::{Engine, Steps};
-pub use error::{Place, PromqlError};
-pub use hands::{Alone, Hands};
+pub use error::{Location, PromqlError};
 pub use query::{Query, Settings, matchers};
+pub use worker_threads::{Alone, WorkerThreads};
 
 #[cfg(test)]
 mod tests;

@@ -3,7 +3,7 @@
 /// Longest text of a query: long lists of alternatives in a selector, made by a dashboard, have some kilobytes.
 pub(crate) const TEXT_BYTES_MAX: usize = 64 * 1024;
 
-/// Brackets inside brackets. The parser copies what stands in them, once for each level.
+/// Deepest nesting of brackets. The parser copies their contents once for each level.
 pub(crate) const NESTING_MAX: usize = 64;
 
 /// Operators and calls in one query: the parser's tree may be that deep, and it is taken apart by recursion.
@@ -40,13 +40,13 @@ pub(crate) const MATCHERS_MAX: usize = 128;
 pub(crate) const PATTERN_BYTES_MAX: usize = 1024 * 1024;
 /// Added to the ceiling of an expression for each byte of its text: a dashboard's list of all pods is large, but quick to match.
 pub(crate) const PATTERN_BYTES_PER_BYTE: usize = 96;
-/// The ceiling for one that says where its groups are, which takes longer the larger it is.
+/// The ceiling for an expression that captures groups, which takes longer the larger it is.
 pub(crate) const CAPTURE_BYTES_MAX: usize = 512 * 1024;
 /// See [`PATTERN_BYTES_MAX`].
 pub(crate) const PATTERNS_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Capturing groups of an expression: matching takes 32 bytes for each group in each state of the program.
 pub(crate) const GROUPS_MAX: usize = 32;
-/// What an expression is taken to need at first: most do not become larger.
+/// The size that an expression is first assumed to need; most are not larger.
 pub(crate) const PATTERN_BYTES_USUAL: usize = 32 * 1024;
 
 /// Different warnings, and different infos, that an answer carries.

@@ -10,7 +10,7 @@ pub(crate) struct Moments {
 
 impl Moments {
     pub(crate) fn of(value: f64) -> Moments {
-        // 0, but for values that have no distance from anything.
+        // 0, or NaN for a value that is not finite.
         Moments { count: 1.0, mean: value, squares: value * 0.0 }
     }
 
@@ -23,7 +23,7 @@ impl Moments {
         Moments { count, mean, squares }
     }
 
-    /// Of these values, not of a larger group that they were drawn from.
+    /// The population variance, not that of a sample.
     pub(crate) fn variance(self) -> f64 {
         self.squares / self.count
     }

@@ -1,6 +1,6 @@
 //! Warnings and infos: what the reader of an answer should know, worded as Prometheus does, since clients compare the texts.
 
-use crate::Place;
+use crate::Location;
 use crate::functions::dates::{DatePart, part};
 use crate::limits::NOTES_MAX;
 use crate::number;
@@ -15,11 +15,11 @@ struct Note {
     is_warning: bool,
     text: String,
     place: usize,
-    /// What is known of buckets that had to be mended.
+    /// What is known of buckets that had to be repaired.
     mended: Option<Mended>,
 }
 
-/// Buckets of histograms whose counts went down where they cannot.
+/// Histogram buckets whose counts were not monotonic.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Mended {
     /// The least and the greatest bound of a bucket that was changed.
@@ -82,7 +82,7 @@ impl Notes {
 impl Note {
     fn written(&self, query: &str) -> String {
         let kind = if self.is_warning { "warning" } else { "info" };
-        let place = Place::in_text(query, self.place);
+        let place = Location::in_text(query, self.place);
         let Some(mended) = &self.mended else { return format!("PromQL {kind}: {} ({place})", self.text) };
         format!(
             "PromQL {kind}: {}, from buckets {} to {}, with a max diff of {}, over {} samples from {} to {} ({place})",

@@ -11,7 +11,7 @@ pub(crate) fn plain(value: f64) -> String {
     }
 }
 
-/// The same, but `1e+06` and `1e-05` for numbers that are long otherwise.
+/// Like `plain`, but `1e+06` and `1e-05` for numbers that would be long.
 pub(crate) fn short(value: f64) -> String {
     if !value.is_finite() || value == 0.0 {
         return plain(value);

@@ -1,7 +1,7 @@
-//! Text to a plan.
+//! Parses a text into a plan.
 //!
-//! The grammar is that of the crate `promql-parser`. What it lacks is added around it: the places of mistakes and of expressions, regular
-//! expressions with the syntax of Prometheus, and ceilings.
+//! The grammar is that of the crate `promql-parser`. What it lacks is added around it: the locations of mistakes and of
+//! expressions, regular expressions with the syntax of Prometheus, and ceilings.
 
 mod convert;
 mod mistakes;
@@ -10,7 +10,7 @@ mod tokens;
 
 use crate::limits::TEXT_BYTES_MAX;
 use crate::plan::Node;
-use crate::{Place, PromqlError, Settings};
+use crate::{Location, PromqlError, Settings};
 use basics::contain_panic;
 use std::borrow::Cow;
 use tokens::{Kind, Token};
@@ -26,7 +26,7 @@ pub(crate) fn parse(text: &str, settings: &Settings, patterns: &mut Patterns<'_>
     let tokens = tokens::tokens(text)?;
     if tokens.is_empty() {
         return Err(PromqlError::Text {
-            place: Some(Place::in_text(text, 0)),
+            place: Some(Location::in_text(text, 0)),
             message: "the query is empty".to_owned(),
         });
     }
@@ -41,8 +41,8 @@ pub(crate) fn parse(text: &str, settings: &Settings, patterns: &mut Patterns<'_>
     }
 }
 
-/// The query as the parser takes it: with the number of its token in place of each regular expression, which it would compile in another
-/// syntax, and without offsets of nothing, which it refuses.
+/// Rewrites the query for the parser. Each regular expression, which it would compile in another syntax, is replaced by
+/// the number of its token. Zero offsets, which it refuses, are removed.
 fn for_parser(tokens: &[Token<'_>]) -> String {
     let mut text = String::new();
     let mut skipped = 0..0;

@@ -55,12 +55,12 @@ impl Node {
     }
 }
 
-/// When something is looked at, seen from a step of the query.
+/// The time that a selector reads, relative to a step of the query.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Moment {
     /// `@`: the step does not count.
     pub(crate) at: Option<At>,
-    /// `offset`: so much earlier, in milliseconds.
+    /// `offset`: how much earlier, in milliseconds.
     pub(crate) offset_ms: i64,
 }
 
@@ -132,7 +132,7 @@ pub(crate) struct LabelChoice {
 }
 
 impl LabelChoice {
-    /// Whether a name stands in the list.
+    /// Whether a name is in the list.
     pub(crate) fn lists(&self, name: &str) -> bool {
         self.names.binary_search_by(|listed| (**listed).cmp(name)).is_ok()
     }
@@ -187,9 +187,9 @@ pub(crate) struct Matching {
     pub(crate) many: Many,
     /// Labels that are taken over from the side that has one: `group_left(x)`.
     pub(crate) included: Vec<Arc<str>>,
-    /// Stands for elements that the left side lacks.
+    /// The value for elements that the left side lacks.
     pub(crate) fill_left: Option<f64>,
-    /// Stands for elements that the right side lacks.
+    /// The value for elements that the right side lacks.
     pub(crate) fill_right: Option<f64>,
 }
 

@@ -2,12 +2,12 @@
 
 use std::cmp::Ordering;
 
-/// Ascending; what is no number comes first.
+/// Ascending, with NaN first.
 pub(crate) fn order(one: f64, other: f64) -> Ordering {
     one.partial_cmp(&other).unwrap_or_else(|| other.is_nan().cmp(&one.is_nan()))
 }
 
-/// Of sorted values; between two of them it lies on the straight line.
+/// The quantile of sorted values, interpolated linearly.
 pub(crate) fn of_sorted(share: f64, values: &[f64]) -> f64 {
     if values.is_empty() || share.is_nan() {
         return f64::NAN;

@@ -2,7 +2,7 @@
 
 use crate::parse::Patterns;
 use crate::plan::{Kind, Moment, Node, Selector};
-use crate::{Place, PromqlError, parse};
+use crate::{Location, PromqlError, parse};
 use model::{LabelMatcher, QuestionWatch, SeriesError};
 use std::sync::Arc;
 
@@ -42,12 +42,13 @@ pub struct Query {
 }
 
 impl Query {
-    /// Reads a query of the operator. What is wrong with it is said with its place.
+    /// Parses a query from the operator. Mistakes are reported with their location.
     pub fn parse(text: &str, settings: &Settings) -> Result<Query, PromqlError> {
         Query::parse_under(text, settings, &Unwatched)
     }
 
-    /// The same for a query of anybody: its regular expressions take time, and memory that `watch` holds as long as it is there.
+    /// Parses a query from any caller. Its regular expressions take time, and memory that `watch` holds as long as it
+    /// lives.
     pub fn parse_under(text: &str, settings: &Settings, watch: &dyn QuestionWatch) -> Result<Query, PromqlError> {
         let plan = parse::parse(text, settings, &mut Patterns::new(watch))?;
         Ok(Query { text: text.into(), plan: Arc::new(plan) })
@@ -58,7 +59,8 @@ impl Query {
         &self.text
     }
 
-    /// What each selector of the query asks of labels, in the order of the text: for exemplars, and for whoever prepares reading.
+    /// The label matchers of each selector, in the order of the text: for exemplars, and for callers that prepare
+    /// reading.
     pub fn selectors(&self) -> Vec<&[LabelMatcher]> {
         let mut found = Vec::new();
         self.plan.each_selector(&mut |selector| found.push(selector.matchers.as_slice()));
@@ -84,7 +86,7 @@ pub fn matchers<'t>(
     let selector = |text: &str| match parse::parse(text, &Settings::default(), &mut patterns)?.kind {
         Kind::Selector(Selector { matchers, moment, .. }) if moment == Moment::default() => Ok(matchers),
         _ => Err(PromqlError::Text {
-            place: Some(Place::in_text(text, 0)),
+            place: Some(Location::in_text(text, 0)),
             message: "a series selector is expected here, such as `up{job=\"api\"}`".to_owned(),
         }),
     };

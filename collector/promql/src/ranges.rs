@@ -51,7 +51,7 @@ pub(crate) enum OverRange {
 }
 
 impl OverRange {
-    /// What it may know of each sample while its range moves on, in samples.
+    /// The memory that it may keep for each sample while its range moves, in samples.
     pub(crate) fn summary_size(self) -> usize {
         use OverRange::{Avg, Mad, Max, Min, Quantile, Stddev, Stdvar, Sum, TimeOfMax, TimeOfMin};
         match self {

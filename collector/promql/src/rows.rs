@@ -1,11 +1,11 @@
-//! Series while they are calculated with: a value for each step.
+//! Series during evaluation: a value for each step.
 
 use crate::evaluate::meter::Size;
 use crate::plan::LabelChoice;
 use model::{LabelSet, NAME_LABEL, STALE, Samples, is_stale};
 use std::sync::Arc;
 
-/// Stands where a series has no value. Stale markers never come out of a selector, and no calculation makes one.
+/// Marks a step where a series has no value. Stale markers never come out of a selector, and no calculation makes one.
 pub(crate) const GAP: f64 = STALE;
 
 pub(crate) fn is_gap(value: f64) -> bool {
@@ -16,19 +16,19 @@ pub(crate) fn is_gap(value: f64) -> bool {
 #[derive(Debug, Clone)]
 pub(crate) struct Row {
     pub(crate) labels: LabelSet,
-    /// The name of the metric no longer fits, and is taken away at the end.
+    /// The metric name no longer applies, and is removed at the end.
     pub(crate) loses_name: bool,
     /// One for each step.
     pub(crate) values: Vec<f64>,
 }
 
-/// What a series takes beside its values: itself, its places in lists, and two pointers for each label.
+/// The memory of a series without its values: itself, its entries in lists, and two pointers for each label.
 const ROW_BYTES: usize = 64;
 const LABEL_BYTES: usize = 40;
 /// Texts of usual length are those of the source, which all rows share. Longer ones count: functions may have made them.
 const SHARED_TEXT_BYTES: usize = 48;
 
-/// What labels take.
+/// The memory of labels.
 pub(crate) fn size_of_labels(labels: &LabelSet) -> usize {
     let size = |(name, value): &(Arc<str>, Arc<str>)| {
         LABEL_BYTES + (name.len() + value.len()).saturating_sub(SHARED_TEXT_BYTES)
@@ -37,7 +37,7 @@ pub(crate) fn size_of_labels(labels: &LabelSet) -> usize {
 }
 
 impl Row {
-    /// What it takes.
+    /// Its memory.
     pub(crate) fn size(&self) -> Size {
         Size { samples: self.values.len(), bytes: size_of_labels(&self.labels) }
     }
@@ -155,12 +155,12 @@ pub(crate) fn keep(labels: &LabelSet, keeps: impl Fn(&str) -> bool) -> LabelSet 
     LabelSet::new(labels.iter().filter(|(name, _)| keeps(name)).cloned().collect())
 }
 
-/// The same labels with some of them set; an empty value takes one away.
+/// Copies the labels and sets some of them; an empty value removes a label.
 pub(crate) fn with_labels(labels: &LabelSet, set: impl Iterator<Item = (Arc<str>, Arc<str>)>) -> LabelSet {
     LabelSet::new(labels.iter().cloned().chain(set).collect())
 }
 
-/// The same for one.
+/// Like `with_labels`, for one label.
 pub(crate) fn with_label(labels: &LabelSet, name: &Arc<str>, value: &str) -> LabelSet {
     with_labels(labels, std::iter::once((name.clone(), value.into())))
 }

@@ -1,4 +1,4 @@
-//! Sums that keep what rounding would lose, as Kahan did: `1e100 + 1 - 1e100` is 1.
+//! Kahan summation, which keeps what rounding would lose: `1e100 + 1 - 1e100` is 1.
 
 /// A sum and what its rounding left over.
 #[derive(Debug, Clone, Copy, Default)]
@@ -18,7 +18,7 @@ impl Sum {
         // What rounding left over, without asking which of the two is larger: the method of Knuth.
         let taken = total - self.total;
         let lost = (self.total - (total - taken)) + (other.total - taken);
-        // Of an infinite sum that is no number.
+        // For an infinite sum the remainder would be NaN.
         let rest = if total.is_infinite() { 0.0 } else { self.rest + other.rest + lost };
         Sum { total, rest }
     }

@@ -1,4 +1,4 @@
-//! What an answer's records take, before and after they are made.
+//! The memory of an answer's records, before and after they are built.
 
 use crate::limits::{ANSWER_COPIES, RECORD_ALLOWANCE_BYTES};
 use basics::Reservation;
@@ -6,7 +6,7 @@ use evaluate::{QueryGuard, Stop};
 use model::{Attributes, Record, Stream, Value, ValueKind};
 use signals::RecordColumns;
 
-/// The memory of an answer that is being made.
+/// The memory of an answer that is being built.
 #[derive(Debug)]
 pub(crate) struct AnswerMemory {
     reservation: Reservation,
@@ -18,7 +18,7 @@ impl AnswerMemory {
         Ok(AnswerMemory { reservation: guard.reserve(0)?, charged: 0 })
     }
 
-    /// Reserves what a record takes at most.
+    /// Reserves the most memory that a record can need.
     pub(crate) fn expect(&mut self, columns: &RecordColumns<'_>, row: usize, guard: &QueryGuard) -> Result<(), Stop> {
         let bytes = bytes_at_most(columns, row);
         guard.spend(usize::try_from(bytes).unwrap_or(usize::MAX))?;
@@ -27,19 +27,19 @@ impl AnswerMemory {
         if is_reserved { Ok(()) } else { Err(Stop::OUT_OF_MEMORY) }
     }
 
-    /// Counts what the record really takes.
+    /// Counts the record's actual size.
     pub(crate) fn charge(&mut self, record: &Record) {
         self.charged += bytes_of(record) * ANSWER_COPIES;
     }
 
-    /// Gives back what was reserved too much.
+    /// Releases the excess of the reservation.
     pub(crate) fn settle(mut self) -> Reservation {
         self.reservation.shrink_to(self.charged);
         self.reservation
     }
 }
 
-/// What a record takes at most, before it is made.
+/// An upper bound on a record's size, before it is built.
 pub(crate) fn bytes_at_most(columns: &RecordColumns<'_>, row: usize) -> u64 {
     let batch = columns.batch();
     let mut bytes = RECORD_ALLOWANCE_BYTES + grown(columns.body_kind(row), columns.body().value(row));
@@ -55,7 +55,7 @@ pub(crate) fn bytes_at_most(columns: &RecordColumns<'_>, row: usize) -> u64 {
     bytes
 }
 
-/// What a text takes as a value: its bytes, and for each value in it a place in a list that may have grown in doubles.
+/// The size of a text as a value: its bytes, and for each value in it a slot in a list that may have grown by doubling.
 fn grown(kind: ValueKind, text: &str) -> u64 {
     let bytes = text.len() as u64;
     match kind {
@@ -69,13 +69,13 @@ fn grown(kind: ValueKind, text: &str) -> u64 {
     }
 }
 
-/// What a record takes. Its stream is shared with the store and costs nothing.
+/// The size of a record. Its stream is shared with the store and costs nothing.
 pub(crate) fn bytes_of(record: &Record) -> u64 {
     let texts = record.severity_text.len() + record.event_name.len();
     (size_of::<Record>() + texts) as u64 + behind(&record.body) + entries(&record.attributes)
 }
 
-/// What a stream takes that is not shared with the store.
+/// The size of a stream that is not shared with the store.
 pub(crate) fn bytes_of_stream(stream: &Stream) -> u64 {
     size_of::<Stream>() as u64 + entries(&stream.resource) + entries(&stream.scope)
 }
@@ -85,7 +85,7 @@ fn entries(attributes: &Attributes) -> u64 {
     attributes.iter().map(each).sum()
 }
 
-/// What a value holds beside itself. Values nest as deep as [`model::limits::VALUE_DEPTH_MAX`].
+/// The heap memory of a value. Values nest as deep as [`model::limits::VALUE_DEPTH_MAX`].
 pub(crate) fn behind(value: &Value) -> u64 {
     match value {
         Value::Empty | Value::Bool(_) | Value::Int(_) | Value::Double(_) => 0,

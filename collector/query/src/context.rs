@@ -1,10 +1,10 @@
-//! What stands around one record: the records before and after it, in its stream or among all.
+//! The context of one record: the records before and after it, in its stream or among all.
 //!
-//! Time is widened around the record until there are enough on either side, so that what is read does not depend on how
-//! old the record is. All records of a span that was read are known, so those nearest in it are the nearest of all.
+//! The time span around the record is widened until there are enough on either side, so the amount read does not depend
+//! on the record's age. All records of a span that was read are known, so the nearest in it are the nearest of all.
 
 use crate::SearchRequest;
-use crate::pipeline::{Row, Sides, Surroundings};
+use crate::pipeline::{ContextCollector, Row, Sides};
 use crate::scan::{Held, Scan};
 use crate::search::search;
 use crate::work::Work;
@@ -36,7 +36,8 @@ pub struct ContextAnswer {
     pub before: Vec<Record>,
     /// The records after it, newest first.
     pub after: Vec<Record>,
-    /// Why there may be more of them, farther away. Those given are the nearest ones, but for `replaying` and `damaged`.
+    /// Why more records may exist farther away. The returned ones are the nearest, except with `replaying` and
+    /// `damaged`.
     pub cut_short: Option<CutShort>,
     /// What it took.
     pub work: Work,
@@ -44,12 +45,12 @@ pub struct ContextAnswer {
     memory: Option<Reservation>,
 }
 
-/// How far is looked at first on either side.
+/// The first span that is read on either side.
 const FIRST_SPAN: Duration = Duration::from_secs(1);
-/// By what the span grows.
+/// The factor by which the span grows.
 const GROWTH: u32 = 16;
 
-/// Finds what stands around a record.
+/// Finds the records around a record.
 ///
 /// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn context(snapshot: &Snapshot, request: &ContextRequest, guard: &QueryGuard) -> Result<ContextAnswer, QueryError> {
@@ -93,7 +94,7 @@ fn widen(
         let sides = Sides { before: request.before, after: request.after };
         let hit = Row { position: Some(record.position), record: Some(record.clone()), made: Vec::new(), bytes: 0 };
         let around = Held::new(sources, guard).and_then(|mut held| {
-            let rows = Surroundings::new(vec![hit], sides, request.is_of_stream).read(&scan, &mut held, guard)?;
+            let rows = ContextCollector::new(vec![hit], sides, request.is_of_stream).read(&scan, &mut held, guard)?;
             Ok((rows, held.settle()))
         });
         if sources.has_damage() {

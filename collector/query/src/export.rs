@@ -4,7 +4,7 @@
 //! soon as nothing newer can be unread.
 
 use crate::limits::FOUND_PER_RESERVATION;
-use crate::newest::Found;
+use crate::newest::FoundRecord;
 use crate::pipeline::{Cell, View, touch_fields, touch_position};
 use crate::scan::{Accumulator, Held, Matches, Scan, Sources, Window};
 use evaluate::{CutShort, QueryError, QueryGuard, Stop};
@@ -35,29 +35,29 @@ pub enum ExportRow {
     Cells(Vec<Cell>),
 }
 
-/// Why whoever takes rows takes no more.
+/// Why the consumer takes no more rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExportEnd {
-    /// It has enough, the last row among it.
+    /// It has enough, including the last row.
     Enough,
-    /// It could not take the last row; an export that goes on begins with it.
+    /// It could not take the last row; a continued export begins with it.
     Refused,
 }
 
-/// How far an export came.
+/// How far an export got.
 #[derive(Debug, Default)]
 pub struct ExportAnswer {
     /// How many records were handed over.
     pub records: u64,
     /// How many records were put to the filter.
     pub scanned: u64,
-    /// Why it ended before its end.
+    /// Why it ended early.
     pub cut_short: Option<CutShort>,
-    /// Where it goes on: strictly before this position. `None` when nothing can follow.
+    /// Where to continue: strictly before this position. `None` when nothing can follow.
     pub next: Option<RecordPosition>,
 }
 
-/// Hands over all records that match. It ends early when `take` breaks, with `next` behind the last record that it took.
+/// Hands over all records that match. It ends early when `take` breaks, with `next` after the last record that it took.
 ///
 /// A deadline or a memory ceiling cuts it short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn export(
@@ -91,7 +91,7 @@ struct Exporter<'a> {
     columns: Option<&'a [Field]>,
     take: &'a mut dyn FnMut(ExportRow) -> ControlFlow<ExportEnd>,
     /// Matches that wait because an unread record may be newer.
-    pending: BinaryHeap<Found>,
+    pending: BinaryHeap<FoundRecord>,
     /// How many records were handed over.
     records: u64,
     /// True when `take` wants no more.
@@ -108,7 +108,7 @@ impl Accumulator for Exporter<'_> {
         let (length, capacity) = (self.pending.len(), self.pending.capacity());
         if length + matches.count() > capacity {
             let more = FOUND_PER_RESERVATION.max(length).max(matches.count());
-            held.take(((length + more - capacity) * size_of::<Found>()) as u64)?;
+            held.take(((length + more - capacity) * size_of::<FoundRecord>()) as u64)?;
             self.pending.reserve_exact(more);
         }
         self.pending.extend(matches.rows().map(|row| matches.found(row)));
@@ -146,7 +146,7 @@ impl Exporter<'_> {
     }
 
     /// `None` when its part is damaged.
-    fn row(&self, found: Found, guard: &QueryGuard) -> Result<Option<ExportRow>, Stop> {
+    fn row(&self, found: FoundRecord, guard: &QueryGuard) -> Result<Option<ExportRow>, Stop> {
         let batch = self.sources.batch(found.source, guard)?;
         let columns = RecordColumns::of(&batch);
         let row = match self.columns {

@@ -1,15 +1,14 @@
-//! Which fields the records that match have: names, types, and how many have them.
+//! The fields of the matching records: names, types, and how many records have them.
 //!
-//! The newest records that match are looked at, up to a number of them; the answer says whether there may be more. Each
-//! is taken whole, so that a field is counted where a condition on it would find it: an attribute of the record, else of
-//! its scope, else of its resource.
+//! A limited number of the newest matches is examined; the answer says whether there may be more. Each is read whole,
+//! so that a field is counted where a condition on it would find it: an attribute of the record, else of its scope,
+//! else of its resource.
 //!
-//! Of a structured body the values that are no objects are counted, by the name that finds them; so are those within the
-//! maps and lists of attributes and bodies. A record whose part
-//! turns out to be damaged is not counted.
+//! In a structured body, values other than objects are counted under the name that finds them; so are those within the
+//! maps and lists of attributes and bodies. A record whose part turns out to be damaged is not counted.
 
 use crate::limits::{ENTRY_BYTES, PARSED_FIELDS_MAX};
-use crate::newest::{Found, Newest};
+use crate::newest::{FoundRecord, Newest};
 use crate::pipeline::{Base, Cell, Parse, View};
 use crate::scan::{Held, Scan, Sources, Window};
 use crate::work::Work;
@@ -40,7 +39,7 @@ pub struct FieldsAnswer {
     pub is_sample: bool,
     /// How many records were put to the filter.
     pub scanned: u64,
-    /// Why the answer is made of a part of these records only.
+    /// Why only some of these records were counted.
     pub cut_short: Option<CutShort>,
     /// What it took.
     pub work: Work,
@@ -124,7 +123,7 @@ fn count(
         let (of_source, behind) = rest.split_at(length);
         rest = behind;
         let counted = table.count_source(fields, sources, of_source, &mut held, guard);
-        // What was counted of a source that is damaged is made of blanks.
+        // A damaged source yields blanks, which must not be counted.
         let batch = sources.batch(first.source, guard)?;
         if sources.is_damaged(first.source, &batch) {
             table.forget_pending();
@@ -179,10 +178,10 @@ impl RecordFields {
                 each(field, &value)?;
             }
         }
-        // The name of a span is no text to be taken apart.
+        // The name of a span is not parsed.
         let body_fields = if record.span.is_some() { Vec::new() } else { self.body_fields(record, guard)? };
         for path in body_fields {
-            // Of two that have one name, it is the one that a condition finds.
+            // Of two fields with one name, take the one that a condition finds.
             let field = Field::BodyPath(path);
             if let Some(value) = first_value(record, &field, guard)? {
                 each(field, &value)?;
@@ -216,7 +215,7 @@ struct Table {
     found: Vec<Entry>,
     /// Records of the source that is being read.
     pending_records: u64,
-    /// Number of the record that is being looked at; no two have one.
+    /// The unique number of the current record.
     record: u64,
 }
 
@@ -234,7 +233,7 @@ impl Table {
         &mut self,
         fields: &RecordFields,
         sources: &Sources,
-        found: &[Found],
+        found: &[FoundRecord],
         held: &mut Held<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {

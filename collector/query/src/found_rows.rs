@@ -1,9 +1,9 @@
 //! Reads the records that were found, in their order.
 //!
-//! They are the newest, and so lie in few row groups, some thousands of records apart. Of a row group only they are read,
-//! all of them at a time.
+//! They are the newest, so they are in few row groups, some thousands of records apart. Only these records are read
+//! from a row group, all at once.
 
-use crate::newest::Found;
+use crate::newest::FoundRecord;
 use crate::scan::{Picked, Sources};
 use evaluate::limits::OPEN_GROUPS_MAX;
 use evaluate::{QueryGuard, Stop};
@@ -15,14 +15,14 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub(crate) struct FoundRows<'s> {
     sources: &'s Sources,
-    /// By source the records that were found in it, rising.
+    /// For each source, the records found in it, ascending.
     rows: HashMap<usize, Vec<usize>>,
-    /// The sources that are open, the one asked for last at the end.
+    /// The open sources, the most recently used last.
     picked: Vec<(usize, Picked)>,
 }
 
 impl<'s> FoundRows<'s> {
-    pub(crate) fn new(sources: &'s Sources, found: &[Found]) -> FoundRows<'s> {
+    pub(crate) fn new(sources: &'s Sources, found: &[FoundRecord]) -> FoundRows<'s> {
         let mut rows: HashMap<usize, Vec<usize>> = HashMap::new();
         for found in found {
             rows.entry(found.source).or_default().push(found.row);
@@ -32,7 +32,7 @@ impl<'s> FoundRows<'s> {
     }
 
     /// The batch with a found record, and the record's number in it.
-    pub(crate) fn open(&mut self, found: &Found, guard: &QueryGuard) -> Result<(Arc<Batch>, usize), Stop> {
+    pub(crate) fn open(&mut self, found: &FoundRecord, guard: &QueryGuard) -> Result<(Arc<Batch>, usize), Stop> {
         let rows = &self.rows[&found.source];
         let place = self.picked.iter().position(|(source, _)| *source == found.source);
         match place {
@@ -56,7 +56,7 @@ impl<'s> FoundRows<'s> {
         Ok((picked.batch.clone(), picked.row(found.row, place)))
     }
 
-    /// Gives up what is open but for the source asked for last.
+    /// Closes all sources except the most recently used.
     pub(crate) fn close_others(&mut self) {
         let others = self.picked.len().saturating_sub(1);
         self.picked.drain(..others);

@@ -1,4 +1,4 @@
-//! Entry points for fuzzers: whatever lies in a store, and whatever is asked, a query ends with an answer.
+//! Entry points for fuzzers: any query over any stored bytes ends with an answer.
 
 use crate::{HistogramRequest, PipelineRequest, QueryError, QueryGuard, SearchRequest, histogram, pipeline, search};
 use basics::{Clock, Disk, MemoryBudget, TenantId, Timestamp};
@@ -13,7 +13,7 @@ use std::time::Duration;
 const TENANT: TenantId = TenantId(16);
 const NOW: Timestamp = Timestamp(1_795_516_200_000_000_000);
 const MEMORY_BYTES: u64 = 64 << 20;
-/// Asked of a part that was made up; each reads something else of it.
+/// Queries for a fuzzed part; each reads something different from it.
 const QUESTIONS: [&str; 6] = [
     "",
     "timeout NOT node-3",
@@ -23,7 +23,7 @@ const QUESTIONS: [&str; 6] = [
     "| patterns",
 ];
 
-/// Time that stands still: only what is asked decides how long it takes.
+/// A frozen clock, so that only the query decides how long it runs.
 struct NoTime;
 
 impl Clock for NoTime {
@@ -41,10 +41,10 @@ fn guard() -> QueryGuard {
     QueryGuard::new(Arc::new(NoTime), Duration::from_secs(1), Arc::new(AtomicBool::new(false)), memory)
 }
 
-/// Reads any bytes as the two files of a part: four bytes say how long the index is, which comes first. Checksums are made
-/// to fit, so that what lies behind them is reached. `disk` is empty.
+/// Reads any bytes as the two files of a part: four bytes give the length of the index, which comes first. Checksums
+/// are corrected, so that the code behind them is reached. `disk` is empty.
 ///
-/// Asserts that every question is answered, whole or not.
+/// Asserts that every query is answered, completely or not.
 pub fn part(disk: Arc<dyn Disk>, input: &[u8]) {
     let Some((length, rest)) = input.split_first_chunk::<4>() else { return };
     let length = usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX);
@@ -60,25 +60,25 @@ pub fn part(disk: Arc<dyn Disk>, input: &[u8]) {
     }
 }
 
-/// A store that any text is asked of, half of it in a part, and all of its records.
-pub struct World {
+/// A store to run fuzzed queries on, half of it in a part, and all of its records.
+pub struct Dataset {
     snapshot: Snapshot,
     records: Vec<Record>,
 }
 
-/// What a reference says of a record.
+/// Whether the reference implementation matches a record.
 pub type IsMatch<'a> = &'a dyn Fn(&Filter, &Record) -> bool;
 
-impl World {
-    /// A few dozen records with something of everything. `batch_of` makes them what the decoder hands over; `disk` is
+impl Dataset {
+    /// Stores a few dozen records with some of everything. `batch_of` converts them to the decoder's output; `disk` is
     /// empty.
-    pub fn new(disk: Arc<dyn Disk>, batch_of: &dyn Fn(&[Record]) -> DecodedRecords) -> World {
+    pub fn new(disk: Arc<dyn Disk>, batch_of: &dyn Fn(&[Record]) -> DecodedRecords) -> Dataset {
         let settings = PartSettings { group_records: 8, ..PartSettings::SEALED };
         let store = RecordStore::open_with(model::Signal::Logs, disk, Path::new("store"), settings)
             .expect("an empty disk takes a store");
         let mut records = Vec::new();
         for position in 1..=2 {
-            let here: Vec<Record> = (0..BODIES.len()).map(|number| world_record(position, number)).collect();
+            let here: Vec<Record> = (0..BODIES.len()).map(|number| dataset_record(position, number)).collect();
             let batch = batch_of(&here);
             let (ordinals, reservation) = (None, None);
             store.append(vec![NewRecords { tenant: TENANT, position, received: NOW, batch, ordinals, reservation }]);
@@ -88,10 +88,10 @@ impl World {
             }
             records.extend(here);
         }
-        World { snapshot: store.snapshot(TENANT), records }
+        Dataset { snapshot: store.snapshot(TENANT), records }
     }
 
-    /// Asks any text, and compares what is found with what a reference says of each record.
+    /// Runs any text as a query, and compares the result with the reference for each record.
     pub fn ask(&self, is_match: IsMatch<'_>, input: &[u8]) {
         let text = String::from_utf8_lossy(input);
         let Ok((filter, pipes)) = search_lang::parse_pipeline(&text, NOW) else { return };
@@ -118,7 +118,7 @@ impl World {
     }
 }
 
-impl std::fmt::Debug for World {
+impl std::fmt::Debug for Dataset {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.debug_struct("World").field("records", &self.records.len()).finish_non_exhaustive()
     }
@@ -139,7 +139,7 @@ const BODIES: [&str; 12] = [
     "ERROR Error error",
 ];
 
-fn world_record(position: u64, number: usize) -> Record {
+fn dataset_record(position: u64, number: usize) -> Record {
     let text = |text: &str| Value::Str(text.into());
     let whole = i64::try_from(number).unwrap_or(0);
     let byte = u8::try_from(number).unwrap_or(0);

@@ -17,7 +17,7 @@ pub struct HistogramRequest {
     pub filter: Filter,
     /// When it must have been.
     pub range: TimeRange,
-    /// The steps of time that buckets are.
+    /// The width of the buckets.
     pub bucket: TimeStep,
 }
 
@@ -104,7 +104,7 @@ impl HistogramAnswer {
     }
 }
 
-/// Takes out of the scan the row groups whose rollups answer the filter and fit the buckets.
+/// Removes from the scan the row groups whose rollups answer the filter and fit the buckets.
 fn take_rollups(scan: &mut Scan, filter: &Filter, grid: &Grid, guard: &QueryGuard) -> Vec<CountedGroups> {
     let Some(fields) = all_fields_of_filter(filter) else { return Vec::new() };
     let is_one = |times: TimeRange| grid.index_of(times.start.0) == grid.index_of(times.end.0.saturating_sub(1));
@@ -187,7 +187,7 @@ impl Accumulator for BucketCounts<'_> {
         matches.mask.for_each_row(|row| {
             let time = times[row];
             if time < last.0 || time >= last.1 {
-                // A time that is in no bucket is one of a damaged part that says otherwise of itself.
+                // A time outside all buckets comes from a damaged part whose stated time range is wrong.
                 let Some(index) = grid.index_of(time).filter(|index| *index < buckets.len()) else { return };
                 let end = buckets.get(index + 1).map_or(time.saturating_add(1), |next| next.start.0);
                 last = (buckets[index].start.0, end, index);
@@ -201,7 +201,7 @@ impl Accumulator for BucketCounts<'_> {
     }
 }
 
-/// For each severity the place of its level.
+/// For each severity, the index of its level.
 fn level_places() -> [usize; 25] {
     let mut severity = 0;
     std::array::from_fn(|_| {
@@ -221,7 +221,7 @@ pub(crate) enum Grid {
         first: i128,
         count: usize,
     },
-    /// Where days and weeks of a time zone do.
+    /// At the days and weeks of a time zone.
     Listed {
         /// Their first moments, ascending.
         starts: Vec<i64>,
@@ -269,7 +269,7 @@ impl Grid {
         (0..self.count()).map(|index| self.moment(index))
     }
 
-    /// The bucket that a time is in; `None` for one before or far behind all of them.
+    /// The bucket of a time; `None` for a time before or far after all of them.
     pub(crate) fn index_of(&self, time: i64) -> Option<usize> {
         let (width, first) = match self {
             Grid::Even { width, first, .. } => (*width, *first),

@@ -1,18 +1,19 @@
-//! Answers questions about records: which of them match, and how many when.
+//! Answers queries about records: which of them match, and how many over time.
 //!
-//! A question meets a snapshot: immutable batches, read without a lock. Every question reads it through the one loop in
+//! A query runs on a snapshot: immutable batches, read without a lock. Every query reads it through the one loop in
 //! `scan.rs`: newest first, stopping as soon as nothing newer can follow, or in any order on several workers.
 //!
 //! Always true:
-//! - answers are exact: what matches is said in [`model::Filter`], and records come in the order of their positions;
-//! - a search ends soon after its deadline, its memory or its caller is gone: [`QueryGuard`] is asked in every loop;
-//! - an answer that is not whole says why ([`CutShort`]), and `next` goes on where it stopped;
+//! - answers are exact: [`model::Filter`] defines what matches, and records come in the order of their positions;
+//! - a search ends soon after its deadline, its memory or its caller is gone: every loop checks [`QueryGuard`];
+//! - an incomplete answer says why ([`CutShort`]), and `next` continues where it stopped;
 //! - no text, number or filter makes it panic; what it holds for an answer is charged to the guard's memory.
 //!
-//! Not done here: the language (`search-lang`), the columns of a record (`signals`), the operators of filters (`evaluate`),
-//! services and findings (`insights`), JSON (`api`).
+//! Not done here: the language (`search-lang`), the columns of a record (`signals`), the operators of filters
+//! (`evaluate`), services and findings (`insights`), JSON (`api`).
 //!
-//! Start at [`search`], [`histogram`], [`pipeline`] and [`matching`], for spans at [`traces`]. The pipes are listed in `pipeline.rs`.
+//! Start at [`search`], [`histogram`], [`pipeline`] and [`matching`], for spans at [`traces`]. The pipes are listed in
+//! `pipeline.rs`.
 
 mod answer;
 mod context;
@@ -34,7 +35,7 @@ mod traces;
 mod work;
 
 pub use context::{ContextAnswer, ContextRequest, context};
-pub use evaluate::{Crew, CutShort, Piece, QueryError, QueryGuard, SeriesGuard};
+pub use evaluate::{CutShort, Job, QueryError, QueryGuard, SeriesGuard, WorkerPool};
 pub use export::{ExportAnswer, ExportEnd, ExportRequest, ExportRow, export};
 pub use fields::{FieldFacts, FieldsAnswer, FieldsRequest, fields};
 pub use histogram::{HistogramAnswer, HistogramBucket, HistogramRequest, histogram};
@@ -48,7 +49,7 @@ pub use traces::{
 };
 pub use work::Work;
 
-/// What another crate needs to write a question of its own.
+/// What another crate needs to implement its own kind of query.
 pub mod engine {
     pub use crate::context::times_of;
     pub use crate::fields::{RecordFields, first_value};
@@ -62,7 +63,7 @@ pub mod engine {
     pub use evaluate::Stop;
 }
 
-// The test world is shared with `evaluate` and `insights`, so it calls this crate by name.
+// The test fixture is shared with `evaluate` and `insights`, so it calls this crate by name.
 #[cfg(test)]
 extern crate self as query;
 #[cfg(test)]

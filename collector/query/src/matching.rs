@@ -16,7 +16,7 @@ pub struct MatchingRequest {
     pub filter: Filter,
     /// When it must have been.
     pub range: TimeRange,
-    /// Most records that are named; `None` to only count them all.
+    /// Most records to list; `None` only counts them all.
     pub records_max: Option<usize>,
 }
 
@@ -27,13 +27,13 @@ pub struct MatchingAnswer {
     pub sequences: Vec<u64>,
     /// The oldest and the newest of the times of all that match.
     pub times: Option<(Timestamp, Timestamp)>,
-    /// How many records match, as far as was looked.
+    /// How many of the scanned records match.
     pub matched: u64,
     /// How many records were put to the filter.
     pub scanned: u64,
-    /// More records match than may be named.
+    /// More records match than may be listed.
     pub has_more: bool,
-    /// Why not everything was looked at.
+    /// Why not everything was scanned.
     pub cut_short: Option<CutShort>,
     /// Held as long as the sequences are.
     memory: Vec<Reservation>,
@@ -41,8 +41,8 @@ pub struct MatchingAnswer {
 
 /// Finds all records that match.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`]. What is
-/// named by then does match, whatever else does.
+/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`]. Every
+/// record listed by then does match, but others may too.
 pub fn matching(
     snapshot: &Snapshot,
     request: &MatchingRequest,
@@ -66,7 +66,7 @@ pub fn matches_of(
     Ok((MatchingAnswer { scanned: progress.scanned, has_more: limit.is_exceeded(), ..answer }, progress.stop))
 }
 
-/// How many records all workers together may name.
+/// How many records all workers together may list.
 struct Limit {
     records_max: Option<usize>,
     seen: AtomicUsize,

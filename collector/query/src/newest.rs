@@ -12,18 +12,18 @@ use std::collections::BinaryHeap;
 
 /// A record that was found, and where it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Found {
+pub(crate) struct FoundRecord {
     pub(crate) position: RecordPosition,
     /// The number of its source.
     pub(crate) source: usize,
     pub(crate) row: usize,
 }
 
-/// The newest records found so far; the oldest of them is at hand.
+/// The newest records found so far, with the oldest of them on top.
 #[derive(Debug)]
 pub struct Newest {
     limit: usize,
-    found: BinaryHeap<Reverse<Found>>,
+    found: BinaryHeap<Reverse<FoundRecord>>,
     memory: Option<Reservation>,
     has_left_out: bool,
 }
@@ -39,8 +39,8 @@ impl Newest {
         self.has_left_out
     }
 
-    /// Keeps the record if it is among the newest. Says whether older ones can still be.
-    pub(crate) fn offer(&mut self, found: Found, guard: &QueryGuard) -> Result<bool, Stop> {
+    /// Keeps the record if it is among the newest. Returns whether older ones can still qualify.
+    pub(crate) fn offer(&mut self, found: FoundRecord, guard: &QueryGuard) -> Result<bool, Stop> {
         if let Some(floor) = self.floor() {
             self.has_left_out = true;
             if found.position <= floor {
@@ -58,11 +58,11 @@ impl Newest {
         Ok(true)
     }
 
-    /// Makes room for some more, twice as much at most.
+    /// Grows the capacity, by a factor of two at most.
     fn grow(&mut self, guard: &QueryGuard) -> Result<(), Stop> {
         let held = self.found.capacity();
         let more = held.max(FOUND_PER_RESERVATION).min(self.limit.max(1));
-        let bytes = (held.saturating_add(more)).saturating_mul(size_of::<Found>()) as u64;
+        let bytes = (held.saturating_add(more)).saturating_mul(size_of::<FoundRecord>()) as u64;
         let memory = match self.memory.take() {
             Some(memory) => self.memory.insert(memory),
             None => self.memory.insert(guard.reserve(0)?),
@@ -75,8 +75,8 @@ impl Newest {
     }
 
     /// What was found, newest first. What is not newer than `frontier` is left out.
-    pub(crate) fn into_sorted(self, frontier: Option<RecordPosition>) -> (Vec<Found>, Option<Reservation>) {
-        let mut found: Vec<Found> = self.found.into_iter().map(|Reverse(found)| found).collect();
+    pub(crate) fn into_sorted(self, frontier: Option<RecordPosition>) -> (Vec<FoundRecord>, Option<Reservation>) {
+        let mut found: Vec<FoundRecord> = self.found.into_iter().map(|Reverse(found)| found).collect();
         found.retain(|found| frontier.is_none_or(|frontier| found.position > frontier));
         found.sort_unstable_by_key(|found| Reverse(found.position));
         (found, self.memory)

@@ -1,14 +1,14 @@
-//! The patterns of the records that match: how many each has, its newest record, and how many when.
+//! The patterns of the matching records: the count of each, its newest record, and its trend over time.
 //!
-//! The pipe `patterns` counts; then the records are read a second time for those patterns that are shown. Two bodies are
-//! of one pattern exactly where the pipe takes them for one: what is looked up is the shape of the example that it gave.
+//! The pipe `patterns` counts; then the records are read a second time for the patterns that are shown. Two bodies have
+//! the same pattern exactly when the pipe says so, because the shape of the pipe's example is what is looked up.
 //!
-//! Within a part, shapes have numbers: of each number one body is split, and the bodies of all others are not read.
+//! Within a part, shapes have numbers: one body is split for each number, and the other bodies are not read.
 
 use crate::answer::AnswerMemory;
 use crate::histogram::Grid;
 use crate::limits::ENTRY_BYTES;
-use crate::newest::Found;
+use crate::newest::FoundRecord;
 use crate::pipeline::{Cell, PipelineRequest, PipelineRows, pipeline};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Sources, Window};
 use crate::work::Work;
@@ -26,11 +26,11 @@ use text_index::Splitter;
 pub struct PatternsRequest {
     /// What must match.
     pub filter: Filter,
-    /// When it must have been; the trends are cut from it.
+    /// The time range, which the trends cover too.
     pub range: TimeRange,
     /// Most patterns in the answer.
     pub count: usize,
-    /// The steps of time that the trends are cut in.
+    /// The width of the trends' buckets.
     pub bucket: TimeStep,
     /// The present.
     pub now: Timestamp,
@@ -48,9 +48,9 @@ pub struct PatternsAnswer {
     pub has_more: bool,
     /// How many records were put to the filter.
     pub scanned: u64,
-    /// How many of these match, those without a body among them.
+    /// How many of these match, including those without a body.
     pub matched: u64,
-    /// Why the answer is made of a part of the records only. Trends and example records may be missing then.
+    /// Why only some of the records were counted. Trends and example records may then be missing.
     pub cut_short: Option<CutShort>,
     /// What it took.
     pub work: Work,
@@ -165,7 +165,7 @@ fn add_trends(
     Ok(())
 }
 
-/// For a part and the number of a shape in it, the place of its pattern; `None` for one that is not shown.
+/// Maps a part and a shape number to the index of its pattern; `None` for one that is not shown.
 type PlacesByNumber = HashMap<(usize, u32), Option<usize>>;
 
 /// Maps bodies to patterns, for all workers.
@@ -196,7 +196,7 @@ impl Shapes {
 struct Trend {
     /// By bucket; empty until the first record.
     counts: Vec<u64>,
-    newest: Option<Found>,
+    newest: Option<FoundRecord>,
 }
 
 /// One worker's trends of the patterns that are shown.
@@ -215,7 +215,7 @@ impl<'a> Trends<'a> {
         Trends { shapes, grid, splitter: Splitter::new(), by_number: HashMap::new(), by_place }
     }
 
-    /// The place of a record's pattern, if it is shown. `number` identifies its shape, if it has one.
+    /// The index of a record's pattern, if it is shown. `number` identifies its shape, if it has one.
     fn place_of(
         &mut self,
         matches: &Matches<'_>,
@@ -291,7 +291,7 @@ impl Accumulator for Trends<'_> {
     }
 }
 
-/// The shape of a body, or all of it where it has none, as the pipe takes it.
+/// The shape of a body, or the whole body if it has none, as in the pipe.
 fn shape_of<'a>(splitter: &'a mut Splitter, text: &'a str) -> &'a str {
     match splitter.split(text) {
         Some(split) => split.shape,

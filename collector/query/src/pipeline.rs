@@ -1,17 +1,17 @@
-//! What is made of the records that match: pipes, one behind the other.
+//! Runs the matching records through a sequence of pipes.
 //!
-//! The records are read once. Each goes through the pipes that look at one row at a time
-//! ([`step`]) into the first one that looks at more ([`gather`]); what that yields is held in memory and goes through the
-//! rest. A `where` that only asks about the record is part of the filter.
+//! The records are read once. Each goes through the pipes that look at one row at a time ([`step`]) into the first one
+//! that looks at more ([`gather`]); its result is held in memory and goes through the rest. A `where` that only tests
+//! the record becomes part of the filter.
 //!
 //! Always true:
-//! - every figure and every order is exact, whatever the parts that records lie in;
-//! - what is held is charged before it is allocated ([`Held`]); where the memory or the time is up, the answer is made of
-//!   what was read by then and says so: the newer part of the records, or, where several workers read, the newer part of what
-//!   each of them was given. When even that does not fit, it has no rows.
+//! - every figure and every order is exact, however the records are spread over parts;
+//! - memory is charged before it is allocated ([`Held`]). When memory or time runs out, the answer is built from what
+//!   was read by then and says so: the newer part of the records or, with several workers, the newer part of each
+//!   worker's share. If even that does not fit, it has no rows.
 //!
-//! The pipes, one file each: [`step`] (`where`, and beside it [`parse`] and [`fields`]), [`stats`], [`top`], [`patterns`],
-//! [`sort`] and [`first`], [`context`]. `limit` has no file: it is a number of rows.
+//! The pipes, one file each: [`step`] (`where`, and beside it [`parse`] and [`fields`]), [`stats`], [`top`],
+//! [`patterns`], [`sort`] and [`first`], [`context`]. `limit` has no file: it is a number of rows.
 //!
 //! A pipe that groups or sorts is fed by as many workers as are free.
 //!
@@ -35,7 +35,7 @@ mod top;
 mod view;
 
 pub use cell::Cell;
-pub(crate) use context::{Sides, Surroundings};
+pub(crate) use context::{ContextCollector, Sides};
 pub(crate) use parse::Parse;
 pub(crate) use step::all_fields_of_filter;
 pub(crate) use view::{Base, Row, View, touch_position};
@@ -52,29 +52,29 @@ use signals::{RecordColumns, Snapshot};
 use stats::Stats;
 use std::collections::HashSet;
 use std::sync::Arc;
-use step::Step;
+use step::RowStep;
 
 /// What is asked.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PipelineRequest {
     /// What must match.
     pub filter: Filter,
-    /// What is made of it. Without any, the newest records are the answer.
+    /// The pipes. Without any, the newest records are the answer.
     pub pipes: Vec<Pipe>,
     /// When it must have been.
     pub range: TimeRange,
     /// Most rows in the answer.
     pub rows_max: usize,
-    /// The present: the end of a range without one, for rates.
+    /// The current time, which ends an open range for rates.
     pub now: Timestamp,
 }
 
-/// What came out.
+/// The result of a pipeline.
 #[derive(Debug)]
 pub struct PipelineAnswer {
     /// The rows, in the order that the pipes gave them.
     pub rows: PipelineRows,
-    /// True when there are more rows than the most that were asked for.
+    /// True when there are more rows than were asked for.
     pub has_more: bool,
     /// How many records were put to the filter.
     pub scanned: u64,
@@ -96,19 +96,19 @@ pub enum PipelineRows {
     Records(Vec<PipelineRecord>),
     /// A table.
     Table {
-        /// What the columns are called. Only what `parse` made of a table's rows may have the name of another column.
+        /// The column names. They are unique, except that a column that `parse` added to a table may repeat one.
         columns: Vec<Box<str>>,
-        /// As many cells as there are columns.
+        /// Each row has one cell per column.
         rows: Vec<Vec<Cell>>,
     },
 }
 
-/// A record, and what pipes made of it.
+/// A record, and the fields that pipes computed for it.
 #[derive(Debug)]
 pub struct PipelineRecord {
     /// The record, without the fields that were left out.
     pub record: Record,
-    /// What was made: names and values.
+    /// The computed fields: names and values.
     pub fields: Vec<(Box<str>, Cell)>,
 }
 
@@ -121,7 +121,7 @@ pub(crate) struct Made {
 
 /// Rows between two pipes.
 #[derive(Debug, Default)]
-struct State {
+struct PipelineState {
     /// The columns of a table; `None` while rows are records.
     columns: Option<Vec<Arc<Field>>>,
     rows: Vec<Row>,
@@ -145,7 +145,7 @@ pub fn pipeline(
     let rate_range = rate_range(scan.range(), request.now);
     let mut run =
         Run { snapshot, sources: &scan.sources, plan: &plan, rate_range, has_damage: false, work: Work::default() };
-    let mut state = State { columns: plan.columns.clone(), ..State::default() };
+    let mut state = PipelineState { columns: plan.columns.clone(), ..PipelineState::default() };
     let mut memory = None;
     let late_guard = guard.later(PIPES_GRACE);
     if let Some((target, mut held)) = gather::merge(targets, &mut progress, &scan.sources, &late_guard) {
@@ -154,7 +154,7 @@ pub fn pipeline(
         state.has_more |= state.rows.len() > request.rows_max;
         state.rows.truncate(request.rows_max);
         if let Err(stop) = rest.and_then(|()| state.settle_columns(&mut held, &late_guard)) {
-            // Rows that did not go through every pipe are no answer.
+            // Rows that did not go through every pipe cannot be returned.
             progress.stop.get_or_insert(Stop::CutShort(stop.cut_short()?));
             state.rows = Vec::new();
             state.columns.clone_from(&plan.columns);
@@ -175,12 +175,12 @@ pub fn pipeline(
 
 /// The pipes of a request, taken apart.
 struct Plan {
-    /// With each `where` that only asks about the record.
+    /// Includes each `where` that only tests the record.
     filter: Filter,
-    steps: Vec<Step>,
+    steps: Vec<RowStep>,
     /// The table that the steps make.
     columns: Option<Vec<Arc<Field>>>,
-    /// The first pipe that looks at more than one row, and what is behind it.
+    /// The first pipe that looks at more than one row, and those after it.
     rest: Vec<Pipe>,
 }
 
@@ -189,7 +189,7 @@ impl Plan {
         let mut plan = Plan { filter: request.filter.clone(), steps: Vec::new(), columns: None, rest: Vec::new() };
         let mut pipes = request.pipes.iter();
         for pipe in pipes.by_ref() {
-            match (pipe, Step::new(pipe)?) {
+            match (pipe, RowStep::new(pipe)?) {
                 (Pipe::Where(filter), _) if plan.steps.is_empty() => {
                     let all = std::mem::replace(&mut plan.filter, Filter::All);
                     plan.filter = Filter::And(vec![all, filter.clone()]);
@@ -211,8 +211,8 @@ impl Plan {
 }
 
 /// What a step does to the columns of a table.
-fn choose(columns: &mut Option<Vec<Arc<Field>>>, step: &Step) {
-    let Step::Fields(choice) = step else { return };
+fn choose(columns: &mut Option<Vec<Arc<Field>>>, step: &RowStep) {
+    let RowStep::Fields(choice) = step else { return };
     match (choice.columns(), columns) {
         (Some(chosen), columns) => *columns = Some(chosen.to_vec()),
         (None, Some(columns)) => columns.retain(|field| !choice.left_out().contains(field)),
@@ -220,12 +220,12 @@ fn choose(columns: &mut Option<Vec<Arc<Field>>>, step: &Step) {
     }
 }
 
-/// Reads the columns that the values of fields may come from, so that damage is known before anything is made of them.
+/// Reads the columns that these fields may come from, so that damage is known before their values are used.
 pub(crate) fn touch_fields(columns: RecordColumns<'_>, fields: &[Field]) {
     fields.iter().for_each(|field| view::touch(columns, field));
 }
 
-/// Refuses columns of one name.
+/// Refuses duplicate column names.
 fn check_columns<'a>(fields: impl Iterator<Item = &'a Field>) -> Result<(), QueryError> {
     let mut names: Vec<String> = fields.map(Field::column_name).collect();
     let count = names.len();
@@ -240,7 +240,7 @@ fn rate_range(range: TimeRange, now: Timestamp) -> Option<TimeRange> {
     (range.start > Timestamp::MIN && range.start < end).then_some(TimeRange { start: range.start, end })
 }
 
-/// What a pipe counts in; `None` for one that does not group.
+/// The groups that a pipe counts in; `None` for one that does not group.
 fn groups_of(pipe: &Pipe, rate_range: Option<TimeRange>) -> Result<Option<Groups>, QueryError> {
     Ok(Some(match pipe {
         Pipe::Stats { columns, groups } => Groups::Stats(Box::new(Stats::new(columns, groups, rate_range)?)),
@@ -265,19 +265,19 @@ struct Run<'a> {
     sources: &'a Sources,
     plan: &'a Plan,
     rate_range: Option<TimeRange>,
-    /// True when a scan for the surroundings of records met damage.
+    /// True when a scan for the context of records met damage.
     has_damage: bool,
-    /// What the surroundings of records took.
+    /// The work of the scans for context.
     work: Work,
 }
 
 impl Run<'_> {
-    /// The rows behind the first pipe that looks at more than one.
+    /// The rows that come out of the first pipe that looks at more than one.
     fn first_rows(
         &mut self,
         target: Target,
         frontier: Option<model::RecordPosition>,
-        state: &mut State,
+        state: &mut PipelineState,
         held: &mut Held<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
@@ -305,7 +305,7 @@ impl Run<'_> {
     fn context(
         &mut self,
         sides: Sides,
-        state: &mut State,
+        state: &mut PipelineState,
         held: &mut Held<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
@@ -318,7 +318,7 @@ impl Run<'_> {
         // The second scan needs the memory of the row groups that the first one left open.
         self.sources.close_all();
         let scan = Scan::unfiltered(self.snapshot, TimeRange::ALL);
-        let around = Surroundings::new(hits, sides, true).read(&scan, held, guard);
+        let around = ContextCollector::new(hits, sides, true).read(&scan, held, guard);
         self.has_damage |= scan.sources.has_damage();
         // The first scan counts all bytes that this thread reads.
         self.work = self.work.and(Work { index_bytes_read: 0, record_bytes_read: 0, ..scan.sources.work() });
@@ -326,8 +326,14 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Runs the pipes behind the first one that looks at more than one row.
-    fn rest(&mut self, rest: &[Pipe], state: &mut State, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    /// Runs the pipes after the first one that looks at more than one row.
+    fn rest(
+        &mut self,
+        rest: &[Pipe],
+        state: &mut PipelineState,
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
         for (number, pipe) in rest.iter().enumerate().skip(1) {
             guard.look()?;
             // Pipes were checked before anything was read.
@@ -338,7 +344,7 @@ impl Run<'_> {
                     held.give_back(row.bytes);
                 }
                 state.become_table(groups.finish(guard, held)?);
-            } else if let Ok(Some(step)) = Step::new(pipe) {
+            } else if let Ok(Some(step)) = RowStep::new(pipe) {
                 for mut row in std::mem::take(&mut state.rows) {
                     if step.run_on_row(&mut row, guard, held)? {
                         state.rows.push(row);
@@ -369,9 +375,9 @@ impl Run<'_> {
     }
 
     /// The columns that the answer would have had.
-    fn columns_of_rest(&self, rest: &[Pipe], state: &mut State) {
+    fn columns_of_rest(&self, rest: &[Pipe], state: &mut PipelineState) {
         for pipe in rest {
-            if let Ok(Some(step)) = Step::new(pipe) {
+            if let Ok(Some(step)) = RowStep::new(pipe) {
                 choose(&mut state.columns, &step);
             }
             let columns = match groups_of(pipe, self.rate_range) {
@@ -390,7 +396,7 @@ fn sides(before: u32, after: u32) -> Sides {
     Sides { before: count(before), after: count(after) }
 }
 
-impl State {
+impl PipelineState {
     /// What was charged for the rows covers this form of them.
     fn become_table(&mut self, made: Made) {
         let columns = made.columns;
@@ -405,8 +411,8 @@ impl State {
     }
 }
 
-impl State {
-    /// Adds what `parse` made of a table's rows to its columns, in the order in which it first appeared, and charges the
+impl PipelineState {
+    /// Adds the fields that `parse` extracted to a table's columns, in order of first appearance, and charges the
     /// cells: each row then has one for each column.
     fn settle_columns(&mut self, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let Some(columns) = &mut self.columns else { return Ok(()) };
@@ -426,7 +432,7 @@ impl State {
 }
 
 /// The answer's form of the rows.
-fn rows_of(state: State) -> PipelineRows {
+fn rows_of(state: PipelineState) -> PipelineRows {
     let Some(columns) = state.columns else {
         let rows = state.rows.into_iter().filter_map(|row| {
             let fields = row.made.into_iter().map(|(field, cell)| (field.column_name().into(), cell)).collect();

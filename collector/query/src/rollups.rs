@@ -1,8 +1,9 @@
 //! Answers from records that were counted when their part was written.
 //!
-//! A question that is about services, streams, levels and one attribute, and nothing else, is put to the rows of a part's rollup,
-//! which look like records and say how many are like them. The verdict on a row holds for all records like it. Row groups that are
-//! counted so leave the sources; what lies at the edge of the window, was deleted in part, or is not counted is read.
+//! A filter that only uses services, streams, levels and one attribute is applied to the rows of a part's rollup. These
+//! look like records, and each carries the number of records it stands for; a row's verdict holds for all of them. Row
+//! groups counted this way are removed from the sources. Those at the edge of the window, partly deleted, or without a
+//! rollup are read.
 //!
 //! Start at [`take`].
 
@@ -24,10 +25,10 @@ pub(crate) struct CountedGroups {
     _memory: Reservation,
 }
 
-/// Records of some time, counted.
+/// The counts of one time slot.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CountedSlot<'a> {
-    /// When they were.
+    /// The times of its records.
     pub(crate) times: TimeRange,
     counts: &'a [(u32, u32)],
 }
@@ -36,8 +37,8 @@ pub(crate) struct CountedSlot<'a> {
 #[derive(Debug)]
 pub(crate) struct MatchingRows(Vec<bool>);
 
-/// Takes out of a scan the row groups that are counted by these fields. Their records lie within its range and, where there are
-/// buckets of time, each slot in one of them: `is_one` says whether such times may be counted together.
+/// Removes from a scan the row groups whose rollups have these fields. Their records are within the scan's range and,
+/// if there are time buckets, each slot is within one bucket: `is_one` says whether such times may be counted together.
 pub(crate) fn take(
     scan: &mut Scan,
     fields: &[Field],
@@ -49,7 +50,7 @@ pub(crate) fn take(
     let are_one = |piece: &RollupPiece| piece.slots.iter().flatten().all(|slot| is_one(slot.times));
     let mut taken = Vec::new();
     scan.sources.take_groups(|part, groups| {
-        // Who must stop learns so from the records that are left.
+        // The scan of the remaining records will report the stop.
         if guard.look().is_err() {
             return Vec::new();
         }
@@ -128,7 +129,7 @@ impl CountedGroups {
         slots.map(|slot| CountedSlot { times: slot.times, counts: &slot.counts })
     }
 
-    /// Puts the question to each row.
+    /// Applies the filter to each row.
     pub(crate) fn matching(&self, question: &Question, guard: &QueryGuard) -> Result<MatchingRows, Stop> {
         let rows = self.rollup().batch().len();
         let mut matching = vec![false; rows];
@@ -147,7 +148,7 @@ impl CountedSlot<'_> {
         self.counts.iter().map(|(_, count)| u64::from(*count)).sum()
     }
 
-    /// The rows that match, each with how many records are like it.
+    /// The matching rows, each with its number of records.
     pub(crate) fn matches(&self, rows: &MatchingRows) -> impl Iterator<Item = (usize, u64)> {
         let found = self.counts.iter().filter(|(row, _)| rows.0.get(*row as usize) == Some(&true));
         found.map(|(row, count)| (*row as usize, u64::from(*count)))

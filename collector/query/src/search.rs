@@ -2,7 +2,7 @@
 
 use crate::answer::AnswerMemory;
 use crate::found_rows::FoundRows;
-use crate::newest::{Found, Newest};
+use crate::newest::{FoundRecord, Newest};
 use crate::scan::{Scan, Sources, Window};
 use crate::work::Work;
 use basics::Reservation;
@@ -36,8 +36,8 @@ pub struct SearchAnswer {
     pub matched: u64,
     /// Why the answer is not whole.
     pub cut_short: Option<CutShort>,
-    /// Where the next page begins: strictly before this position. `None` when nothing can follow. Behind a full page it
-    /// is the last record's position; behind an early end it is where the search stopped.
+    /// Where the next page begins: strictly before this position. `None` when nothing can follow. After a full page it
+    /// is the last record's position; after an early end it is where the search stopped.
     pub next: Option<RecordPosition>,
     /// What it took.
     pub work: Work,
@@ -46,7 +46,7 @@ pub struct SearchAnswer {
 }
 
 impl SearchAnswer {
-    /// The memory that the records are charged to, for who keeps them longer than this.
+    /// Takes the records' reservation, for callers that keep the records longer than this answer.
     pub(crate) fn take_memory(&mut self) -> Option<Reservation> {
         self.memory.take()
     }
@@ -88,15 +88,20 @@ pub fn search(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) 
     Ok(answer)
 }
 
-/// Makes the records, newest first, as far as memory and time reach.
-fn materialise(sources: &Sources, found: &[Found], answer: &mut SearchAnswer, guard: &QueryGuard) -> Result<(), Stop> {
+/// Builds the records, newest first, as far as memory and time allow.
+fn materialise(
+    sources: &Sources,
+    found: &[FoundRecord],
+    answer: &mut SearchAnswer,
+    guard: &QueryGuard,
+) -> Result<(), Stop> {
     let mut memory = AnswerMemory::new(guard)?;
     let mut rows = FoundRows::new(sources, found);
     let result = found.iter().try_for_each(|found| {
         let (batch, row) = rows.open(found, guard)?;
         let columns = RecordColumns::of(&batch);
         memory.expect(&columns, row, guard).or_else(|stop| {
-            // What was left open may hold what is missing.
+            // Open row groups may hold the missing memory.
             sources.close_all();
             rows.close_others();
             if stop == Stop::OUT_OF_MEMORY { memory.expect(&columns, row, guard) } else { Err(stop) }

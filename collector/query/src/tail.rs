@@ -1,8 +1,8 @@
-//! What arrived since: the records behind a sequence, in the order of their arrival.
+//! New arrivals: the records after a sequence, in the order of their arrival.
 //!
-//! A snapshot holds all records up to its newest sequence, each once, whatever is sealed or merged meanwhile. So whoever
-//! asks for what came behind the last answer's `next` is given every record once. When there are more than anybody could
-//! follow, the older ones are left out and counted.
+//! A snapshot holds all records up to its newest sequence, each once, whatever is sealed or merged meanwhile. So a
+//! caller that always continues after the last answer's `next` gets every record once. When the backlog is too large to
+//! follow, the older records are left out and counted.
 
 use crate::answer::AnswerMemory;
 use crate::limits::FOUND_PER_RESERVATION;
@@ -23,7 +23,7 @@ pub struct TailRequest {
     pub after: Option<u64>,
     /// Most records in one answer.
     pub records_max: usize,
-    /// When more than so many match, only the last ones of them are given, answer by answer.
+    /// When more than this many match, only the latest are returned, over as many answers as needed.
     pub backlog_max: usize,
 }
 
@@ -32,23 +32,22 @@ pub struct TailRequest {
 pub struct TailAnswer {
     /// The records, in the order of their arrival.
     pub records: Vec<Record>,
-    /// How many records match that are left out for good.
+    /// How many matching records are left out for good.
     pub missed: u64,
-    /// What to ask for `after` next time. With `cut_short` it is behind all that the store held: what came up to it was
-    /// not looked through, and nobody knows how much was missed.
+    /// The `after` for the next request. With `cut_short` it is past everything the store held: the records up to it
+    /// were not searched, and the number missed is unknown.
     pub next: Option<u64>,
-    /// True when more is there already.
+    /// True when more records are already waiting.
     pub has_more: bool,
-    /// True when a part that may hold some of what arrived is damaged: nobody knows how much was missed.
+    /// True when a part that may hold new arrivals is damaged; the number missed is unknown.
     pub has_damage: bool,
-    /// Why the records could not be looked through.
+    /// Why the records could not be searched.
     pub cut_short: Option<CutShort>,
-    /// Held as long as the records are; made with nothing by whoever makes up an answer.
+    /// Held as long as the records are; `None` in an answer that a caller builds itself.
     pub memory: Option<Reservation>,
 }
 
-/// The highest sequence of the records in a snapshot: whoever follows asks for what comes after it. Nobody knows it while
-/// records are read back.
+/// The highest sequence in a snapshot, after which a tail begins. It is unknown during a replay.
 pub fn newest_sequence(snapshot: &Snapshot) -> Option<u64> {
     if snapshot.is_replaying() {
         return None;
@@ -58,7 +57,7 @@ pub fn newest_sequence(snapshot: &Snapshot) -> Option<u64> {
     in_memory.chain(in_parts).max().map(|behind| behind.saturating_sub(1))
 }
 
-/// Finds what arrived. A snapshot that is read back yet is not asked.
+/// Finds new arrivals. A snapshot is not searched during a replay.
 pub fn tail(snapshot: &Snapshot, request: &TailRequest, guard: &QueryGuard) -> Result<TailAnswer, QueryError> {
     let mut answer = TailAnswer { next: request.after, ..TailAnswer::default() };
     let newest = newest_sequence(snapshot).filter(|newest| request.after.is_none_or(|after| *newest > after));
@@ -69,7 +68,7 @@ pub fn tail(snapshot: &Snapshot, request: &TailRequest, guard: &QueryGuard) -> R
     let make = || Ok(Backlog { places: BinaryHeap::new(), places_max: request.backlog_max });
     let (outputs, progress) = scan.in_any_order(guard, make)?;
     let read = progress.result().and_then(|()| {
-        let mut places: Vec<Place> = outputs.into_iter().flatten().map(|Reverse(place)| place).collect();
+        let mut places: Vec<ArrivalPlace> = outputs.into_iter().flatten().map(|Reverse(place)| place).collect();
         places.sort_unstable();
         let backlog = &places[places.len().saturating_sub(request.backlog_max)..];
         answer.missed = progress.matched - backlog.len() as u64;
@@ -81,16 +80,16 @@ pub fn tail(snapshot: &Snapshot, request: &TailRequest, guard: &QueryGuard) -> R
 }
 
 /// Where a record is, by its sequence.
-type Place = (u64, usize, usize);
+type ArrivalPlace = (u64, usize, usize);
 
 /// The matches of one worker that arrived last. Older ones must be counted too, so no order of reading would save work.
 struct Backlog {
-    places: BinaryHeap<Reverse<Place>>,
+    places: BinaryHeap<Reverse<ArrivalPlace>>,
     places_max: usize,
 }
 
 impl ParallelAccumulator for Backlog {
-    type Output = BinaryHeap<Reverse<Place>>;
+    type Output = BinaryHeap<Reverse<ArrivalPlace>>;
 
     fn finish(self) -> Self::Output {
         self.places
@@ -107,7 +106,7 @@ impl Accumulator for Backlog {
         for row in matches.rows() {
             if self.places.len() == self.places.capacity() && self.places.len() < self.places_max {
                 let more = FOUND_PER_RESERVATION.max(self.places.len());
-                held.take((more * size_of::<Place>() * 2) as u64)?;
+                held.take((more * size_of::<ArrivalPlace>() * 2) as u64)?;
                 self.places.reserve_exact(more);
             }
             self.places.push(Reverse((sequences[row], matches.source, row)));
@@ -119,11 +118,11 @@ impl Accumulator for Backlog {
     }
 }
 
-/// Makes the first records. One that there is no memory for comes with the next answer; when it is the only one, it is
-/// missed.
+/// Builds the first records. One that does not fit into memory comes with the next answer; if it is the only one, it
+/// counts as missed.
 fn materialise(
     sources: &Sources,
-    backlog: &[Place],
+    backlog: &[ArrivalPlace],
     records_max: usize,
     answer: &mut TailAnswer,
     guard: &QueryGuard,

@@ -5,11 +5,11 @@ mod behind_escapes;
 mod bit_rot;
 mod corpus;
 mod endings;
+#[expect(dead_code, reason = "each crate uses a part of the shared test fixture")]
+pub(crate) mod fixture;
 mod histograms;
 mod hostile;
 mod language_page;
 mod pace;
 mod sample_part;
 mod simulated_day;
-#[expect(dead_code, reason = "each crate uses a part of the shared test world")]
-pub(crate) mod world;

@@ -1,6 +1,6 @@
-//! Traces: which ones have a span that matches, and one of them whole.
+//! Finds traces that have a matching span, and reads one trace whole.
 //!
-//! A trace is what its spans say: nothing is kept about traces as such, so a span that comes late or lies in another part
+//! A trace is just its spans: nothing is stored about traces as such, so a span that comes late or is in another part
 //! counts like any other.
 //!
 //! Start at [`traces`] and [`trace`].
@@ -58,7 +58,7 @@ pub struct TracesAnswer {
     pub work: Work,
 }
 
-/// A span that matches, as far as its trace is chosen by it.
+/// The matching span by which a trace was chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Chosen {
     trace_id: [u8; 16],
@@ -66,7 +66,7 @@ struct Chosen {
     time: i64,
 }
 
-/// Spans of a found trace are counted when they began at most so long before or after the matches. A trace on its own is
+/// Spans of a found trace are counted if they began at most this long before or after the matches. A single trace is
 /// read at any length.
 const AROUND: Duration = Duration::from_secs(24 * 3600);
 
@@ -84,7 +84,7 @@ pub fn traces(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) 
     let Some((first, last)) = times.clone().min().zip(times.max()) else { return Ok(answer) };
     let around = TimeRange { start: first.saturating_sub(AROUND), end: last.saturating_add(AROUND) };
     let of_any = Filter::Or(found.chosen.iter().filter_map(|chosen| of_trace(&chosen.trace_id)).collect());
-    // Traces that were found in time are shown, also when it is up.
+    // Traces that were found in time are shown even after the deadline.
     let late_guard = guard.later(PIPES_GRACE);
     let scan = scan_all(snapshot, &of_any, around, &late_guard, || Summaries::new(&request.filter))?;
     let mut all = Gathered::default();
@@ -95,7 +95,7 @@ pub fn traces(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) 
     Ok(answer)
 }
 
-/// The spans of a trace; `None` for the id that means none.
+/// The filter for the spans of a trace; `None` for the all-zero id.
 fn of_trace(trace_id: &[u8; 16]) -> Option<Filter> {
     TraceId::new(*trace_id).map(of_id)
 }

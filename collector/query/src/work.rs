@@ -1,38 +1,38 @@
-//! What answering a question took: what was passed over unread and why, and what was read.
+//! The work of a query: what was read, and what was pruned and why.
 
-/// What answering a question took.
+/// The work of a query.
 ///
-/// What lies in memory is always read; what lies in parts is passed over where its times, its sequences or its index say
-/// that nothing in it can match.
+/// Data in memory is always read; data in parts is pruned when its times, its sequences or its index show that nothing
+/// in it can match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Work {
     /// Batches in memory.
     pub batches: u64,
     /// Parts of the tenant.
     pub parts: u64,
-    /// Parts passed over for their times or sequences.
+    /// Parts pruned by their times or sequences.
     pub parts_outside: u64,
     /// Row groups of the other parts.
     pub groups: u64,
-    /// Row groups passed over for their times or sequences.
+    /// Row groups pruned by their times or sequences.
     pub groups_outside: u64,
-    /// Row groups passed over for what their index says of words and letters.
+    /// Row groups pruned by the words and letters in their index.
     pub groups_without_words: u64,
-    /// Row groups whose records were counted in advance by what is asked: none of them is read.
+    /// Row groups answered from rollups, without reading a record.
     pub groups_counted: u64,
-    /// Row groups that were opened. All others that are in no other line lie behind the end of the reading: the answer
-    /// was full before their turn came.
+    /// Row groups that were opened. Any that no counter includes were never reached: the answer was full before their
+    /// turn.
     pub groups_opened: u64,
     /// Opened row groups whose message texts were read. In the others shapes, or columns beside the text, decided.
     pub groups_with_texts: u64,
-    /// Bytes read from indexes of parts. What is kept in memory of earlier questions is not read again.
+    /// Bytes read from indexes of parts. What earlier queries left in the cache is not read again.
     pub index_bytes_read: u64,
-    /// Bytes read from records of parts, packed as they lie on the disk.
+    /// Bytes read from records of parts, compressed as on the disk.
     pub record_bytes_read: u64,
 }
 
 impl Work {
-    /// Of two readings together.
+    /// Adds the work of another scan.
     #[must_use]
     pub fn and(self, other: Work) -> Work {
         Work {

@@ -1,4 +1,4 @@
-//! One alert from its first sign to its end.
+//! The life cycle of one alert.
 
 use crate::rule::AlertRule;
 use model::LabelSet;
@@ -6,32 +6,32 @@ use model::LabelSet;
 /// An alert of one series.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Alert {
-    /// Its name among them.
+    /// The labels that identify it.
     pub labels: LabelSet,
     /// Texts for people.
     pub annotations: Vec<(String, String)>,
-    /// What the query gave last.
+    /// The query's latest value.
     pub value: f64,
-    /// Where it stands.
+    /// Its state.
     pub state: AlertState,
-    /// Since when the series is there, in milliseconds.
+    /// When the series appeared, in milliseconds.
     pub active_ms: i64,
     /// When it fired.
     pub fired_ms: Option<i64>,
-    /// When its series was not there for the first time, while it goes on to fire.
+    /// When its series first went missing, while the alert keeps firing.
     pub(crate) missing_ms: Option<i64>,
-    /// When somebody was told last.
+    /// When it was last sent.
     pub(crate) told_ms: Option<i64>,
 }
 
-/// Where an alert stands.
+/// The state of an alert.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AlertState {
     /// The series is there, and not yet for long enough.
     Pending,
-    /// Somebody is told.
+    /// Notifications are sent.
     Firing,
-    /// It is over since then; kept for a while, so that its end is told.
+    /// It has ended; kept for a while, so that its end is sent.
     Resolved {
         /// In milliseconds.
         at_ms: i64,
@@ -49,13 +49,13 @@ impl AlertState {
     }
 }
 
-/// The end of an alert is told for so long.
+/// How long the end of an alert keeps being sent.
 const END_TOLD_MS: i64 = 15 * 60_000;
-/// An alert that goes on is told again after so long.
+/// The interval at which a firing alert is resent.
 pub(crate) const TOLD_AGAIN_MS: i64 = 60_000;
 
 impl Alert {
-    /// When somebody was told last, in milliseconds; since it is there when nobody was.
+    /// When it was last sent, in milliseconds; when it became active if it never was.
     pub fn told_ms(&self) -> i64 {
         self.told_ms.unwrap_or(self.active_ms)
     }
@@ -64,7 +64,7 @@ impl Alert {
         !matches!(self.state, AlertState::Resolved { .. })
     }
 
-    /// Its series is there at this moment.
+    /// Notes that its series is present now.
     pub(crate) fn see(&mut self, rule: &AlertRule, now_ms: i64) {
         self.missing_ms = None;
         let held = now_ms.saturating_sub(self.active_ms);
@@ -74,7 +74,7 @@ impl Alert {
         }
     }
 
-    /// Its series is not there. False when it may be forgotten.
+    /// Notes that its series is missing. False when the alert may be forgotten.
     pub(crate) fn miss(&mut self, rule: &AlertRule, now_ms: i64) -> bool {
         match self.state {
             AlertState::Pending => false,
@@ -89,7 +89,7 @@ impl Alert {
         }
     }
 
-    /// Whether somebody is to be told now. It is noted as told.
+    /// Whether it must be sent now. If so, it is noted as sent.
     pub(crate) fn is_due(&mut self, now_ms: i64) -> bool {
         let is_told_lately = self.told_ms.is_some_and(|told| now_ms.saturating_sub(told) < TOLD_AGAIN_MS);
         let is_due = match self.state {

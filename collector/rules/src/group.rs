@@ -11,25 +11,25 @@ use std::time::Duration;
 
 const ALERTS: &str = "ALERTS";
 const ACTIVE_SINCE: &str = "ALERTS_FOR_STATE";
-/// How long a process may have been away for its alerts to go on.
+/// How long a process may have been down for its alerts to continue.
 const AWAY_MAX: Duration = Duration::from_secs(3_600);
 
 /// Answers queries.
 pub trait Asker {
-    /// The value of a query at a moment in milliseconds, where a series has its last value for so long.
+    /// The value of a query at a time in milliseconds. A series keeps its last value for `lookback`.
     fn ask(&self, query: &Query, time_ms: i64, lookback: Option<Duration>) -> Result<Answer, PromqlError>;
 }
 
-/// Rules with one rhythm.
+/// Rules that share an interval.
 #[derive(Debug)]
 pub struct Group {
     /// Unique in its file.
     pub name: String,
-    /// Where it was read.
+    /// The file that it was read from.
     pub file: String,
     /// From one evaluation to the next.
     pub interval: Duration,
-    /// Questions are about a moment so long ago: what senders push comes late.
+    /// Queries are evaluated this far in the past, because pushed samples arrive late.
     pub offset: Duration,
     /// Most series of a rule; 0 means all.
     pub limit: usize,
@@ -39,34 +39,34 @@ pub struct Group {
     took: Duration,
 }
 
-/// A rule, and what came of it last.
+/// A rule and its latest result.
 #[derive(Debug)]
 struct RuleState {
     rule: Rule,
     alerts: BTreeMap<LabelSet, Alert>,
-    /// Series that the last evaluation wrote: those that it writes no more end.
+    /// Series that the last evaluation wrote: those that are not written again end.
     written: BTreeSet<LabelSet>,
     error: Option<String>,
 }
 
-/// What came of an evaluation.
+/// The result of an evaluation.
 #[derive(Debug, Default)]
 pub struct Evaluated {
-    /// Alerts that somebody is to hear of now.
+    /// Alerts to send now.
     pub told: Vec<Alert>,
-    /// Rules that could not be evaluated: their names, and why. Only what is new.
+    /// Rules that could not be evaluated: their names, and why. Only new failures are listed.
     pub failed: Vec<(String, String)>,
 }
 
-/// Lends a place for samples to whoever has some.
+/// Lends a sink for samples to a callback.
 pub(crate) type LendSink<'a> = dyn FnMut(&mut dyn FnMut(&mut dyn SeriesSink)) + 'a;
 
-/// A group for people and programs that ask.
+/// A snapshot of a group, for the API.
 #[derive(Debug, Clone)]
 pub struct GroupView {
     /// Its name.
     pub name: String,
-    /// Where it was read.
+    /// The file that it was read from.
     pub file: String,
     /// From one evaluation to the next.
     pub interval: Duration,
@@ -76,10 +76,10 @@ pub struct GroupView {
     pub rules: Vec<RuleView>,
 }
 
-/// A rule for people and programs that ask.
+/// A snapshot of a rule, for the API.
 #[derive(Debug, Clone)]
 pub struct RuleView {
-    /// What it says.
+    /// Its definition.
     pub rule: Rule,
     /// Its alerts that are not over.
     pub alerts: Vec<Alert>,
@@ -104,7 +104,7 @@ impl Group {
         }
     }
 
-    /// Asks all questions for a moment, hands what they give to `sink`, and says whom to tell.
+    /// Evaluates all rules at one time, passes their samples to `sink`, and returns the alerts to send.
     pub fn evaluate(&mut self, now_ms: i64, asker: &dyn Asker, sink: &mut LendSink<'_>) -> Evaluated {
         let asked_ms = now_ms - millis(self.offset);
         let mut evaluated = Evaluated::default();
@@ -143,7 +143,7 @@ impl Group {
         self.took = took;
     }
 
-    /// How it stands.
+    /// A snapshot of its state.
     pub fn view(&self) -> GroupView {
         let rule = |state: &RuleState| RuleView {
             rule: state.rule.clone(),
@@ -159,7 +159,7 @@ impl Group {
         }
     }
 
-    /// How long whoever hears of an alert may believe it without hearing more.
+    /// How long a receiver may consider an alert valid without an update.
     pub fn patience(&self) -> Duration {
         4 * self.interval.max(Duration::from_millis(TOLD_AGAIN_MS.unsigned_abs()))
     }
@@ -212,8 +212,8 @@ impl RuleState {
         }
     }
 
-    /// Goes on with alerts of an earlier life of the process, whose beginnings were written down. The time that it was away counts for
-    /// nobody. True when there were some.
+    /// Restores the alerts of the previous run from their recorded start times. The downtime does not count. True if
+    /// there were any.
     fn restore(&mut self, now_ms: i64, asker: &dyn Asker) -> bool {
         let RuleKind::Alert(rule) = &self.rule.kind else { return false };
         if rule.hold.is_zero() || self.alerts.is_empty() {

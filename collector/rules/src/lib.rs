@@ -1,10 +1,10 @@
-//! Recording and alerting rules, as Prometheus has them: what is asked again and again, and whom it alarms.
+//! Recording and alerting rules, as in Prometheus: queries that are evaluated periodically, and the alerts they raise.
 //!
 //! Always true:
 //! - rules of a group see what those before them have recorded at the same moment;
-//! - an alert that fires is told until somebody has heard it, and its end too;
-//! - after a restart an alert that waited goes on to wait, and does not begin anew;
-//! - nothing here reads a clock, sends anything or knows a file: time, answers and the place of samples are handed in.
+//! - a firing alert is resent until it is received, and so is its end;
+//! - after a restart a pending alert continues to wait, and does not start over;
+//! - nothing here reads a clock, sends anything or opens a file: time, answers and the sink for samples are passed in.
 //!
 //! Start at [`Group::evaluate`].
 

@@ -1,21 +1,21 @@
-//! What a rule says.
+//! The definition of a rule.
 
 use crate::template::Template;
 use promql::Query;
 use std::time::Duration;
 
-/// A question that is asked again and again.
+/// A query that is evaluated periodically.
 #[derive(Debug, Clone)]
 pub struct Rule {
-    /// What is asked.
+    /// The query.
     pub query: Query,
     /// Added to each series of the answer.
     pub labels: Vec<(String, Template)>,
-    /// What is made of the answer.
+    /// What is done with the answer.
     pub kind: RuleKind,
 }
 
-/// What is made of an answer.
+/// What is done with an answer.
 #[derive(Debug, Clone)]
 pub enum RuleKind {
     /// Samples of a metric of this name.
@@ -24,14 +24,14 @@ pub enum RuleKind {
     Alert(AlertRule),
 }
 
-/// When somebody is alarmed, and what is said.
+/// When an alert fires, and what it says.
 #[derive(Debug, Clone)]
 pub struct AlertRule {
     /// The label `alertname`.
     pub name: String,
     /// How long the series has to be there before the alert fires.
     pub hold: Duration,
-    /// How long it goes on to fire when the series is gone.
+    /// How long it keeps firing after the series is gone.
     pub keep_firing: Duration,
     /// Texts for people.
     pub annotations: Vec<(String, Template)>,

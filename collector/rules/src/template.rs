@@ -1,7 +1,8 @@
-//! Texts with places for labels and values, as alert rules have them: `{{ $labels.job }} is down for {{ humanizeDuration $value }}`.
+//! Texts with placeholders for labels and values, as alert rules have them: `{{ $labels.job }} is down for {{
+//! humanizeDuration $value }}`.
 //!
-//! This is the part of Go's templates that alert rules use: values, functions, pipes, and `if`. What else there is (`range`, `query`,
-//! templates of one's own) is refused when the rule is read, and not when somebody waits for the alert.
+//! This is the part of Go's templates that alert rules use: values, functions, pipes, and `if`. Everything else
+//! (`range`, `query`, named templates) is refused when the rule is read, not when the alert fires.
 //!
 //! Start at [`Template::parse`].
 
@@ -10,11 +11,11 @@ mod parse;
 
 use model::LabelSet;
 
-/// A text with places.
+/// A text with placeholders.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Template {
     text: String,
-    pieces: Vec<Piece>,
+    pieces: Vec<TemplatePiece>,
 }
 
 /// What is wrong with a text.
@@ -23,10 +24,10 @@ pub struct Template {
 pub struct TemplateError(pub(crate) String);
 
 #[derive(Debug, Clone, PartialEq)]
-enum Piece {
+enum TemplatePiece {
     Text(String),
     Value(Expression),
-    If { condition: Expression, then: Vec<Piece>, otherwise: Vec<Piece> },
+    If { condition: Expression, then: Vec<TemplatePiece>, otherwise: Vec<TemplatePiece> },
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -38,7 +39,7 @@ enum Expression {
     Call { name: String, arguments: Vec<Expression> },
 }
 
-/// What a template speaks of.
+/// The data that a template can use.
 pub(crate) struct Context<'a> {
     pub(crate) labels: &'a LabelSet,
     pub(crate) value: f64,
@@ -66,7 +67,7 @@ impl Template {
         &self.text
     }
 
-    /// Puts labels and value in.
+    /// Fills in the labels and the value.
     pub(crate) fn expand(&self, context: &Context<'_>) -> Result<String, String> {
         let mut out = String::new();
         write(&self.pieces, context, &mut out)?;
@@ -74,12 +75,12 @@ impl Template {
     }
 }
 
-fn write(pieces: &[Piece], context: &Context<'_>, out: &mut String) -> Result<(), String> {
+fn write(pieces: &[TemplatePiece], context: &Context<'_>, out: &mut String) -> Result<(), String> {
     for piece in pieces {
         match piece {
-            Piece::Text(text) => out.push_str(text),
-            Piece::Value(expression) => out.push_str(&value_of(expression, context)?.text()),
-            Piece::If { condition, then, otherwise } => {
+            TemplatePiece::Text(text) => out.push_str(text),
+            TemplatePiece::Value(expression) => out.push_str(&value_of(expression, context)?.text()),
+            TemplatePiece::If { condition, then, otherwise } => {
                 let chosen = if value_of(condition, context)?.is_true() { then } else { otherwise };
                 write(chosen, context, out)?;
             }
@@ -115,8 +116,8 @@ impl Given {
     fn number(&self) -> Result<f64, String> {
         match self {
             Given::Number(number) => Ok(*number),
-            Given::Text(text) => text.trim().parse().map_err(|_| format!("{text:?} is no number")),
-            Given::Truth(_) => Err("true and false are no numbers".to_owned()),
+            Given::Text(text) => text.trim().parse().map_err(|_| format!("{text:?} is not a number")),
+            Given::Truth(_) => Err("true and false are not numbers".to_owned()),
         }
     }
 

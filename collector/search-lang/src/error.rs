@@ -1,4 +1,4 @@
-//! Mistakes in a query, said so that the one who typed it can act.
+//! Mistakes in a query, worded so that its author can fix them.
 
 use basics::ErrorClass;
 use std::fmt;
@@ -7,11 +7,11 @@ use std::ops::Range;
 /// A mistake in a query, and where it is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SearchLangError {
-    /// The bytes of the query that are mistaken. Both ends are borders of characters; empty only in an empty query.
+    /// The mistaken bytes of the query. Both ends are character boundaries; empty only in an empty query.
     pub span: Range<usize>,
     /// What is wrong with them.
     pub message: String,
-    /// What could stand in their place.
+    /// A possible replacement for them.
     pub suggestion: Option<String>,
     is_too_long: bool,
 }
@@ -29,7 +29,7 @@ impl SearchLangError {
         SearchLangError { suggestion: Some(suggestion.into()), ..self }
     }
 
-    /// The same mistake, at a place that can be told more exactly.
+    /// Narrows the mistake to a more exact span.
     pub(crate) fn at(self, span: Range<usize>) -> SearchLangError {
         if span.is_empty() { self } else { SearchLangError { span, ..self } }
     }

@@ -1,8 +1,8 @@
-//! Names of fields, and where a word is a field's name rather than text.
+//! Field names, and when a word is a field name rather than text.
 //!
-//! A bare name begins with a letter, `_`, `@` or `$`, goes on with letters, digits and `_ . - / @ $`, and ends with a
+//! A bare name begins with a letter, `_`, `@` or `$`, continues with letters, digits and `_ . - / @ $`, and ends with a
 //! letter, digit or `_`. So `10.0.0.7:8080`, `12:30:45` and `a->b` are text. `http://x`, `std::io` and `C:\x` are text
-//! too: behind the colon stands `//`, `:` or `\`. Any other key is written in quotes: `"my key":x`.
+//! too, because the colon is followed by `//`, `:` or `\`. Any other key is written in quotes: `"my key":x`.
 //!
 //! `body.` before a name or a quoted text makes a path into the body: `body.user.id`, `body."my key"`.
 
@@ -13,28 +13,28 @@ use crate::scanner::{Operator, Scanner, quote};
 use model::limits::BODY_PATH_NAMES_MAX;
 use model::{BodyPath, Field, RecordField, Signal};
 
-/// A field's name and what stands behind it.
-pub(crate) struct Found {
+/// A field's name and the operator after it.
+pub(crate) struct FoundField {
     pub(crate) field: Field,
     pub(crate) link: Link,
     /// Where the name begins.
     pub(crate) start: usize,
 }
 
-/// What stands between a field and its value.
+/// The operator between a field and its value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Link {
     /// `:`
     Colon,
-    /// `=` and its kin.
+    /// `=` and the other comparisons.
     Operator(Operator),
-    /// `in`; the scanner stands at the parenthesis behind it.
+    /// `in`; the scanner is at the parenthesis after it.
     In,
 }
 
-/// Reads a field's name and its operator, or leaves the scanner where it is when text stands there. Where columns may be
-/// asked for, `count()` is a name as well.
-pub(crate) fn take(scanner: &mut Scanner<'_>, has_columns: bool) -> Result<Option<Found>, SearchLangError> {
+/// Reads a field's name and its operator, or leaves the scanner unchanged if the input is text. Where columns are
+/// allowed, `count()` is a name as well.
+pub(crate) fn take(scanner: &mut Scanner<'_>, has_columns: bool) -> Result<Option<FoundField>, SearchLangError> {
     let start = scanner.at();
     let column = if has_columns { stats::take_column(scanner)? } else { None };
     let name = match column {
@@ -50,10 +50,10 @@ pub(crate) fn take(scanner: &mut Scanner<'_>, has_columns: bool) -> Result<Optio
         let message = format!("a path into the body has at most {BODY_PATH_NAMES_MAX} names");
         SearchLangError::new(start..scanner.at(), message)
     })?;
-    Ok(Some(Found { field, link, start }))
+    Ok(Some(FoundField { field, link, start }))
 }
 
-/// Reads a field's name where only that can stand; `None` leaves the scanner where it is.
+/// Reads a field's name where nothing else is allowed; `None` leaves the scanner unchanged.
 pub(crate) fn take_name(scanner: &mut Scanner<'_>) -> Result<Option<Field>, SearchLangError> {
     let start = scanner.at();
     let Some(name) = name(scanner)? else { return Ok(None) };
@@ -61,7 +61,7 @@ pub(crate) fn take_name(scanner: &mut Scanner<'_>) -> Result<Option<Field>, Sear
     name.field(scanner.signal).ok_or_else(|| SearchLangError::new(start..scanner.at(), message)).map(Some)
 }
 
-/// Reads the name of a field, as a query has it, and nothing else.
+/// Parses a text that is exactly one field name in query syntax.
 pub fn parse_field(text: &str, signal: Signal) -> Result<Field, SearchLangError> {
     match &parse_fields(text, signal)?[..] {
         [field] => Ok(field.clone()),
@@ -77,7 +77,7 @@ pub fn parse_fields(text: &str, signal: Signal) -> Result<Vec<Field>, SearchLang
         scanner.skip_white_space();
         let start = scanner.at();
         let Some(field) = take_name(&mut scanner)? else {
-            let message = "the name of a field is expected here; other names than plain ones stand in quotes";
+            let message = "the name of a field is expected here; put unusual names in quotes";
             return Err(SearchLangError::new(start..text.len(), message.to_owned()));
         };
         fields.push(field);
@@ -86,11 +86,11 @@ pub fn parse_fields(text: &str, signal: Signal) -> Result<Vec<Field>, SearchLang
             None => return Ok(fields),
             Some(',') if fields.len() < PIPE_ITEMS_MAX => scanner.advance(1),
             Some(',') => {
-                let message = format!("at most {PIPE_ITEMS_MAX} fields stand here");
+                let message = format!("at most {PIPE_ITEMS_MAX} fields are allowed here");
                 return Err(SearchLangError::new(scanner.at()..text.len(), message));
             }
             Some(_) => {
-                let message = "a comma or the end is expected behind the name of a field";
+                let message = "a comma or the end is expected after the name of a field";
                 return Err(SearchLangError::new(scanner.at()..text.len(), message.to_owned()));
             }
         }
@@ -101,7 +101,7 @@ pub fn parse_fields(text: &str, signal: Signal) -> Result<Vec<Field>, SearchLang
 enum Name<'a> {
     Bare(&'a str),
     Quoted(String),
-    /// Behind `body.`.
+    /// After `body.`.
     QuotedPath(String),
 }
 

@@ -1,4 +1,4 @@
-//! Entry points for fuzzing: no input may panic, hang or break what is promised of an answer.
+//! Entry points for fuzzing: no input may panic, hang or break the parser's guarantees.
 
 use basics::Timestamp;
 

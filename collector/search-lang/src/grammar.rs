@@ -8,12 +8,12 @@
 //! primary = "(" or ")" | field relation value | field "in" list | value
 //! ```
 //!
-//! Behind `field:` a `(` opens a group in which every value is the field's. Where pipes may follow, a `|` at the
-//! beginning of a word ends the query. Where none may, it is text, but for one with the name of a pipe behind it: whoever
-//! writes `error | stats count()` does not look for these words.
+//! After `field:`, a `(` opens a group in which every value belongs to that field. Where pipes are allowed, a `|` at
+//! the beginning of a word ends the query. Elsewhere it is text, unless the name of a pipe follows: a user who writes
+//! `error | stats count()` is not searching for these words.
 
 use crate::error::SearchLangError;
-use crate::field::{self, Found, Link};
+use crate::field::{self, FoundField, Link};
 use crate::limits::{CLAUSES_MAX, DEPTH_MAX, TEXT_BYTES_MAX};
 use crate::scanner::{Keyword, Operator, Scanner, Slashed, Word, quote};
 use crate::{list, pipes, range, regex, value};
@@ -49,7 +49,7 @@ pub(crate) struct Parser<'a> {
     pub(crate) scanner: Scanner<'a>,
     pub(crate) present: Present,
     has_pipes: HasPipes,
-    /// True behind a pipe, where columns such as `count()` may be asked for.
+    /// True after a pipe, where columns such as `count()` are allowed.
     pub(crate) has_columns: bool,
     depth: usize,
     clauses: usize,
@@ -81,8 +81,7 @@ impl<'a> Parser<'a> {
         })
     }
 
-    /// Reads a filter up to the end, a pipe, or a parenthesis that closes nothing. Nothing at all is the filter that
-    /// matches everything.
+    /// Reads a filter up to the end, a pipe, or an unmatched parenthesis. An empty filter matches everything.
     pub(crate) fn filter(&mut self) -> Result<Filter, SearchLangError> {
         self.scanner.skip_white_space();
         if self.scanner.is_at_end() || self.is_at_pipe() {
@@ -128,7 +127,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads past an AND, OR or NOT and makes sure that something stands behind it.
+    /// Reads past an AND, OR or NOT and checks that something follows it.
     fn joint(&mut self) -> Result<(), SearchLangError> {
         let start = self.scanner.at();
         self.scanner.advance(self.scanner.peek_bare().len());
@@ -136,7 +135,7 @@ impl<'a> Parser<'a> {
         self.scanner.skip_white_space();
         let is_last = self.scanner.is_at_border() || self.is_at_pipe();
         if is_last || matches!(self.scanner.peek_keyword(), Some(Keyword::And | Keyword::Or)) {
-            let message = format!("nothing stands behind {word}; in quotes it is a word to find");
+            let message = format!("nothing follows {word}; in quotes it is a word to find");
             return Err(SearchLangError::new(span, message).suggest(quote(word)));
         }
         Ok(())
@@ -176,7 +175,7 @@ impl<'a> Parser<'a> {
         }
         if let Some(Keyword::And | Keyword::Or) = self.scanner.peek_keyword() {
             let word = self.scanner.peek_bare();
-            let message = format!("nothing stands before {word}; in quotes it is a word to find");
+            let message = format!("nothing comes before {word}; in quotes it is a word to find");
             return Err(SearchLangError::new(here.start..here.start + word.len(), message).suggest(quote(word)));
         }
         if self.scanner.peek() == Some(')') {
@@ -215,7 +214,7 @@ impl<'a> Parser<'a> {
         if self.scanner.take(")") {
             let span = open.start..self.scanner.at();
             let text = quote(self.scanner.since(open.start));
-            return Err(SearchLangError::new(span, "nothing stands between the parentheses").suggest(text));
+            return Err(SearchLangError::new(span, "the parentheses are empty").suggest(text));
         }
         if self.scanner.is_at_end() {
             return Err(SearchLangError::new(open, "this parenthesis is never closed").suggest(quote("(")));
@@ -224,7 +223,7 @@ impl<'a> Parser<'a> {
         let filter = self.any_of(scope)?;
         self.depth -= 1;
         if self.is_at_pipe() {
-            let message = "a pipe stands outside of parentheses; in quotes | is text";
+            let message = "a pipe must be outside of parentheses; in quotes | is text";
             return Err(SearchLangError::new(self.scanner.span_here(), message).suggest(quote("|")));
         }
         if !self.scanner.take(")") {
@@ -256,7 +255,7 @@ impl<'a> Parser<'a> {
 
     fn regex(&mut self, target: TextTarget, slashed: Slashed) -> Result<Filter, SearchLangError> {
         if target == TextTarget::Field(Field::Time) {
-            let message = "a time is compared, as in time>=-1h; a regular expression is put to texts";
+            let message = "a time is compared, as in time>=-1h; a regular expression only applies to texts";
             return Err(SearchLangError::new(slashed.span, message));
         }
         self.regexes += 1;
@@ -268,7 +267,7 @@ impl<'a> Parser<'a> {
         Ok(Filter::Regex { target, regex: slashed.text.into() })
     }
 
-    fn clause(&mut self, found: &Found) -> Result<Filter, SearchLangError> {
+    fn clause(&mut self, found: &FoundField) -> Result<Filter, SearchLangError> {
         let field = &found.field;
         match found.link {
             Link::Colon => self.grouped(Scope { field, relation: Relation::Has }, found.start),
@@ -294,7 +293,7 @@ impl<'a> Parser<'a> {
         if self.scanner.peek() == Some('(') { self.group(Some(scope)) } else { self.value(scope, start) }
     }
 
-    /// What stands behind a field, or one value of its group.
+    /// Reads the value after a field, or one value of its group.
     fn value(&mut self, scope: Scope<'_>, start: usize) -> Result<Filter, SearchLangError> {
         if scope.relation == Relation::Has {
             // `field:>5` is `field>5`, and `field:(>=5 AND <9)` needs it.

@@ -14,7 +14,7 @@ pub(crate) struct Sides<'w> {
     pub(crate) upper: Comparison,
 }
 
-/// Reads `10.0.0.0/8`. `None` for what is no address, a slash and digits.
+/// Reads `10.0.0.0/8`. `None` unless the word is an address, a slash and digits.
 pub(crate) fn network(word: &Word) -> Result<Option<IpRange>, SearchLangError> {
     let Some((address, prefix)) = word.text.split_once('/').filter(|_| !word.is_quoted()) else { return Ok(None) };
     let Ok(address) = address.parse::<IpAddr>() else { return Ok(None) };
@@ -25,7 +25,7 @@ pub(crate) fn network(word: &Word) -> Result<Option<IpRange>, SearchLangError> {
         Some(range) => Ok(Some(range)),
         None => {
             let bits = if address.is_ipv4() { 32 } else { 128 };
-            let message = format!("behind the slash stands how many bits are fixed, 0 to {bits}; quotes make it text");
+            let message = format!("the slash is followed by the prefix length, 0 to {bits}; quotes make it text");
             Err(SearchLangError::new(word.span.clone(), message).suggest(format!("{address}/{bits}")))
         }
     }
@@ -67,7 +67,7 @@ pub(crate) fn between(field: &Field, sides: &Sides<'_>, span: Range<usize>) -> R
     match range {
         Some(range) => Ok(Some(Filter::InIpRange { field: field.clone(), range })),
         None => {
-            let message = "no address lies in this range: its first end comes behind its last";
+            let message = "no address lies in this range: its start comes after its end";
             let turned = format!("[{} TO {}]", sides.to.text, sides.from.text);
             let is_turned = !sides.from.is_everything() && !sides.to.is_everything();
             let suggestion = if is_turned { turned } else { quote(&sides.from.text) };

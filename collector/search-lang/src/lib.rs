@@ -1,13 +1,14 @@
 //! The search language: text that people type, compiled to a [`model::Filter`].
 //!
 //! Always true:
-//! - any text gets an answer in time linear in its length: a filter, or a mistake with its place;
+//! - any text gets an answer in time linear in its length: a filter, or a mistake with its location;
 //! - a filter made here is at most [`limits::DEPTH_MAX`] parentheses deep, so that walking and dropping it is safe;
-//! - nothing is looked up: an unknown field name is an attribute's key, and whether any record has it is not known here.
+//! - nothing is looked up: an unknown field name is an attribute's key, and whether any record has it is not known
+//!   here.
 //!
-//! What the operators mean is told in docs/search.md, what a filter means in [`model::Filter`].
+//! docs/search.md explains the operators, and [`model::Filter`] the meaning of a filter.
 //!
-//! Behind a filter may stand pipes; they are read here and run elsewhere.
+//! Pipes may follow a filter; they are parsed here and run elsewhere.
 //!
 //! Start at [`parse`] and [`parse_pipeline`].
 
@@ -43,9 +44,9 @@ pub fn parse(text: &str, present: impl Into<Present>) -> Result<Filter, SearchLa
     grammar::parse(text, present.into())
 }
 
-/// Compiles a query with pipes behind it: `level>=warn | stats count() by service`.
+/// Compiles a query with pipes: `level>=warn | stats count() by service`.
 ///
-/// The filter is read as [`parse`] reads it, but that a `|` at the beginning of a word begins a pipe.
+/// The filter is read as in [`parse`], except that a `|` at the beginning of a word begins a pipe.
 pub fn parse_pipeline(text: &str, present: impl Into<Present>) -> Result<(Filter, Vec<Pipe>), SearchLangError> {
     pipes::parse_pipeline(text, present.into())
 }

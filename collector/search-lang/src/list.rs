@@ -6,7 +6,7 @@ use crate::value;
 use model::limits::LIST_VALUES_MAX;
 use model::{Field, Filter, Present};
 
-/// Reads the values; the scanner stands at the opening parenthesis. `start` is where the field begins.
+/// Reads the values; the scanner is at the opening parenthesis. `start` is where the field begins.
 pub(crate) fn list(
     scanner: &mut Scanner<'_>,
     field: &Field,

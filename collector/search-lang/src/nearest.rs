@@ -8,7 +8,7 @@ pub(crate) fn nearest<'k>(typed: &str, known: &[&'k str]) -> Option<&'k str> {
     (least <= 2 && least < word.chars().count().min(typed.chars().count())).then_some(word)
 }
 
-/// A longer word is like none that is known.
+/// A longer word resembles no known one.
 const TYPED_CHARACTERS_MAX: usize = 32;
 
 #[cfg(test)]

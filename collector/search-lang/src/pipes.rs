@@ -1,11 +1,12 @@
-//! What stands behind a filter: pipes.
+//! The pipes that follow a filter.
 //!
 //! ```text
 //! pipeline = [ or ] { "|" pipe }
 //! ```
 //!
-//! Each pipe has a file, and a line in [`Keyword`] and [`pipe`]. A pipe begins with its keyword and goes on to the next
-//! `|` or the end. Names in it are read as fields are ([`crate::field`]); white space may stand between all of its parts.
+//! Each pipe has a file, and a line in [`Keyword`] and [`pipe`]. A pipe begins with its keyword and extends to the next
+//! `|` or the end. Names in it are read like fields ([`crate::field`]); white space is allowed between all of its
+//! parts.
 
 mod context;
 mod fields;
@@ -24,7 +25,7 @@ use crate::nearest::nearest;
 use crate::scanner::Scanner;
 use model::{Filter, Pipe, Present};
 
-/// Reads a filter and the pipes behind it.
+/// Reads a filter and the pipes after it.
 pub(crate) fn parse_pipeline(text: &str, present: Present) -> Result<(Filter, Vec<Pipe>), SearchLangError> {
     pipeline(&mut Parser::new(text, present, HasPipes::Yes)?)
 }
@@ -54,10 +55,10 @@ fn pipeline(parser: &mut Parser<'_>) -> Result<(Filter, Vec<Pipe>), SearchLangEr
     Ok((filter, pipes))
 }
 
-/// What a pipe begins with, in the order in which they are told to people.
+/// The keywords of pipes, in the order in which messages list them.
 const KEYWORDS: &[&str] = &["where", "stats", "top", "patterns", "fields", "sort", "limit", "context", "parse"];
 
-/// The bytes from a `|` to the end of the pipe's name behind it; `None` where there is no such beginning.
+/// The number of bytes from a `|` to the end of the pipe's name; `None` if no pipe begins here.
 pub(crate) fn length_of_beginning(scanner: &Scanner<'_>) -> Option<usize> {
     let behind = scanner.rest().strip_prefix('|')?;
     let name = behind.trim_start();
@@ -65,7 +66,7 @@ pub(crate) fn length_of_beginning(scanner: &Scanner<'_>) -> Option<usize> {
     Some(1 + (behind.len() - name.len()) + keyword.len())
 }
 
-/// Reads a pipe; the scanner stands at its `|`.
+/// Reads a pipe; the scanner is at its `|`.
 fn pipe(parser: &mut Parser<'_>) -> Result<Pipe, SearchLangError> {
     let bar = parser.scanner.span_here();
     parser.scanner.advance(1);
@@ -85,7 +86,7 @@ fn pipe(parser: &mut Parser<'_>) -> Result<Pipe, SearchLangError> {
         unknown => {
             let (span, message) = match unknown {
                 "" => (bar, format!("a pipe begins with one of {}; in quotes | is text", KEYWORDS.join(", "))),
-                _ => (start..parser.scanner.at(), format!("no pipe is called so; there are {}", KEYWORDS.join(", "))),
+                _ => (start..parser.scanner.at(), format!("unknown pipe; there are {}", KEYWORDS.join(", "))),
             };
             let mistake = SearchLangError::new(span, message);
             return Err(match nearest(unknown, KEYWORDS) {

@@ -1,5 +1,5 @@
-//! `field:[a TO b]`, `{a TO b}` and their mixtures: a square bracket takes its end in, a curly one leaves it out.
-//! Between two IP addresses it is a range of addresses.
+//! `field:[a TO b]`, `{a TO b}` and their mixtures: a square bracket includes its end, a curly one excludes it. Between
+//! two IP addresses it is a range of addresses.
 
 use crate::error::SearchLangError;
 use crate::ip;
@@ -7,7 +7,7 @@ use crate::scanner::{Scanner, Word, quote};
 use crate::value;
 use model::{Comparison, Field, Filter, Literal, Present};
 
-/// Reads a range; the scanner stands at its opening bracket. `*` as an end leaves that side open.
+/// Reads a range; the scanner is at its opening bracket. `*` as an end leaves that side open.
 pub(crate) fn range(scanner: &mut Scanner<'_>, field: &Field, present: Present) -> Result<Filter, SearchLangError> {
     let start = scanner.at();
     let lower = match scanner.take("[") {

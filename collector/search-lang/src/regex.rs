@@ -1,7 +1,7 @@
-//! `/regex/`: whether a regular expression is one, and is small enough to be run.
+//! `/regex/`: checks that a regular expression is valid, and small enough to run.
 //!
-//! It is checked here so that its mistake has a place. Whoever runs it compiles it under the same limits again: how large
-//! the program becomes is only estimated here, and never less than it is.
+//! It is checked here so that a mistake has a location. The evaluator compiles it again under the same limits: the size
+//! of the program is only estimated here, and never underestimated.
 
 use crate::error::SearchLangError;
 use crate::scanner::{Slashed, quote};
@@ -9,7 +9,7 @@ use model::limits::{REGEX_BYTES_MAX, REGEX_COST_MAX, REGEX_PROGRAM_BYTES_MAX};
 use regex_syntax::hir::{Class, Hir, HirKind};
 use regex_syntax::utf8::Utf8Sequences;
 
-/// What the regular expressions of a query take.
+/// The cost of a query's regular expressions.
 #[derive(Debug, Default)]
 pub(crate) struct Cost {
     /// See [`model::regex_cost`].
@@ -53,22 +53,22 @@ pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>,
                        [a-z] rather than \\w";
         return Err(SearchLangError::new(slashed.span.clone(), message));
     }
-    // A program for each direction, and a table with a place for each group in each state.
+    // A program for each direction, and a table with a slot for each group in each state.
     cost.bytes += CACHE_BYTES + program * (2 + hir.properties().explicit_captures_len() / 8);
     let mut names = Vec::new();
     named_groups(&hir, &mut names);
     Ok(names)
 }
 
-/// Deepest nesting of an expression: what reads it recurses that deep.
+/// Deepest nesting of an expression: its parser recurses that deep.
 const NESTING_MAX: u32 = 50;
 
 fn said(mistake: &impl std::fmt::Display) -> String {
-    format!("this is no regular expression: {mistake}; in quotes it is text")
+    format!("invalid regular expression: {mistake}; in quotes it is text")
 }
 
-/// What the program takes, roughly and rather too much: a state is made for each byte, a tree of them for each class, and
-/// all of what is repeated as often as it is.
+/// Estimates the size of the program, erring on the high side: a state for each byte, a tree of states for each class,
+/// and a copy for each repetition.
 fn program_bytes(hir: &Hir) -> usize {
     match hir.kind() {
         HirKind::Empty | HirKind::Look(_) => STATE_BYTES,
@@ -91,7 +91,7 @@ fn program_bytes(hir: &Hir) -> usize {
     }
 }
 
-/// What an expression is taken to cache while it reads texts.
+/// The assumed size of an expression's cache while it reads texts.
 const CACHE_BYTES: usize = 256 * 1024;
 const STATE_BYTES: usize = 64;
 /// For each sequence of ranges of bytes that a class falls into. Measured: 65 to 100.

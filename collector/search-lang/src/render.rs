@@ -1,11 +1,11 @@
-//! A filter as a query, for whoever shows people what was asked in other words.
+//! Renders a filter as a query, for showing users a reworded search.
 
 use crate::field::name_of;
 use crate::scanner::quote;
 use basics::Timestamp;
 use model::{Comparison, Field, Filter, Level, Literal, Present, RecordField, Signal, Term, TextTarget};
 
-/// A query over records of a signal that is read as this filter; `None` where the language has no words for it.
+/// A query over a signal's records that parses to this filter; `None` if the language cannot express it.
 pub fn render(filter: &Filter, signal: Signal) -> Option<String> {
     match filter {
         Filter::All => Some("*".to_owned()),
@@ -15,7 +15,7 @@ pub fn render(filter: &Filter, signal: Signal) -> Option<String> {
         Filter::Text { target, term } => {
             let place = place(target, signal, |field| has_words(field, term))?;
             let bare = format!("{place}{}", with_stars(term));
-            // What would not be read as this term stands in quotes.
+            // A text that would not parse as this term is quoted.
             let is_plain = is_word(&term.text) && is_read_as(&bare, filter, signal);
             Some(if is_plain { bare } else { format!("{place}{}", starred(term)) })
         }
@@ -62,7 +62,7 @@ fn is_read_as(query: &str, filter: &Filter, signal: Signal) -> bool {
     crate::parse(query, Present { signal, ..Present::from(Timestamp(0)) }).is_ok_and(|read| read == *filter)
 }
 
-/// True for a text that means the same whatever stands beside it.
+/// True for a text that means the same in any context.
 fn is_word(text: &str) -> bool {
     let is_plain = |next: char| next.is_alphanumeric() || matches!(next, '_' | '-' | '.');
     let ends = text.starts_with(char::is_alphanumeric) && text.ends_with(char::is_alphanumeric);
@@ -101,7 +101,7 @@ fn single_quoted(text: &str) -> String {
     format!("'{}'", text.replace('\\', "\\\\").replace('\'', "\\'"))
 }
 
-/// `None` where a word would stand instead of an expression.
+/// `None` if the result would parse as a word instead of an expression.
 pub(crate) fn slashed(regex: &str) -> Option<String> {
     if regex.is_empty() || regex.starts_with(char::is_whitespace) || regex.ends_with(char::is_whitespace) {
         return None;
@@ -114,7 +114,7 @@ fn is_hexadecimal(text: &str, digits: usize) -> bool {
     text.len() == digits && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-/// A level's name asks for the level, and an id is asked for whole, whatever a filter could express beyond.
+/// A level's name selects the level, and an id is matched whole, even though a filter could express more.
 fn has_words(field: &Field, term: &Term) -> bool {
     let is_open = term.is_open_start || term.is_open_end;
     match field {

@@ -9,13 +9,13 @@ use crate::regex::Cost;
 use model::{Comparison, Signal};
 use std::ops::Range;
 
-/// A place in a query.
+/// A position in a query.
 pub(crate) struct Scanner<'a> {
     text: &'a str,
     at: usize,
-    /// Whose fields a name may mean.
+    /// The signal whose fields names refer to.
     pub(crate) signal: Signal,
-    /// Of the regular expressions so far.
+    /// The cost of the regular expressions so far.
     pub(crate) regex_cost: Cost,
 }
 
@@ -30,13 +30,13 @@ pub(crate) struct Word {
     pub(crate) is_open_end: bool,
 }
 
-/// What stands around a word.
+/// The quotes around a word.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Quotes {
     None,
     /// `"x"`
     Double,
-    /// `'x'`: the case counts.
+    /// `'x'`: case-sensitive.
     Single,
 }
 
@@ -62,23 +62,23 @@ impl Word {
 /// A regular expression between slashes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Slashed {
-    /// What stands between them, `\/` as `/`.
+    /// The text between them, with `\/` as `/`.
     pub(crate) text: String,
     /// The slashes included.
     pub(crate) span: Range<usize>,
-    /// The places in `text` of the slashes before which a backslash was taken out.
+    /// The positions in `text` of the slashes whose backslash was removed.
     pub(crate) bared: Vec<usize>,
 }
 
 impl Slashed {
-    /// Where a piece of the text stands in the query.
+    /// The span in the query of a piece of the text.
     pub(crate) fn span_of(&self, piece: Range<usize>) -> Range<usize> {
         let place = |at: usize| self.span.start + 1 + at + self.bared.iter().filter(|slash| **slash < at).count();
         place(piece.start)..place(piece.end)
     }
 }
 
-/// What stands between a field and a value, `:` apart.
+/// An operator between a field and a value, other than `:`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Operator {
     Equal,
@@ -100,7 +100,7 @@ impl Operator {
     }
 }
 
-/// A word that joins or turns round what stands beside it.
+/// A word that joins or negates its operands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Keyword {
     And,
@@ -157,7 +157,7 @@ impl<'a> Scanner<'a> {
         is_there
     }
 
-    /// The span of the character at this place, or of the last one at the end.
+    /// The span of the current character, or of the last one at the end.
     pub(crate) fn span_here(&self) -> Range<usize> {
         match self.peek() {
             Some(next) => self.at..self.at + next.len_utf8(),
@@ -165,13 +165,13 @@ impl<'a> Scanner<'a> {
         }
     }
 
-    /// The bare word at this place; the scanner stays.
+    /// The next bare word, without advancing.
     pub(crate) fn peek_bare(&self) -> &'a str {
         let rest = self.rest();
         &rest[..rest.find(ends_bare_word).unwrap_or(rest.len())]
     }
 
-    /// The keyword at this place; the scanner stays. Upper case only: `and`, `or` and `not` are words to find.
+    /// The next keyword, without advancing. Upper case only: `and`, `or` and `not` are words to find.
     pub(crate) fn peek_keyword(&self) -> Option<Keyword> {
         match self.peek_bare() {
             "AND" | "&&" => Some(Keyword::And),
@@ -186,13 +186,13 @@ impl<'a> Scanner<'a> {
         self.rest().starts_with('|') && !self.rest().starts_with("||")
     }
 
-    /// The run of operator characters at this place; the scanner stays.
+    /// The next run of operator characters, without advancing.
     pub(crate) fn peek_operator_run(&self) -> &'a str {
         let rest = self.rest();
         &rest[..rest.find(|next| !matches!(next, '<' | '>' | '=' | '!' | '~')).unwrap_or(rest.len())]
     }
 
-    /// Reads an operator. A run of operator characters that is none (`=>`, `<!`) is left for text.
+    /// Reads an operator. A run of operator characters that is not one (`=>`, `<!`) is left as text.
     pub(crate) fn operator(&mut self) -> Option<Operator> {
         let run = self.peek_operator_run();
         let operator = Operator::parse(run)?;
@@ -236,8 +236,8 @@ impl<'a> Scanner<'a> {
         Ok(Word { text: text.to_owned(), span: start..self.at, quotes, is_open_start, is_open_end })
     }
 
-    /// Reads a regular expression where one stands: a slash, a character other than white space, and so on to the next
-    /// slash without a backslash before it, which stands behind a character other than white space and at a word's end.
+    /// Reads a regular expression, if one begins here: a slash, a character other than white space, and everything up
+    /// to the next unescaped slash. That slash must follow a character other than white space and end a word.
     /// `/api/v1`, `//x` and `a / b` are text.
     pub(crate) fn slashed(&mut self) -> Option<Slashed> {
         let start = self.at;
@@ -251,7 +251,7 @@ impl<'a> Scanner<'a> {
         None
     }
 
-    /// As [`Scanner::slashed`], where nothing but a regular expression can stand.
+    /// Like [`Scanner::slashed`], where only a regular expression is allowed.
     pub(crate) fn slashed_anywhere(&mut self) -> Option<Slashed> {
         let start = self.at;
         let inside = self.rest().strip_prefix('/')?;
@@ -285,8 +285,8 @@ impl<'a> Scanner<'a> {
         length > 0
     }
 
-    /// Reads a quoted text; the scanner stands at its first quote, of either kind. A backslash before a quote of that kind
-    /// or before a backslash stands for the second character; any other backslash is itself.
+    /// Reads a quoted text; the scanner is at its first quote, of either kind. A backslash escapes a quote of that kind
+    /// or a backslash; any other backslash is literal.
     pub(crate) fn quoted(&mut self) -> Result<String, SearchLangError> {
         let start = self.at;
         let quote_mark = self.peek().unwrap_or('"');

@@ -4,12 +4,12 @@ use basics::Timestamp;
 use model::{Present, TimeStep, Zone};
 use std::time::Duration;
 
-/// A time as it was written: it covers all moments that are written so.
+/// A time as it was written: it covers all moments that would be written that way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Span {
-    /// The first one.
+    /// The first moment.
     pub(crate) start: Timestamp,
-    /// The first one behind them.
+    /// The first moment after the span.
     pub(crate) end: Timestamp,
 }
 

@@ -1,4 +1,4 @@
-//! What a value means behind each kind of field.
+//! What a value means for each kind of field.
 
 use crate::error::SearchLangError;
 use crate::field::name_of;
@@ -48,10 +48,10 @@ pub(crate) fn has(field: &Field, word: &Word, present: Present) -> Result<Filter
     text(TextTarget::Field(field.clone()), word)
 }
 
-/// A word somewhere: a term, one whose case counts, or pieces with stars between them.
+/// A text search: a term, a case-sensitive term, or pieces with stars between them.
 pub(crate) fn text(target: TextTarget, word: &Word) -> Result<Filter, SearchLangError> {
     if word.text.is_empty() {
-        return Err(SearchLangError::new(word.span.clone(), "nothing stands between the quotes"));
+        return Err(SearchLangError::new(word.span.clone(), "the quotes are empty"));
     }
     let (is_open_start, is_open_end) = (word.is_open_start, word.is_open_end);
     if word.has_inner_star() {
@@ -98,7 +98,7 @@ pub(crate) fn whole(field: &Field, word: &Word, present: Present) -> Result<Box<
     }
 }
 
-/// `field>value` and its kin.
+/// `field>value` and the other comparisons.
 pub(crate) fn compare(
     field: &Field,
     comparison: Comparison,
@@ -161,7 +161,7 @@ fn duration(word: &Word) -> Result<Amount, SearchLangError> {
     })
 }
 
-/// The names that a field of spans may have, and what its mistakes say besides.
+/// The values that a span field allows, and the text for its mistakes.
 struct Few {
     names: &'static [&'static str],
     message: &'static str,
@@ -191,7 +191,7 @@ fn name_of_few(few: &Few, word: &Word) -> Result<Box<str>, SearchLangError> {
     })
 }
 
-/// Units that people write otherwise, each with the one that is meant.
+/// Other spellings of units, each with the correct one.
 const OTHER_UNITS: [(&str, &str); 16] = [
     ("sec", "s"),
     ("secs", "s"),
@@ -211,7 +211,7 @@ const OTHER_UNITS: [(&str, &str); 16] = [
     ("tb", "TB"),
 ];
 
-/// A number with a unit of these, as it should be written.
+/// Corrects a number that has one of these spellings.
 fn unit_meant(text: &str) -> Option<String> {
     let unit = text.trim_start_matches(|next: char| next.is_ascii_digit() || next == '.');
     let number = text.strip_suffix(unit).filter(|number| Literal::number(number).is_some())?;
@@ -223,7 +223,7 @@ fn is_time(field: &Field) -> bool {
     matches!(field, Field::Time | Field::Record(RecordField::ObservedTime))
 }
 
-/// What was written covers a span, and the span is taken in or left out whole: `time<=2026-11-24` holds all of that day.
+/// A written time covers a span, which is included or excluded whole: `time<=2026-11-24` includes all of that day.
 fn compare_time(field: &Field, comparison: Comparison, span: Span) -> Filter {
     let (comparison, time) = match comparison {
         Comparison::LessOrEqual if !span.is_moment() => (Comparison::Less, span.end),
@@ -271,7 +271,7 @@ fn level_name(word: &Word) -> Result<Option<&'static str>, SearchLangError> {
 
 fn no_level(word: &Word) -> SearchLangError {
     let names: Vec<&str> = Level::ALL.iter().map(|level| level.name()).collect();
-    let message = format!("no level is called so; the levels are {}", names.join(", "));
+    let message = format!("unknown level; the levels are {}", names.join(", "));
     let mistake = SearchLangError::new(word.span.clone(), message);
     match nearest(&word.text, &names) {
         Some(name) => mistake.suggest(name),
@@ -280,7 +280,7 @@ fn no_level(word: &Word) -> SearchLangError {
 }
 
 fn no_time(word: &Word) -> SearchLangError {
-    let message = "this is no time; times read 2026-11-24, 2026-11-24T10:30, 2026-11-24T10:30:00+01:00, -15m, -1d12h, now, \
+    let message = "this is not a time; times read 2026-11-24, 2026-11-24T10:30, 2026-11-24T10:30:00+01:00, -15m, -1d12h, now, \
                    today or seconds since 1970";
     SearchLangError::new(word.span.clone(), message)
 }
@@ -293,7 +293,7 @@ fn time_needs_comparison(word: &Word, present: Present) -> SearchLangError {
     SearchLangError::new(word.span.clone(), message)
 }
 
-/// An id is asked for as a whole, in either case of its digits.
+/// An id is matched whole, in upper or lower case.
 fn id(field: &Field, word: &Word, digits: usize, signal: Signal) -> Result<Filter, SearchLangError> {
     Ok(Filter::Equals { field: field.clone(), value: id_digits(field, word, digits, signal)? })
 }

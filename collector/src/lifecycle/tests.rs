@@ -23,7 +23,7 @@ const ONE_RECORD: &str = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body
 /// More than any test needs.
 const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, page: 100, cache_clients: 100 };
 
-fn surroundings(dir: &Path) -> Environment {
+fn environment(dir: &Path) -> Environment {
     let (budget, registry) = (MemoryBudget::new(GIB), Registry::new());
     Environment {
         disk: Arc::new(OsDisk),
@@ -53,7 +53,7 @@ fn config() -> CollectorConfig {
 }
 
 async fn started(dir: &Path) -> Collector {
-    Collector::start(&config(), surroundings(dir)).await.unwrap()
+    Collector::start(&config(), environment(dir)).await.unwrap()
 }
 
 async fn send(address: SocketAddr) -> std::io::Result<HttpAnswer> {
@@ -233,14 +233,14 @@ async fn a_port_that_is_taken_is_named_and_nothing_is_left_behind() {
     let squatter = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut config = config();
     config.http.listen = ListenAddress::new("127.0.0.1", squatter.local_addr().unwrap().port());
-    let error = Collector::start(&config, surroundings(dir.path())).await.err().unwrap();
+    let error = Collector::start(&config, environment(dir.path())).await.err().unwrap();
     assert_eq!(error.class(), ErrorClass::Unavailable);
     let text = error.to_string();
     let owner = format!("process {}", std::process::id());
     assert!(text.contains("collector.http.listen") && text.contains(&owner), "{text}");
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0, "no file was made for a start that cannot be");
     drop(squatter);
-    stopped_whole(Collector::start(&config, surroundings(dir.path())).await.unwrap()).await;
+    stopped_whole(Collector::start(&config, environment(dir.path())).await.unwrap()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

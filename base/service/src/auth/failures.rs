@@ -1,4 +1,4 @@
-//! Slows down who guesses: after ten wrong credentials in a minute, each further one waits for its answer.
+//! Slows down guessing: after ten wrong credentials in a minute, the answer to each further one is delayed.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -26,7 +26,7 @@ struct Window {
 }
 
 impl Failures {
-    /// Notes a failure, and waits when its peer has had its share of them.
+    /// Notes a failure, and waits if its peer is over the limit.
     pub(crate) async fn delay(&self, peer: IpAddr) {
         if !self.note(peer, Instant::now()) {
             return;
@@ -53,7 +53,7 @@ impl Failures {
     }
 }
 
-/// Forgets windows that are over, and the oldest when none is.
+/// Removes expired windows, or the oldest one if none has expired.
 fn make_room(by_peer: &mut HashMap<IpAddr, Window>, now: Instant) {
     by_peer.retain(|_, window| now.duration_since(window.started) < WINDOW);
     if by_peer.len() < FAILING_PEERS_MAX {

@@ -41,7 +41,7 @@ pub struct TokenFile {
     reload: Reload,
 }
 
-/// One token as it counts for requests.
+/// One token, as requests are checked against it.
 #[derive(Debug, Clone)]
 pub(crate) struct Entry {
     pub(crate) name: Arc<str>,
@@ -54,7 +54,7 @@ pub(crate) struct Entry {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct TokensConfig {
-    /// Every token that is accepted. A file without it is taken for one that is just being written.
+    /// Every token that is accepted. A file without this key is assumed to be half written.
     tokens: Vec<TokenConfig>,
 }
 
@@ -111,7 +111,7 @@ impl Config for TokensConfig {
             for (at, hash) in token.hashes.iter().enumerate() {
                 if parse_hash(hash).is_none() {
                     let key = format!("tokens[{index}].hashes[{at}]");
-                    check.refuse(&[&key], "this is no hash of a token", HASH_ALLOWED);
+                    check.refuse(&[&key], "this is not a token hash", HASH_ALLOWED);
                 }
             }
             for (at, tenant) in token.tenants.iter().enumerate() {
@@ -119,14 +119,14 @@ impl Config for TokensConfig {
                     let key = format!("tokens[{index}].tenants[{at}]");
                     check.refuse(
                         &[&key],
-                        "this is no tenant",
+                        "this is not a tenant name",
                         "1 to 64 of a-z, 0-9, _ and -, or \"*\" for every tenant",
                     );
                 }
             }
             if self.tokens.iter().take(index).any(|earlier| earlier.name == token.name) {
                 let key = format!("tokens[{index}].name");
-                check.refuse(&[&key], "two tokens have this name", "a name of its own for each token");
+                check.refuse(&[&key], "two tokens have this name", "a unique name for each token");
             }
         }
     }
@@ -142,11 +142,11 @@ impl TokenFile {
         Ok(TokenFile { path: path.to_owned(), entries: ArcSwap::from_pointee(entries), reload })
     }
 
-    /// Reads the file again when it has changed. A file that is gone or wrong changes nothing: whoever could
-    /// log in still can, and the mistakes are returned to be told. It is tried again at the next call.
+    /// Re-reads the file if it has changed. A missing or invalid file changes nothing: existing tokens stay valid, and
+    /// the mistakes are returned for logging. It is tried again at the next call.
     ///
     /// # Errors
-    /// Every mistake in the changed file; told once per change.
+    /// Every mistake in the changed file; reported once per change.
     pub fn reload_if_changed(&self) -> Result<bool, Mistakes> {
         self.reload_with(read)
     }
@@ -157,7 +157,7 @@ impl TokenFile {
         Ok(true)
     }
 
-    /// Where the file lies.
+    /// The path of the file.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -167,7 +167,7 @@ impl TokenFile {
         self.entries.load().len()
     }
 
-    /// The token with this digest. All are compared to the end, so that time tells nothing.
+    /// The token with this digest. All are compared in full, so that timing reveals nothing.
     pub(crate) fn find(&self, presented: &Digest) -> Option<Entry> {
         let entries = self.entries.load();
         let mut found = None;
@@ -195,7 +195,7 @@ fn read(path: &Path) -> Result<Vec<Entry>, Mistakes> {
     Ok(entries.collect())
 }
 
-/// Joins what `outrigger token new` printed several times: each time under a heading, of which the first is enough. Lines
+/// Joins the output of several runs of `outrigger token new`: each has a heading, and only the first is kept. Lines
 /// keep their numbers.
 fn with_one_heading(text: String) -> String {
     let mut has_heading = false;
@@ -208,13 +208,13 @@ fn with_one_heading(text: String) -> String {
     joined
 }
 
-/// Says of a mistake what an entry looks like, and never repeats a token that stands where its hash belongs: mistakes go
-/// to consoles and to the log.
+/// Adds the form of an entry to a mistake, and hides a token that was written in place of its hash: mistakes go to
+/// consoles and to the log.
 fn told_of_tokens(mistake: &mut Mistake) {
     match mistake.key.rsplit_once('.').map_or(mistake.key.as_str(), |(_, last)| last) {
         "hashes" => HASHES_ALLOWED.clone_into(&mut mistake.allowed),
         last if last.starts_with("hashes[") => HASH_ALLOWED.clone_into(&mut mistake.allowed),
-        // Of a file that cannot be read there is no place.
+        // A file that cannot be read has no location.
         "" if mistake.place.is_some() => FILE_ALLOWED.clone_into(&mut mistake.allowed),
         _ => {}
     }
@@ -222,7 +222,7 @@ fn told_of_tokens(mistake: &mut Mistake) {
     mistake.key = without_tokens(&mistake.key);
 }
 
-/// A text in which each token is cut behind its beginning.
+/// Cuts each token in a text off after its prefix.
 fn without_tokens(text: &str) -> String {
     let is_of_token = |next: char| next.is_ascii_alphanumeric() || matches!(next, '-' | '_');
     let mut pieces = text.split(PREFIX);
@@ -234,7 +234,7 @@ fn without_tokens(text: &str) -> String {
 fn refuse_if_public(path: &Path) -> Result<(), Mistakes> {
     use std::os::unix::fs::PermissionsExt;
     const WRITABLE_BY_OTHERS: u32 = 0o002;
-    // A file that cannot be looked at is told by whoever opens it.
+    // If the metadata cannot be read, opening the file reports the error.
     let mode = std::fs::metadata(path).map(|metadata| metadata.permissions().mode()).unwrap_or_default();
     if mode & WRITABLE_BY_OTHERS == 0 {
         return Ok(());
@@ -285,14 +285,14 @@ pub(crate) fn random_token() -> Secret<String> {
     Secret::new(format!("{PREFIX}{}", URL_SAFE_NO_PAD.encode(bits)))
 }
 
-/// What a new token is to be.
+/// The properties of a new token.
 #[derive(Debug, Clone)]
 pub struct TokenRequest {
     /// The name of the holder.
     pub name: String,
     /// What it may do.
     pub scopes: Vec<Scope>,
-    /// For whom; `default` when empty.
+    /// The tenants it may act for; `default` when empty.
     pub tenants: Vec<String>,
 }
 
@@ -301,7 +301,7 @@ pub struct TokenRequest {
 pub struct NewToken {
     /// What the holder sends.
     pub token: Secret<String>,
-    /// What stands in the token file for it.
+    /// Its hash, for the token file.
     pub hash: String,
     /// The lines to add below `tokens:` in the token file.
     pub entry: String,

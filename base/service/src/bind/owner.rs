@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::escape::escaped;
 
-/// `process 17 (name)`; `None` when the process belongs to somebody else or /proc is not there.
+/// `process 17 (name)`; `None` when the process belongs to another user or /proc is missing.
 pub(crate) fn of_port(port: u16) -> Option<String> {
     let inodes: Vec<u64> = ["/proc/net/tcp", "/proc/net/tcp6"]
         .into_iter()

@@ -1,37 +1,37 @@
-//! Holds a tree against a schema: notes what is wrong, keeps what is right.
+//! Validates a tree against a schema: reports invalid values and keeps the valid ones.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-use super::mistakes::{Mistakes, Place};
+use super::mistakes::{Location, Mistakes};
 use super::schema::{describe, has_type, join, nearest, resolve, words};
 use super::tree::{Content, Entry, Node};
 use super::types;
 
-/// Where each key of the file stands.
-pub(crate) type Places = BTreeMap<String, Place>;
+/// The location of each key in the file.
+pub(crate) type Locations = BTreeMap<String, Location>;
 
-/// Notes what a schema cannot say; handed to [`Config::check`](super::Config::check).
+/// Collects mistakes that a schema cannot express; passed to [`Config::check`](super::Config::check).
 pub struct Check<'a> {
-    places: &'a Places,
+    places: &'a Locations,
     mistakes: &'a mut Mistakes,
 }
 
 impl<'a> Check<'a> {
-    pub(crate) fn new(places: &'a Places, mistakes: &'a mut Mistakes) -> Check<'a> {
+    pub(crate) fn new(places: &'a Locations, mistakes: &'a mut Mistakes) -> Check<'a> {
         Check { places, mistakes }
     }
 
-    /// Notes a mistake about `keys`, at the first of them that stands in the file.
+    /// Reports a mistake about `keys`, at the first of them that is in the file.
     ///
-    /// Says nothing when one of them is mistaken already: its value is then not what was written.
+    /// Reports nothing if one of them already has a mistake: its value is then not what was written.
     pub fn refuse(&mut self, keys: &[&str], message: impl Into<String>, allowed: impl Into<String>) {
         let is_known = keys.iter().any(|key| self.mistakes.is_mistaken(key));
         if is_known {
             return;
         }
-        let written: Vec<(&str, Place)> =
+        let written: Vec<(&str, Location)> =
             keys.iter().filter_map(|key| self.places.get(*key).map(|place| (*key, *place))).collect();
         let (key, place) = match written.last() {
             Some((key, place)) => (*key, *place),
@@ -49,13 +49,13 @@ impl<'a> Check<'a> {
         self.mistakes.is_mistaken(key)
     }
 
-    /// Tells whether a key stands in the file.
+    /// Tells whether a key is in the file.
     pub fn is_written(&self, key: &str) -> bool {
         self.places.contains_key(key)
     }
 
-    /// The place of the closest parent that stands in the file.
-    fn nearest_place(&self, keys: &[&str]) -> Place {
+    /// The location of the closest parent that is in the file.
+    fn nearest_place(&self, keys: &[&str]) -> Location {
         let mut key = keys.first().copied().unwrap_or_default();
         while let Some((parent, _)) = key.rsplit_once('.') {
             if let Some(place) = self.places.get(parent) {
@@ -63,7 +63,7 @@ impl<'a> Check<'a> {
             }
             key = parent;
         }
-        Place { line: 1, column: 1 }
+        Location { line: 1, column: 1 }
     }
 }
 
@@ -71,19 +71,19 @@ impl<'a> Check<'a> {
 pub(crate) struct Walker<'a> {
     root: &'a Value,
     mistakes: &'a mut Mistakes,
-    places: Places,
+    places: Locations,
 }
 
 impl<'a> Walker<'a> {
     pub(crate) fn new(root: &'a Value, mistakes: &'a mut Mistakes) -> Walker<'a> {
-        Walker { root, mistakes, places: Places::new() }
+        Walker { root, mistakes, places: Locations::new() }
     }
 
-    pub(crate) fn into_places(self) -> Places {
+    pub(crate) fn into_places(self) -> Locations {
         self.places
     }
 
-    /// The tree as JSON, without what is wrong.
+    /// The tree as JSON, without invalid values.
     pub(crate) fn walk(&mut self, tree: &Node) -> Value {
         self.value(tree, self.root, "").unwrap_or_else(|| Value::Object(Map::new()))
     }
@@ -105,7 +105,7 @@ impl<'a> Walker<'a> {
         }
     }
 
-    /// A key without a value: fine for what is optional or has keys of its own.
+    /// A key without a value: fine if it is optional or has keys of its own.
     fn nothing(&mut self, node: &Node, schema: &Value, key: &str, is_nullable: bool) -> Option<Value> {
         if is_nullable {
             return Some(Value::Null);
@@ -117,7 +117,7 @@ impl<'a> Walker<'a> {
         None
     }
 
-    fn scalar(&mut self, at: Place, text: &str, is_plain: bool, schema: &Value, key: &str) -> Option<Value> {
+    fn scalar(&mut self, at: Location, text: &str, is_plain: bool, schema: &Value, key: &str) -> Option<Value> {
         match scalar_value(text, is_plain, schema) {
             Ok(value) => Some(value),
             Err(message) => {
@@ -127,9 +127,9 @@ impl<'a> Walker<'a> {
         }
     }
 
-    fn list(&mut self, at: Place, nodes: &[Node], schema: &'a Value, key: &str) -> Option<Value> {
+    fn list(&mut self, at: Location, nodes: &[Node], schema: &'a Value, key: &str) -> Option<Value> {
         if !has_type(schema, "array") {
-            self.mistakes.note(at, key, "a list stands where none belongs", describe(schema));
+            self.mistakes.note(at, key, "a list is not allowed here", describe(schema));
             return None;
         }
         let count = u64::try_from(nodes.len()).unwrap_or(u64::MAX);
@@ -156,9 +156,9 @@ impl<'a> Walker<'a> {
         is_whole.then_some(Value::Array(values))
     }
 
-    fn map(&mut self, at: Place, entries: &[Entry], schema: &'a Value, key: &str) -> Option<Value> {
+    fn map(&mut self, at: Location, entries: &[Entry], schema: &'a Value, key: &str) -> Option<Value> {
         if !has_type(schema, "object") {
-            self.mistakes.note(at, key, "a mapping stands where none belongs", describe(schema));
+            self.mistakes.note(at, key, "a mapping is not allowed here", describe(schema));
             return None;
         }
         let mut values = Map::new();
@@ -180,7 +180,7 @@ impl<'a> Walker<'a> {
                 self.mistakes.note(at, &join(key, name), "the key is missing", allowed);
             }
         }
-        // Half a mapping would keep all the rest from being understood, and its mistakes from being told.
+        // An incomplete mapping would prevent the rest from being deserialized, and its mistakes from being reported.
         is_whole.then_some(Value::Object(values))
     }
 
@@ -215,7 +215,7 @@ fn scalar_value(text: &str, is_plain: bool, schema: &Value) -> Result<Value, Str
             return Ok(Value::from(text));
         }
         let meant = nearest(text, words.into_iter()).map(|word| format!(", did you mean `{word}`?"));
-        return Err(format!("{text:?} is none of the allowed values{}", meant.unwrap_or_default()));
+        return Err(format!("{text:?} is not one of the allowed values{}", meant.unwrap_or_default()));
     }
     if has_type(schema, "string") {
         return string_value(text, schema);
@@ -223,10 +223,7 @@ fn scalar_value(text: &str, is_plain: bool, schema: &Value) -> Result<Value, Str
     if has_type(schema, "array") || has_type(schema, "object") {
         // `password:secret` without a blank is a text, and was meant to be a key.
         let text = text.split_once(':').map_or(text.to_owned(), |(key, _)| format!("{key}:…"));
-        return Err(format!(
-            "{text:?} stands where a {} belongs",
-            if has_type(schema, "array") { "list" } else { "mapping" }
-        ));
+        return Err(format!("{text:?} is not a {}", if has_type(schema, "array") { "list" } else { "mapping" }));
     }
     if !is_plain {
         return Err(format!("{text:?} is quoted, so it is a text"));
@@ -244,7 +241,7 @@ fn scalar_value(text: &str, is_plain: bool, schema: &Value) -> Result<Value, Str
         let number = number.ok_or_else(|| format!("{text:?} is not a number"))?;
         return in_range(Value::from(number), schema);
     }
-    Err(format!("{text:?} stands where no plain value belongs"))
+    Err(format!("{text:?} is a plain value, which is not allowed here"))
 }
 
 fn in_range(number: Value, schema: &Value) -> Result<Value, String> {

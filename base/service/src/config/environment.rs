@@ -5,7 +5,7 @@ use super::Lookup;
 /// What is wrong with a substitution, and what would be right.
 pub(crate) type Wrong = (String, String);
 
-/// Puts variables in. A variable that is set but empty counts as set, except before a `:-`, as in a shell.
+/// Substitutes variables. A variable that is set but empty counts as set, except before a `:-`, as in a shell.
 pub(crate) fn substitute(text: &str, env: Lookup<'_>) -> Result<String, Wrong> {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
@@ -28,7 +28,7 @@ pub(crate) fn substitute(text: &str, env: Lookup<'_>) -> Result<String, Wrong> {
     Ok(out)
 }
 
-/// The text without what stands in for variables that are not set.
+/// The text without the defaults of its variables.
 pub(crate) fn without_defaults(text: &str) -> String {
     let mut parts = text.split(":-");
     let first = parts.next().unwrap_or_default().to_owned();

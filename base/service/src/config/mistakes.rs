@@ -1,4 +1,4 @@
-//! What is wrong with a file, all of it, in the order of the file.
+//! All mistakes of a file, in file order.
 
 use std::fmt;
 
@@ -8,9 +8,9 @@ use crate::escape::escaped;
 use crate::limits::{CONFIG_MISTAKES_MAX, HIDDEN_TEXTS_MAX};
 use crate::secret::shown_within;
 
-/// A place in a text, counted from 1 in characters.
+/// A location in a text, counted from 1 in characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
+pub struct Location {
     /// The line.
     pub line: usize,
     /// The column.
@@ -20,8 +20,8 @@ pub struct Place {
 /// One mistake.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mistake {
-    /// Where it stands; `None` when the file as a whole is meant.
-    pub place: Option<Place>,
+    /// Its location; `None` if it concerns the whole file.
+    pub place: Option<Location>,
     /// The path of the key, for example `collector.wal.budget`; empty for the file as a whole.
     pub key: String,
     /// What is wrong.
@@ -52,7 +52,7 @@ impl Mistakes {
         mistakes
     }
 
-    pub(crate) fn note(&mut self, place: Place, key: &str, message: impl Into<String>, allowed: impl Into<String>) {
+    pub(crate) fn note(&mut self, place: Location, key: &str, message: impl Into<String>, allowed: impl Into<String>) {
         self.push(Mistake {
             place: Some(place),
             key: key.to_owned(),
@@ -61,7 +61,7 @@ impl Mistakes {
         });
     }
 
-    /// Has all later messages show another text instead of `secret`.
+    /// Replaces `secret` with another text in all later messages.
     pub(crate) fn hide(&mut self, secret: &str, shown: &str) {
         let is_new = secret != shown && !self.hidden.iter().any(|(hidden, _)| hidden == secret);
         if is_new && self.hidden.len() < HIDDEN_TEXTS_MAX {
@@ -72,7 +72,7 @@ impl Mistakes {
     fn without_secrets(&self, message: &str) -> String {
         let mut message = message.to_owned();
         for (secret, shown) in &self.hidden {
-            // Messages quote values, and quoting writes some signs in another way.
+            // Messages quote values, and quoting escapes some characters.
             message = message.replace(&format!("{secret:?}"), &format!("{shown:?}")).replace(secret, shown);
         }
         shown_within(&message).into_owned()
@@ -104,7 +104,7 @@ impl Mistakes {
         self
     }
 
-    /// The same mistakes in other words.
+    /// Rewords each mistake.
     pub(crate) fn reworded(mut self, reword: impl FnMut(&mut Mistake)) -> Mistakes {
         self.listed.iter_mut().for_each(reword);
         self
@@ -115,7 +115,7 @@ impl Mistakes {
         &self.listed
     }
 
-    /// Who must act: whoever wrote the file.
+    /// Who must act: the author of the file.
     pub fn class(&self) -> ErrorClass {
         ErrorClass::Invalid
     }
@@ -131,7 +131,7 @@ impl fmt::Display for Mistakes {
                 writeln!(out)?;
             }
             write!(out, "{}:", escaped(&self.file))?;
-            if let Some(Place { line, column }) = mistake.place {
+            if let Some(Location { line, column }) = mistake.place {
                 write!(out, "{line}:{column}:")?;
             }
             if !mistake.key.is_empty() {

@@ -1,4 +1,4 @@
-//! Reading the JSON Schema that schemars makes of our types, and saying it in words.
+//! Reads the JSON Schema that schemars generates for our types, and describes it in words.
 
 use serde_json::Value;
 

@@ -5,10 +5,10 @@ use serde::{Deserialize, Serialize};
 use super::*;
 use crate::secret::Secret;
 
-/// What a house's configuration looks like.
+/// What a service's configuration looks like.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-struct House {
+struct TestConfig {
     /// Where the data lies.
     #[schemars(length(min = 1))]
     data_dir: String,
@@ -77,9 +77,9 @@ struct Wal {
     budget: ConfigSize,
 }
 
-impl Default for House {
+impl Default for TestConfig {
     fn default() -> Self {
-        House {
+        TestConfig {
             data_dir: "./outrigger-data".to_owned(),
             log_level: Level::Info,
             http: Http::default(),
@@ -110,7 +110,7 @@ impl Default for Wal {
     }
 }
 
-impl Config for House {
+impl Config for TestConfig {
     fn check(&self, check: &mut Check<'_>) {
         if self.wal.budget.0 < self.wal.segment_size.0.saturating_mul(2) {
             check.refuse(
@@ -134,14 +134,14 @@ fn env(name: &str) -> Option<String> {
     }
 }
 
-fn read(text: &str) -> Result<House, Mistakes> {
-    parse("house.yaml", text, &env)
+fn read(text: &str) -> Result<TestConfig, Mistakes> {
+    parse("service.yaml", text, &env)
 }
 
 /// The mistakes as `line:column key: message; allowed`.
 fn mistakes(text: &str) -> Vec<String> {
     let found = read(text).expect_err("the text has mistakes");
-    found.to_string().lines().map(|line| line.trim_start_matches("house.yaml:").to_owned()).collect()
+    found.to_string().lines().map(|line| line.trim_start_matches("service.yaml:").to_owned()).collect()
 }
 
 #[track_caller]
@@ -152,30 +152,30 @@ fn check(text: &str, want: &str) {
 #[test]
 fn an_empty_file_gives_the_defaults() {
     for text in ["", "# nothing\n", "---\n", "wal:\n"] {
-        let house = read(text).unwrap();
-        assert_eq!(house.wal.segment_size, ConfigSize(64 << 20));
-        assert_eq!(house.log_level, Level::Info);
+        let config = read(text).unwrap();
+        assert_eq!(config.wal.segment_size, ConfigSize(64 << 20));
+        assert_eq!(config.log_level, Level::Info);
     }
 }
 
 #[test]
 fn every_kind_of_value_is_read() {
-    let house = read(
+    let config = read(
         "data_dir: ${env:DATA}\nlog_level: warn\nhttp:\n  listen: '[::1]:${env:PORT}'\n  connections_max: ${env:LIMIT}\n  idle: 1m30s\n  \
          compress: false\nwal: {segment_size: 16MiB, budget: 1GiB}\nallowed_hosts:\n  - collector\n  - \"a.example\"\nmemory: 25%\n\
          password: \"$${x} ${env:NOTHING:-none}${env:EMPTY:-!}\"\n",
     )
     .unwrap();
-    assert_eq!(house.data_dir, "/var/lib/outrigger");
-    assert_eq!(house.log_level, Level::Warn);
-    assert_eq!(house.http.listen.to_string(), "[::1]:9999");
-    assert_eq!(house.http.connections_max, 77);
-    assert_eq!(house.http.idle.0.as_secs(), 90);
-    assert!(!house.http.compress);
-    assert_eq!(house.wal.budget, ConfigSize(1 << 30));
-    assert_eq!(house.allowed_hosts, ["collector", "a.example"]);
-    assert_eq!(house.memory, MemorySize::Percent(25));
-    assert_eq!(house.password.unwrap().expose(), "${x} none!");
+    assert_eq!(config.data_dir, "/var/lib/outrigger");
+    assert_eq!(config.log_level, Level::Warn);
+    assert_eq!(config.http.listen.to_string(), "[::1]:9999");
+    assert_eq!(config.http.connections_max, 77);
+    assert_eq!(config.http.idle.0.as_secs(), 90);
+    assert!(!config.http.compress);
+    assert_eq!(config.wal.budget, ConfigSize(1 << 30));
+    assert_eq!(config.allowed_hosts, ["collector", "a.example"]);
+    assert_eq!(config.memory, MemorySize::Percent(25));
+    assert_eq!(config.password.unwrap().expose(), "${x} none!");
 }
 
 /// Twelve mistakes of twelve kinds, each reported with its place and what is allowed.
@@ -201,16 +201,16 @@ fn twelve_planted_mistakes_are_reported_all_at_once() {
             "fsync: false\n",              // 12 no effect
         ),
         "1:11: data_dir: the text is empty; allowed: a text that is not empty\n\
-         2:12: log_level: \"warning\" is none of the allowed values, did you mean `warn`?; allowed: error, warn, info\n\
+         2:12: log_level: \"warning\" is not one of the allowed values, did you mean `warn`?; allowed: error, warn, info\n\
          4:3: http.listn: unknown key, did you mean `listen`?; allowed: compress, connections_max, idle, listen\n\
          5:20: http.connections_max: 0 is out of range; allowed: a whole number from 1 to 100000\n\
          6:9: http.idle: \"10 parsecs\" has the unknown unit \" parsecs\"; allowed: a duration such as 500ms, 10s, 5m, 1h, 30d from 1s to 1h\n\
          7:13: http.compress: \"yes\" is quoted, so it is a text; allowed: true, false\n\
          8:11: http.listen: \"127.0.0.1\" has no port; allowed: host:port, such as 127.0.0.1:4317 or [::1]:4317\n\
          11:3: wal.budget: the budget holds no two segments (with wal.segment_size in line 10); allowed: at least 2 * wal.segment_size\n\
-         12:16: allowed_hosts: \"collector\" stands where a list belongs; allowed: a list\n\
+         12:16: allowed_hosts: \"collector\" is not a list; allowed: a list\n\
          13:11: password: the environment variable PASSWORD is not set; allowed: set PASSWORD, or give a default: ${env:PASSWORD:-...}\n\
-         15:1: memory: the key stands here twice, first in line 14; allowed: each key once\n\
+         15:1: memory: the key appears twice, first in line 14; allowed: each key once\n\
          16:1: fsync: the key has no effect; allowed: remove it",
     );
 }
@@ -233,20 +233,20 @@ fn a_text_that_is_no_yaml_is_one_mistake_with_a_place() {
 #[test]
 fn a_file_that_is_missing_or_too_large_is_one_mistake() {
     let folder = tempfile::tempdir().unwrap();
-    let missing = load::<House>(&folder.path().join("none.yaml"), &env).unwrap_err();
+    let missing = load::<TestConfig>(&folder.path().join("none.yaml"), &env).unwrap_err();
     assert!(missing.to_string().contains("none.yaml: cannot read the file: No such file"), "{missing}");
     assert_eq!(missing.class(), basics::ErrorClass::Invalid);
     let path = folder.path().join("big.yaml");
     std::fs::write(&path, "# ".repeat(600_000)).unwrap();
-    let large = load::<House>(&path, &env).unwrap_err();
+    let large = load::<TestConfig>(&path, &env).unwrap_err();
     assert!(large.to_string().contains("the file is too large"), "{large}");
 }
 
 #[test]
 fn a_variable_cannot_add_keys() {
-    let house = read("data_dir: ${env:TRICK}\n").unwrap();
-    assert_eq!(house.data_dir, "a\nwal: {budget: 1B}");
-    assert_eq!(house.wal.budget, ConfigSize(4 << 30));
+    let config = read("data_dir: ${env:TRICK}\n").unwrap();
+    assert_eq!(config.data_dir, "a\nwal: {budget: 1B}");
+    assert_eq!(config.wal.budget, ConfigSize(4 << 30));
 }
 
 #[test]
@@ -290,13 +290,10 @@ fn wrong_substitutions_are_explained() {
 fn values_of_the_wrong_shape_are_explained() {
     check(
         "http: 5\n",
-        "1:7: http: \"5\" stands where a mapping belongs; allowed: a mapping with the keys compress, connections_max, idle, listen",
+        "1:7: http: \"5\" is not a mapping; allowed: a mapping with the keys compress, connections_max, idle, listen",
     );
-    check("data_dir: [a]\n", "1:11: data_dir: a list stands where none belongs; allowed: a text that is not empty");
-    check(
-        "data_dir: {a: b}\n",
-        "1:11: data_dir: a mapping stands where none belongs; allowed: a text that is not empty",
-    );
+    check("data_dir: [a]\n", "1:11: data_dir: a list is not allowed here; allowed: a text that is not empty");
+    check("data_dir: {a: b}\n", "1:11: data_dir: a mapping is not allowed here; allowed: a text that is not empty");
     check(
         "http:\n  connections_max:\n",
         "2:18: http.connections_max: the key has no value; allowed: a whole number from 1 to 100000",
@@ -342,12 +339,12 @@ fn a_pair_is_not_blamed_when_one_of_it_is_mistaken_already() {
 fn a_broken_entry_of_a_list_does_not_hide_the_mistakes_elsewhere() {
     check(
         "rules:\n  - name: a\n    levels: [info, loud]\n  - levels: [info]\n  - name: c\n    levels: [warn]\nwal:\n  segment_size: 3GiB\n",
-        "3:20: rules[0].levels[1]: \"loud\" is none of the allowed values; allowed: error, warn, info\n\
+        "3:20: rules[0].levels[1]: \"loud\" is not one of the allowed values; allowed: error, warn, info\n\
          4:5: rules[1].name: the key is missing; allowed: a text\n\
          8:3: wal.segment_size: the budget holds no two segments; allowed: at least 2 * wal.segment_size",
     );
-    let house = read("rules: [{name: a, levels: [info]}]\n").unwrap();
-    assert_eq!((house.rules[0].name.as_str(), house.rules[0].levels[0]), ("a", Level::Info));
+    let config = read("rules: [{name: a, levels: [info]}]\n").unwrap();
+    assert_eq!((config.rules[0].name.as_str(), config.rules[0].levels[0]), ("a", Level::Info));
 }
 
 #[test]
@@ -366,14 +363,14 @@ fn depth_and_size_are_bounded() {
     let unknown: String = (0..500).map(|number| format!("k{number}{many}")).collect();
     let found = read(&unknown).unwrap_err();
     assert_eq!(found.list().len(), crate::limits::CONFIG_MISTAKES_MAX);
-    assert!(found.to_string().ends_with("house.yaml: and 400 more"));
+    assert!(found.to_string().ends_with("service.yaml: and 400 more"));
 }
 
 #[test]
 fn the_written_defaults_are_the_defaults() {
-    let text = default_yaml::<House>();
-    let house = read(&text).expect("the defaults are valid");
-    assert_eq!(serde_json::to_value(&house).unwrap(), serde_json::to_value(House::default()).unwrap());
+    let text = default_yaml::<TestConfig>();
+    let config = read(&text).expect("the defaults are valid");
+    assert_eq!(serde_json::to_value(&config).unwrap(), serde_json::to_value(TestConfig::default()).unwrap());
     for expected in [
         "# Where the data lies.\ndata_dir: ./outrigger-data\n",
         "# One of: error, warn, info\nlog_level: info\n",
@@ -390,7 +387,7 @@ fn the_written_defaults_are_the_defaults() {
 
 #[test]
 fn the_published_schema_names_every_key_with_its_description() {
-    let schema = json_schema::<House>();
+    let schema = json_schema::<TestConfig>();
     assert_eq!(schema["properties"]["data_dir"]["description"], "Where the data lies.");
     assert_eq!(schema["properties"]["data_dir"]["default"], "./outrigger-data");
     assert_eq!(schema["properties"]["password"]["writeOnly"], true, "editors hide it");

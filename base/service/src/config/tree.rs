@@ -1,7 +1,7 @@
-//! A YAML text as a tree that knows its places.
+//! Parses YAML into a tree with locations.
 //!
-//! Of YAML only what a configuration needs: one document of mappings, lists and scalars. Anchors, aliases
-//! and tags are refused, because they make a file that says one thing and means another.
+//! Only the YAML that a configuration needs is supported: one document of mappings, lists and scalars. Anchors, aliases
+//! and tags are refused, because they let a file say one thing and mean another.
 
 use std::borrow::Cow;
 use std::iter::Peekable;
@@ -9,21 +9,21 @@ use std::iter::Peekable;
 use granit_parser::{Event, Marker, Parser, ScalarStyle, ScanError, Span, StrInput};
 
 use super::environment::{substitute, without_defaults};
-use super::mistakes::{Mistakes, Place};
+use super::mistakes::{Location, Mistakes};
 use super::{Lookup, schema};
 use crate::limits::{CONFIG_DEPTH_MAX, CONFIG_NODES_MAX};
 use crate::secret::shown;
 
-/// A value and where it stands.
+/// A value and its location.
 #[derive(Debug)]
 pub(crate) struct Node {
-    pub(crate) at: Place,
+    pub(crate) at: Location,
     pub(crate) content: Content,
 }
 
 #[derive(Debug)]
 pub(crate) enum Content {
-    /// A scalar; plain when it stood without quotes.
+    /// A scalar; plain if it was written without quotes.
     Scalar {
         text: String,
         is_plain: bool,
@@ -37,13 +37,13 @@ pub(crate) enum Content {
 #[derive(Debug)]
 pub(crate) struct Entry {
     pub(crate) key: String,
-    pub(crate) key_at: Place,
+    pub(crate) key_at: Location,
     pub(crate) value: Node,
 }
 
-/// Reads a text; `None` when it is no YAML at all, which is then the only mistake that can be told.
+/// Reads a text; `None` if it is not YAML, which is then the only mistake that can be reported.
 pub(crate) fn read(text: &str, env: Lookup<'_>, mistakes: &mut Mistakes) -> Option<Node> {
-    let mut reader = Reader { events: Parser::new_from_str(text).peekable(), env, mistakes, nodes: 0 };
+    let mut reader = TreeReader { events: Parser::new_from_str(text).peekable(), env, mistakes, nodes: 0 };
     match reader.document() {
         Ok(node) => Some(node),
         Err(Stop::Syntax(error)) => {
@@ -64,17 +64,17 @@ pub(crate) fn read(text: &str, env: Lookup<'_>, mistakes: &mut Mistakes) -> Opti
 
 enum Stop {
     Syntax(ScanError),
-    TooLarge(Place),
+    TooLarge(Location),
 }
 
-struct Reader<'a> {
+struct TreeReader<'a> {
     events: Peekable<Parser<'a, StrInput<'a>>>,
     env: Lookup<'a>,
     mistakes: &'a mut Mistakes,
     nodes: usize,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> TreeReader<'a> {
     fn document(&mut self) -> Result<Node, Stop> {
         let mut root = None;
         while let Some(next) = self.events.next() {
@@ -91,7 +91,7 @@ impl<'a> Reader<'a> {
                 event => root = Some(self.node(event, span, "", 0)?),
             }
         }
-        let empty = Node { at: Place { line: 1, column: 1 }, content: Content::Map(Vec::new()) };
+        let empty = Node { at: Location { line: 1, column: 1 }, content: Content::Map(Vec::new()) };
         Ok(root.unwrap_or(empty))
     }
 
@@ -114,7 +114,7 @@ impl<'a> Reader<'a> {
         Ok(Node { at, content })
     }
 
-    fn scalar(&mut self, text: &str, style: ScalarStyle, at: Place, key: &str) -> Content {
+    fn scalar(&mut self, text: &str, style: ScalarStyle, at: Location, key: &str) -> Content {
         match substitute(text, self.env) {
             Ok(value) => {
                 self.hide_secrets(text, &value);
@@ -127,9 +127,9 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Has messages show variables instead of their values, and of addresses only the host.
+    /// Makes messages show variables instead of their values, and only the host of an address.
     fn hide_secrets(&mut self, written: &str, value: &str) {
-        // What is wrong about a port or a size is to be seen, and what is this short keeps no secret.
+        // A wrong port or size should be visible, and a value this short is not a secret.
         let is_plain = value.len() < 4 || value.bytes().all(|byte| byte.is_ascii_digit());
         if written != value && !is_plain {
             self.mistakes.hide(value, &shown(&without_defaults(written)));
@@ -170,7 +170,7 @@ impl<'a> Reader<'a> {
             let value = self.node(event, span, &path, depth + 1)?;
             let first = entries.iter().find(|entry| entry.key == name);
             if let Some(first) = first {
-                let message = format!("the key stands here twice, first in line {}", first.key_at.line);
+                let message = format!("the key appears twice, first in line {}", first.key_at.line);
                 self.mistakes.note(key_at, &path, message, "each key once");
             } else if !name.is_empty() {
                 entries.push(Entry { key: name, key_at, value });
@@ -205,6 +205,6 @@ fn unsupported(event: &Event<'_>) -> Option<&'static str> {
     }
 }
 
-fn place_of(marker: &Marker) -> Place {
-    Place { line: marker.line(), column: marker.col() + 1 }
+fn place_of(marker: &Marker) -> Location {
+    Location { line: marker.line(), column: marker.col() + 1 }
 }

@@ -37,7 +37,7 @@ pub struct ListenAddress {
 }
 
 impl MemorySize {
-    /// The bytes meant on a machine with this much memory.
+    /// The size in bytes on a machine with this much memory.
     pub fn bytes(self, machine_bytes: u64) -> u64 {
         match self {
             MemorySize::Bytes(bytes) => bytes,
@@ -66,7 +66,7 @@ impl ListenAddress {
     /// When the host has no address.
     pub fn resolve(&self) -> std::io::Result<Vec<SocketAddr>> {
         let mut found: Vec<SocketAddr> = (self.host.as_str(), self.port).to_socket_addrs()?.collect();
-        // `localhost` is two addresses; programs that know only one know the old one.
+        // `localhost` has two addresses; programs that support only one use IPv4.
         found.sort_by_key(SocketAddr::is_ipv6);
         found.dedup();
         Ok(found)
@@ -160,7 +160,7 @@ impl FromStr for ListenAddress {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let (host, port) = text.rsplit_once(':').ok_or_else(|| format!("{text:?} has no port"))?;
-        let port = port.parse().map_err(|_| format!("{text:?} ends with no port from 0 to 65535"))?;
+        let port = port.parse().map_err(|_| format!("{text:?} does not end with a port from 0 to 65535"))?;
         let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
         let host = bare.unwrap_or(host);
         let has_stray_colon = bare.is_none() && host.contains(':');
@@ -181,7 +181,7 @@ impl fmt::Display for ListenAddress {
     }
 }
 
-/// Holds a text against the `format` of its schema, and against `x-least` and `x-most`.
+/// Validates a text against the `format` of its schema, and against `x-least` and `x-most`.
 pub(crate) fn check_format(text: &str, schema: &Value) -> Result<(), String> {
     match schema["format"].as_str() {
         Some("duration") => bounded::<ConfigDuration>(text, schema),

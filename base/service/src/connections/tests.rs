@@ -10,14 +10,14 @@ fn address(text: &str) -> SocketAddr {
     text.parse().unwrap()
 }
 
-fn of(connections: &Arc<Connections>, host: u8) -> Option<Place> {
+fn of(connections: &Arc<Connections>, host: u8) -> Option<ConnectionSlot> {
     connections.take(SocketAddr::from(([192, 0, 2, host], 1000)))
 }
 
-fn working(connections: &Arc<Connections>, host: u8) -> Place {
-    let place = of(connections, host).unwrap();
-    place.note(Activity::Working);
-    place
+fn working(connections: &Arc<Connections>, host: u8) -> ConnectionSlot {
+    let slot = of(connections, host).unwrap();
+    slot.note(Activity::Working);
+    slot
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn one_peer_cannot_take_all_places() {
 fn a_peer_on_this_machine_may_speak_for_many_but_not_for_all() {
     let connections = Connections::new(8, 1);
     let local: Vec<_> = (1..=6).map(|port| connections.take(address(&format!("127.0.0.{port}:9"))).unwrap()).collect();
-    local.iter().for_each(|place| place.note(Activity::Working));
+    local.iter().for_each(|slot| slot.note(Activity::Working));
     assert!(connections.take(address("[::1]:9")).is_none());
     assert!(of(&connections, 1).is_some());
 }
@@ -79,7 +79,7 @@ fn rest_begins_anew_after_work() {
 
 #[test]
 fn a_request_that_has_just_paused_is_spared() {
-    let standing = Standing {
+    let standing = SlotState {
         began: Instant::now(),
         activity: AtomicU64::new(0),
         has_worked: AtomicBool::new(false),
@@ -107,15 +107,15 @@ fn those_told_to_end_cannot_pile_up() {
 #[test]
 fn a_connection_hears_that_it_is_to_end() {
     let connections = Connections::new(2, 1);
-    let place = of(&connections, 1).unwrap();
+    let slot = of(&connections, 1).unwrap();
     let mut context = Context::from_waker(Waker::noop());
     {
-        let mut evicted = pin!(place.evicted());
+        let mut evicted = pin!(slot.evicted());
         assert_eq!(evicted.as_mut().poll(&mut context), Poll::Pending);
         let _newcomer = of(&connections, 1);
         assert_eq!(evicted.as_mut().poll(&mut context), Poll::Ready(()));
     }
-    assert_eq!(pin!(place.evicted()).poll(&mut context), Poll::Ready(()), "also when it asks late, or again");
+    assert_eq!(pin!(slot.evicted()).poll(&mut context), Poll::Ready(()), "also when it asks late, or again");
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn a_flood_of_silent_connections_spares_the_idle_one_of_a_client() {
     let pooled = connections.take(address).unwrap();
     pooled.note(Activity::Working);
     pooled.note(Activity::Resting);
-    let silent: Vec<Place> = (0..12).map(|_| connections.take(address).unwrap()).collect();
+    let silent: Vec<ConnectionSlot> = (0..12).map(|_| connections.take(address).unwrap()).collect();
     assert!(silent[0].is_evicted() && !pooled.is_evicted());
 }
 
@@ -143,10 +143,10 @@ fn a_flood_of_silent_connections_spares_the_idle_one_of_a_client() {
 fn a_tenant_that_keeps_all_places_busy_gives_up_an_eighth_and_no_more() {
     let connections = Connections::new(16, 8);
     let busy = |host, tenant: &str| {
-        let place = of(&connections, host)?;
-        place.note_tenant(&tenant.parse().unwrap());
-        place.note(Activity::Working);
-        Some(place)
+        let slot = of(&connections, host)?;
+        slot.note_tenant(&tenant.parse().unwrap());
+        slot.note(Activity::Working);
+        Some(slot)
     };
     let greedy: Vec<_> = (0..16).map(|number| busy(number % 2, "greedy").unwrap()).collect();
     let others: Vec<_> = (0..5).filter_map(|_| busy(9, "other")).collect();

@@ -1,4 +1,4 @@
-//! Lets connections in, one place each, and survives running out of file descriptors.
+//! Accepts connections, one slot each, and survives running out of file descriptors.
 
 use std::fs::File;
 use std::io;
@@ -16,11 +16,12 @@ pub struct Listener {
     tcp: TcpListener,
     address: SocketAddr,
     tls: Option<Arc<Tls>>,
-    /// Given up when the process has no descriptor left, to accept and close what would wait for ever.
+    /// Released when the process has no descriptor left, to accept and close a connection that would otherwise wait for
+    /// ever.
     spare: Option<File>,
 }
 
-/// What came of waiting for a connection.
+/// The result of waiting for a connection.
 pub(crate) enum Arrival {
     Connection {
         stream: TcpStream,

@@ -1,4 +1,4 @@
-//! The way of one request through the front to its face and back.
+//! The path of one request through access control to its handler and back.
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -20,9 +20,9 @@ use tracing::Instrument;
 use super::body::{Body, BoxError, ResponseBody};
 use super::watch::Watch;
 use super::{ConnectionInfo, Server};
+use crate::access_control::AccessControl;
 use crate::caller::Proof;
 use crate::cors;
-use crate::front::Front;
 use crate::limits::PIECE_BYTES;
 use crate::refusal::Refusal;
 use crate::telemetry::{quiet, request_span};
@@ -31,7 +31,7 @@ use crate::telemetry::{quiet, request_span};
 #[derive(Clone)]
 pub(crate) struct Answerer<A> {
     pub(crate) server: Arc<Server>,
-    pub(crate) front: Arc<Front>,
+    pub(crate) access_control: Arc<AccessControl>,
     pub(crate) watch: Arc<Watch>,
     pub(crate) info: ConnectionInfo,
     pub(crate) app: A,
@@ -44,7 +44,7 @@ where
     B: HttpBody<Data = Bytes> + Send + 'static,
     B::Error: Into<BoxError>,
 {
-    /// Answers one request. What it returns is in flight until the last byte of its body is with the system.
+    /// Answers one request. The answer is in flight until the last byte of its body has been passed to the kernel.
     pub(crate) fn answer(
         &self,
         request: Request<hyper::body::Incoming>,
@@ -55,21 +55,21 @@ where
             this.server.counts.requests.fetch_add(1, Ordering::Relaxed);
             let (mut parts, incoming) = request.into_parts();
             parts.extensions.insert(this.info.clone());
-            let front = Arc::clone(&this.front);
-            let origin = front.listed_origin(&parts);
+            let access_control = Arc::clone(&this.access_control);
+            let origin = access_control.listed_origin(&parts);
             let response = match origin.as_ref().and_then(|_| cors::preflight(&parts)) {
                 Some(permission) => permission,
                 None => this.respond(parts, incoming).await,
             };
-            let response = front.finish(response, origin.as_ref());
+            let response = access_control.finish(response, origin.as_ref());
             mark.watch.note_answer_waits(mark.number);
             Ok(response.map(|inner| WatchedBody::new(inner, mark)))
         }
     }
 
-    /// Lets the face answer, or refuses.
+    /// Calls the handler, or refuses.
     async fn respond(self, mut parts: Parts, incoming: hyper::body::Incoming) -> Response<ResponseBody> {
-        let caller = match self.front.admit(&mut parts, &self.info).await {
+        let caller = match self.access_control.admit(&mut parts, &self.info).await {
             Ok(caller) => {
                 // Open routes admit callers without a credential.
                 if caller.proof != Proof::None {
@@ -81,7 +81,7 @@ where
             Err(refusal) => {
                 self.server.counts.refused.fetch_add(1, Ordering::Relaxed);
                 say_refused(&refusal, &parts, self.info.peer);
-                return self.front.refuse(&refusal, &parts);
+                return self.access_control.refuse(&refusal, &parts);
             }
         };
         let is_own = caller.is_own();
@@ -97,7 +97,7 @@ where
             Some(response) => response.map(|body| body.map_err(Into::into).boxed_unsync()),
             None => {
                 self.server.counts.panics.fetch_add(1, Ordering::Relaxed);
-                self.front.refuse(&Refusal::Internal, &asked)
+                self.access_control.refuse(&Refusal::Internal, &asked)
             }
         };
         request_span::end(&span, &asked.method, response.status());
@@ -105,7 +105,7 @@ where
     }
 }
 
-/// Tells the operator of refusals that a sender or a setting can mend; whoever only knocks on doors is not worth a line.
+/// Logs refusals that a sender or a setting can fix; port scans are not logged.
 fn say_refused(refusal: &Refusal, request: &Parts, peer: SocketAddr) {
     let reason = refusal.name();
     match refusal {
@@ -124,7 +124,7 @@ fn say_refused(refusal: &Refusal, request: &Parts, peer: SocketAddr) {
     }
 }
 
-/// Runs the face; `None` when it panicked.
+/// Runs the handler; `None` if it panicked.
 async fn run_app<A, B>(mut app: A, request: Request<Body>, is_own: bool) -> Option<Response<B>>
 where
     A: Service<Request<Body>, Response = Response<B>, Error = Infallible>,
@@ -152,7 +152,7 @@ impl<F: Future> Future for CatchPanic<F> {
     type Output = Option<F::Output>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        // A face that panicked is dropped, so nobody sees its half-made state.
+        // A handler that panicked is dropped, so its inconsistent state is never seen.
         match std::panic::catch_unwind(AssertUnwindSafe(|| self.inner.as_mut().poll(cx))) {
             Ok(Poll::Pending) => Poll::Pending,
             Ok(Poll::Ready(output)) => Poll::Ready(Some(output)),
@@ -180,10 +180,10 @@ impl Drop for Mark {
     }
 }
 
-/// The body of an answer; tells whose turn it is while it is sent.
+/// The body of an answer. While it is sent, it notes whether we or the peer are being waited for.
 ///
-/// It goes out in pieces that keep the mark, because hyper drops a body when it has taken its last frame, and writes for
-/// as long as the peer needs after that.
+/// It is sent in pieces that hold the mark, because hyper drops a body after taking its last frame, and then keeps
+/// writing for as long as the peer needs.
 pub(crate) struct WatchedBody {
     inner: ResponseBody,
     /// What is left of the frame that is being cut.
@@ -191,19 +191,19 @@ pub(crate) struct WatchedBody {
     mark: Arc<Mark>,
 }
 
-/// Bytes on their way out. Whoever writes them drops them when they are with the system.
-struct Piece {
+/// Outgoing bytes. The writer drops them once the kernel has them.
+struct OutgoingPiece {
     bytes: Bytes,
     mark: Arc<Mark>,
 }
 
-impl AsRef<[u8]> for Piece {
+impl AsRef<[u8]> for OutgoingPiece {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
     }
 }
 
-impl Drop for Piece {
+impl Drop for OutgoingPiece {
     fn drop(&mut self) {
         self.mark.watch.note_answer_taken(self.mark.number);
     }
@@ -217,7 +217,7 @@ impl WatchedBody {
     fn next_piece(&mut self) -> Bytes {
         let bytes = self.rest.split_to(self.rest.len().min(PIECE_BYTES));
         self.mark.watch.note_answer_waits(self.mark.number);
-        Bytes::from_owner(Piece { bytes, mark: Arc::clone(&self.mark) })
+        Bytes::from_owner(OutgoingPiece { bytes, mark: Arc::clone(&self.mark) })
     }
 }
 

@@ -1,4 +1,4 @@
-//! The body of a request, which refuses to be dripped.
+//! The body of a request, with a minimum transfer rate.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ pub enum BodyError {
     /// The sender is too slow; its connection is closed after the answer.
     #[error("the request body came too slowly: {received_bytes} bytes in {waited_ms} ms")]
     TooSlow {
-        /// Bytes that came.
+        /// Bytes received.
         received_bytes: u64,
         /// Time spent waiting for them.
         waited_ms: u128,
@@ -34,18 +34,18 @@ pub enum BodyError {
     Broken(#[source] BoxError),
 }
 
-/// How fast a body must come.
+/// How fast a body must arrive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Pace {
     /// Longest wait for the next byte.
     pub(crate) idle: Duration,
-    /// Waiting that costs nothing.
+    /// Waiting time that does not count against the rate.
     pub(crate) grace: Duration,
-    /// Bytes that each further second of waiting must have brought.
+    /// Bytes required for each further second of waiting.
     pub(crate) bytes_per_second_min: u64,
 }
 
-/// The body of a request as faces receive it. Only time spent waiting for the sender counts against its pace.
+/// The body of a request as handlers receive it. Only time spent waiting for the sender counts against its pace.
 pub struct Body {
     inner: UnsyncBoxBody<Bytes, BoxError>,
     pace: Option<Pacer>,

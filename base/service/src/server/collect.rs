@@ -1,9 +1,9 @@
-//! Reads the whole body of a request, and charges the memory budget for it as it comes.
+//! Reads the whole body of a request, and charges the memory budget as it arrives.
 //!
-//! Always true: what a body holds of the budget before it is whole is at most twice what has come of it. An announced length
-//! reserves nothing.
+//! Always true: an incomplete body reserves at most twice the bytes received so far. An announced length reserves
+//! nothing.
 //!
-//! Start at [`collect`]. [`paid`] does the same for answers: their memory is given back when the socket has taken them.
+//! Start at [`collect`]. [`paid`] accounts for answers: their memory is released when the socket has taken them.
 
 use std::fmt::Display;
 
@@ -77,7 +77,7 @@ impl BodyLimits {
         }
     }
 
-    /// Grows a reservation to `to_bytes` in total, with the patience of [`BodyLimits::reserve`].
+    /// Grows a reservation to `to_bytes` in total, and waits like [`BodyLimits::reserve`].
     ///
     /// # Errors
     /// [`CollectError::Memory`].
@@ -89,7 +89,7 @@ impl BodyLimits {
     }
 }
 
-/// Reads a body to its end. `claimed_bytes` is its Content-Length, which need not be there and need not be true.
+/// Reads a body to its end. `claimed_bytes` is its Content-Length, which may be missing or wrong.
 ///
 /// The reservation covers the bytes; keep it as long as they live.
 ///
@@ -149,12 +149,12 @@ where
 pub struct Pieces {
     first: Option<Bytes>,
     joined: Vec<u8>,
-    /// No more than this is expected, by what the sender claims and by what it may.
+    /// The most that is expected, given the claimed length and the limit.
     expected_bytes: u64,
 }
 
 impl Pieces {
-    /// Nothing yet, of a body that claims this length.
+    /// Starts collecting a body that claims this length.
     pub fn new(claimed_bytes: Option<u64>, bytes_max: u64) -> Pieces {
         let expected_bytes = claimed_bytes.map_or(bytes_max, |claimed| claimed.min(bytes_max));
         Pieces { first: None, joined: Vec::new(), expected_bytes }
@@ -168,8 +168,8 @@ impl Pieces {
         self.first.is_none() && self.joined.is_empty()
     }
 
-    /// Memory held with so many bytes more. The room ahead is as much again as what came, and no more than is expected:
-    /// a lie about the length must cost its teller the bytes.
+    /// Memory held after `more_bytes` are added. Spare capacity equals the bytes received, up to the expected length,
+    /// so a sender that lies about the length still has to send the bytes.
     pub fn bytes_with(&self, more_bytes: u64) -> u64 {
         let (total, room_bytes) = (self.len() + more_bytes, self.joined.capacity() as u64);
         if self.is_empty() || total <= room_bytes {
@@ -192,7 +192,7 @@ impl Pieces {
         self.joined.extend_from_slice(&data);
     }
 
-    /// All of it, and not a byte of memory more.
+    /// The whole body, without spare capacity.
     pub fn into_bytes(mut self) -> Bytes {
         self.joined.shrink_to_fit();
         self.first.unwrap_or_else(|| Bytes::from(self.joined))

@@ -22,17 +22,17 @@ use super::body::{Body, BoxError};
 use super::stream::WatchedStream;
 use super::watch::{Verdict, Watch, verdict};
 use super::{ConnectionInfo, Server, ServerSettings};
+use crate::access_control::AccessControl;
 use crate::clock::random_u64;
-use crate::connections::Place;
-use crate::front::Front;
+use crate::connections::ConnectionSlot;
 use crate::limits;
 use crate::tasks::Shutdown;
 use crate::tls::Tls;
 
-/// What a connection needs for its life.
+/// The state that a connection needs.
 pub(crate) struct Connection<A> {
     pub(crate) server: Arc<Server>,
-    pub(crate) front: Arc<Front>,
+    pub(crate) access_control: Arc<AccessControl>,
     pub(crate) tls: Option<Arc<Tls>>,
     pub(crate) peer: SocketAddr,
     pub(crate) app: A,
@@ -46,18 +46,18 @@ where
     B: http_body::Body<Data = Bytes> + Send + 'static,
     B::Error: Into<BoxError>,
 {
-    /// Serves the connection to its end, or until a newcomer has got its place.
-    pub(crate) async fn run(self, stream: TcpStream, place: &Place) {
+    /// Serves the connection until it ends or is evicted.
+    pub(crate) async fn run(self, stream: TcpStream, slot: &ConnectionSlot) {
         let Some(tls) = &self.tls else {
             let info = ConnectionInfo { peer: self.peer, is_tls: false, client_certificate: None };
-            return self.speak(stream, info, place).await;
+            return self.speak(stream, info, slot).await;
         };
         let handshake = timeout(self.server.settings.handshake, tls.acceptor().accept(stream));
         let stopped = self.shutdown.requested();
         let outcome = tokio::select! {
             outcome = handshake => outcome,
             () = stopped => return,
-            () = place.evicted() => return,
+            () = slot.evicted() => return,
         };
         let Ok(Ok(stream)) = outcome else {
             self.server.counts.failed_handshakes.fetch_add(1, Ordering::Relaxed);
@@ -67,20 +67,20 @@ where
         let certificates = stream.get_ref().1.peer_certificates();
         let client_certificate = certificates.and_then(<[_]>::first).map(|leaf| Arc::from(leaf.as_ref()));
         let info = ConnectionInfo { peer: self.peer, is_tls: true, client_certificate };
-        self.speak(stream, info, place).await;
+        self.speak(stream, info, slot).await;
     }
 
     /// Speaks HTTP until the peer, a deadline or the process ends the connection.
-    async fn speak<S>(self, stream: S, info: ConnectionInfo, place: &Place)
+    async fn speak<S>(self, stream: S, info: ConnectionInfo, slot: &ConnectionSlot)
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
-        let watch = Arc::new(Watch::new(place.notes(), self.front.wants_credentials()));
+        let watch = Arc::new(Watch::new(slot.notes(), self.access_control.wants_credentials()));
         let stream = WatchedStream::new(stream, Arc::clone(&watch));
         let settings = &self.server.settings;
         let answerer = Answerer {
             server: Arc::clone(&self.server),
-            front: self.front,
+            access_control: self.access_control,
             watch: Arc::clone(&watch),
             info,
             app: self.app,
@@ -96,9 +96,9 @@ where
             tokio::select! {
                 _closed_by_peer = connection.as_mut() => return,
                 () = self.shutdown.requested() => break None,
-                () = place.evicted() => {
+                () = slot.evicted() => {
                     if watch.has_spoken_and_rests() {
-                        // It may be about to ask again, and is told not to.
+                        // The peer may be about to send another request, and is told not to.
                         connection.as_mut().graceful_shutdown();
                         basics::carry_on(timeout(limits::EVICTION_GRACE, connection).await, "it has had its time");
                     }
@@ -121,15 +121,15 @@ where
         let patience = if retired.is_some() { settings.retired.max(settings.drain) } else { settings.drain };
         tokio::select! {
             () = self.server.take_leave(connection, &watch, age_max, patience, &self.shutdown) => {}
-            // Evicted connections that linger keep newcomers out.
-            () = place.evicted() => {}
+            // Evicted connections that linger keep new ones out.
+            () = slot.evicted() => {}
         }
     }
 }
 
 impl Server {
-    /// Goes on until what runs has ended; what rests has only to take leave. A process that stops has less patience
-    /// than one that wants a connection to be made anew.
+    /// Continues until running requests have ended; an idle connection only has to close gracefully. Process shutdown
+    /// allows less time than retiring a connection does.
     async fn take_leave(
         &self,
         mut connection: Pin<&mut impl Future>,
@@ -150,7 +150,7 @@ impl Server {
                     deadline = deadline.min(Instant::now() + settings.drain);
                 }
                 () = tokio::time::sleep(settings.tick()) => {
-                    // The last answer may still be on its way out, so rest alone is not the end.
+                    // The last answer may still be in transit, so being idle is not enough.
                     let has_left = !watch.is_busy() && watch.notes().resting >= leave;
                     if has_left || Instant::now() >= deadline {
                         return;
@@ -165,7 +165,7 @@ impl Server {
 
     fn note_timeout(&self, reason: &'static str, watch: &Watch) {
         self.counts.timed_out.fetch_add(1, Ordering::Relaxed);
-        // Said of the connection by which this very record would be sent, it would open the next.
+        // Logging this for the connection that exports our logs would open the next such connection.
         if !watch.is_own() {
             tracing::debug!(reason, "connection closed by a deadline");
         }

@@ -8,7 +8,7 @@ use crate::limits::{
     STREAMS_PER_CONNECTION_MAX, WINDOW_BYTES_PER_STREAM,
 };
 
-/// How patient a server is, and how much it takes on.
+/// The timeouts and limits of a server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServerSettings {
     /// From the connection to its first byte.
@@ -19,15 +19,16 @@ pub struct ServerSettings {
     pub idle: Duration,
     /// Longest wait for the next byte of a body.
     pub body_idle: Duration,
-    /// Waiting for a body that costs nothing.
+    /// Waiting time for a body that does not count against its rate.
     pub body_grace: Duration,
-    /// Bytes that each second of waiting beyond the grace must have brought.
+    /// Bytes required for each second of waiting beyond the grace period.
     pub body_bytes_per_second_min: u64,
     /// Longest wait for the peer to take an answer.
     pub write_stalled: Duration,
     /// Age at which a connection is retired, so that load spreads again; up to a tenth is added at random.
     pub age_max: Duration,
-    /// How long what runs may go on after its connection was retired. The peer has been told to make a new one.
+    /// How long running requests may continue after their connection was retired. The peer has been told to open a new
+    /// one.
     pub retired: Duration,
     /// TLS handshake.
     pub handshake: Duration,
@@ -69,7 +70,7 @@ impl Default for ServerSettings {
 }
 
 impl ServerSettings {
-    /// Narrows the windows, and then lowers the cap, so that what peers may send unread to all ports fits into `bytes`.
+    /// Shrinks the windows, and then lowers the cap, so that the unread bytes of all ports fit into `bytes`.
     #[must_use]
     pub fn fit_into(mut self, bytes: u64) -> ServerSettings {
         let bytes_per_port = usize::try_from(bytes).unwrap_or(usize::MAX) / HTTP_PORTS;
@@ -81,7 +82,7 @@ impl ServerSettings {
         self
     }
 
-    /// What an HTTP/1.1 connection reads ahead; its header fits in always.
+    /// The read buffer of an HTTP/1.1 connection; a header always fits.
     pub(crate) fn http1_buffer_bytes(&self) -> usize {
         usize::try_from(self.window_bytes / 2).unwrap_or(usize::MAX)
     }
@@ -95,7 +96,7 @@ impl ServerSettings {
         Pace { idle: self.body_idle, grace: self.body_grace, bytes_per_second_min: self.body_bytes_per_second_min }
     }
 
-    /// How often a connection is looked at: often enough for its shortest deadline, at most once a second.
+    /// How often a connection is checked: often enough for its shortest deadline, and at least once a second.
     pub(crate) fn tick(&self) -> Duration {
         let shortest = [self.first_byte, self.header, self.idle, self.write_stalled, self.age_max]
             .into_iter()

@@ -11,9 +11,9 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::*;
+use crate::access_control::AccessTable;
 use crate::auth::{Auth, CertificateRule};
 use crate::caller::{Access, Caller, Scope, Tenants};
-use crate::front::AccessTable;
 use crate::guard::Guard;
 use crate::limits::REQUEST_PATIENCE;
 use crate::refusal::full;
@@ -43,7 +43,8 @@ impl Service<Request<Body>> for Echo {
 }
 
 async fn answer(request: Request<Body>) -> Response<ResponseBody> {
-    let caller = request.extensions().get::<Caller>().cloned().expect("the front puts a caller into every request");
+    let caller =
+        request.extensions().get::<Caller>().cloned().expect("access control puts a caller into every request");
     let path = request.uri().path().to_owned();
     match path.as_str() {
         "/panic" => panic!("a bug"),
@@ -109,10 +110,10 @@ fn start_with(settings: ServerSettings, tls: Option<Arc<Tls>>, auth: Auth) -> Ru
     let address = listener.address();
     let server = Server::new(settings);
     let access: AccessTable = Arc::new(|_: &Method, _: &str| Access::Needs(Scope::Query));
-    let front = Arc::new(Front::new(Guard::default(), Arc::new(auth), access));
+    let access_control = Arc::new(AccessControl::new(Guard::default(), Arc::new(auth), access));
     let shutdown = Shutdown::new();
     let tasks = Tasks::new();
-    tasks.spawn("listener", serve(listener, Arc::clone(&server), front, Echo, shutdown.clone()));
+    tasks.spawn("listener", serve(listener, Arc::clone(&server), access_control, Echo, shutdown.clone()));
     Running { address, server, shutdown, tasks }
 }
 
@@ -492,7 +493,7 @@ async fn a_header_block_over_the_limit_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_path_that_can_be_read_in_two_ways_never_reaches_a_face() {
+async fn a_path_that_can_be_read_in_two_ways_never_reaches_a_handler() {
     let running = start(quick()).await;
     for path in ["//panic", "/./panic", "/x/../panic", "/%2e%2e/panic", "/x%2fpanic", "/x\\panic"] {
         let answer = get(running.address, path).await;

@@ -1,7 +1,7 @@
-//! What is known about one connection, and the decision when it must go.
+//! Tracks one connection, and decides when it must close.
 //!
-//! The connection's stream, its requests and its answers note what happens in [`Watch`]; once per tick
-//! [`verdict`] looks at all of it. It decides only; the connection's task acts.
+//! The connection's stream, its requests and its answers note what happens in [`Watch`]; [`verdict`] examines the notes
+//! once per tick. It only decides; the connection's task acts.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::settings::ServerSettings;
-use crate::connections::{Activity, PlaceNotes};
+use crate::connections::{Activity, SlotNotes};
 
 /// Never happened. Times are milliseconds since the connection was accepted, plus one.
 const NEVER: u64 = 0;
@@ -32,10 +32,10 @@ pub(crate) struct Watch {
     is_stranger: AtomicBool,
     /// Requests whose body is waited for.
     awaited_bodies: AtomicU64,
-    /// Answers that wait for the peer to take them: number and since when. At most one per stream.
+    /// Answers that the peer has yet to read: request number and start of the wait. At most one per stream.
     unsent: Mutex<Vec<(u64, u64)>>,
     /// Written under the lock of `unsent`, so that the last note is the true one.
-    place: PlaceNotes,
+    slot: SlotNotes,
 }
 
 /// What to do with a connection.
@@ -49,7 +49,7 @@ pub(crate) enum Verdict {
     Abort(&'static str),
 }
 
-/// The notes at one moment; `None` for what does not hold.
+/// The notes at one moment; `None` where a state does not apply.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Notes {
     pub(crate) age: Duration,
@@ -58,9 +58,9 @@ pub(crate) struct Notes {
     pub(crate) is_http2: bool,
     pub(crate) has_preface: bool,
     pub(crate) must_close: bool,
-    /// It has to show a credential, and has shown none that is known.
+    /// It needs a credential, and has not presented a known one.
     pub(crate) is_stranger: bool,
-    /// Time since the connection had its last answer out, or since it was accepted.
+    /// Time since the connection's last answer was sent, or since it was accepted.
     pub(crate) resting: Duration,
     /// Time since the first byte after that.
     pub(crate) since_first_byte: Option<Duration>,
@@ -82,7 +82,7 @@ pub(crate) fn verdict(notes: &Notes, settings: &ServerSettings, age_max: Duratio
         let is_overdue = notes.age >= settings.header * 2;
         return if is_overdue { Verdict::Abort("stranger") } else { Verdict::Retire("stranger") };
     }
-    // Bytes that the peer has not taken are work, even when the answer they belong to is done for us.
+    // Bytes that the peer has not read count as work, even if we have finished their answer.
     if notes.in_flight > 0 || notes.write_blocked.is_some() {
         return if notes.must_close || notes.age >= age_max { Verdict::Retire("old") } else { Verdict::Stay };
     }
@@ -101,8 +101,8 @@ pub(crate) fn verdict(notes: &Notes, settings: &ServerSettings, age_max: Duratio
 }
 
 impl Watch {
-    /// Of a connection that has just come. One that has to show a credential is a stranger until it does.
-    pub(crate) fn new(place: PlaceNotes, is_stranger: bool) -> Watch {
+    /// Starts watching a new connection. If it needs a credential, it is a stranger until it presents one.
+    pub(crate) fn new(slot: SlotNotes, is_stranger: bool) -> Watch {
         Watch {
             accepted: Instant::now(),
             bytes_in: AtomicU64::new(0),
@@ -118,7 +118,7 @@ impl Watch {
             is_stranger: AtomicBool::new(is_stranger),
             awaited_bodies: AtomicU64::new(0),
             unsent: Mutex::new(Vec::new()),
-            place,
+            slot,
         }
     }
 
@@ -178,22 +178,22 @@ impl Watch {
         self.note_activity(&unsent);
     }
 
-    /// Notes that this wait is over, whatever came.
+    /// Notes that the wait for a body is over, whatever its result.
     pub(crate) fn note_body_came(&self) {
         let unsent = self.unsent();
         self.awaited_bodies.fetch_sub(1, Ordering::Relaxed);
         self.note_activity(&unsent);
     }
 
-    /// Tells the place what the connection does: the process works for it while a request waits for neither the rest of its
-    /// body nor for the peer to take the answer.
+    /// Updates the slot's activity. The connection is working while some request waits neither for the rest of its body
+    /// nor for the peer to read the answer.
     fn note_activity(&self, unsent: &[(u64, u64)]) {
         let in_flight = self.in_flight.load(Ordering::Relaxed);
         let answers = u64::try_from(unsent.len()).unwrap_or(u64::MAX);
         let held_up = answers.saturating_add(self.awaited_bodies.load(Ordering::Relaxed));
-        self.place.note(match in_flight {
+        self.slot.note(match in_flight {
             0 => Activity::Resting,
-            // Otherwise requests with wrong credentials, whose answers are delayed, would hold every place.
+            // Otherwise requests with wrong credentials, whose answers are delayed, would hold every slot.
             _ if self.is_stranger.load(Ordering::Relaxed) => Activity::Resting,
             _ if held_up >= in_flight => Activity::Stalled,
             _ => Activity::Working,
@@ -245,7 +245,7 @@ impl Watch {
 
     /// Notes the tenant of that credential.
     pub(crate) fn note_tenant(&self, tenant: &basics::TenantName) {
-        self.place.note_tenant(tenant);
+        self.slot.note_tenant(tenant);
     }
 
     /// Notes that this process itself is the other end.
@@ -257,7 +257,7 @@ impl Watch {
         self.is_own.load(Ordering::Relaxed)
     }
 
-    /// Requests were answered, and not a byte of the next one is here.
+    /// Requests were answered, and no byte of the next one has arrived.
     pub(crate) fn has_spoken_and_rests(&self) -> bool {
         let has_begun = self.first_byte_since_rest.load(Ordering::Relaxed) != NEVER;
         self.requests.load(Ordering::Relaxed) > 0 && !has_begun && !self.is_busy()

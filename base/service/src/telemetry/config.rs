@@ -9,18 +9,18 @@ use serde::{Deserialize, Serialize};
 use crate::config::{Check, ConfigDuration};
 use crate::limits::{METRICS_INTERVAL, TRACE_SHARE};
 
-/// What the process says about itself, and to whom.
+/// The process's own telemetry, and where it is sent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct TelemetryConfig {
     /// What is written to standard error.
     pub log: LogConfig,
-    /// Where spans, metrics and log records of this process go by OTLP.
+    /// Where the spans, metrics and log records of this process are sent over OTLP.
     pub otlp: OtlpExportConfig,
     /// Whether this process keeps its own log records in its own collector, as tenant `_self`.
     pub self_logs: bool,
-    /// Whether this process keeps spans of its own in its own collector: of each request that brings a sampled trace, in that
-    /// trace and its caller's tenant.
+    /// Whether this process keeps its own spans in its own collector. Each request with a sampled trace gets a span in
+    /// that trace, in the caller's tenant.
     pub self_traces: bool,
 }
 
@@ -28,26 +28,26 @@ pub struct TelemetryConfig {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct LogConfig {
-    /// The least important records that are written, and exported.
+    /// The lowest level that is written and exported.
     pub level: LogLevel,
     /// How they are written.
     pub format: LogFormat,
 }
 
-/// How much the process says.
+/// How much the process logs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum LogLevel {
-    /// Somebody must act.
+    /// An operator must act.
     Error,
-    /// And: data or service was affected.
+    /// Also: data or service was affected.
     Warn,
-    /// And: the life of the process.
+    /// Also: life-cycle events of the process.
     #[default]
     Info,
-    /// And: single requests.
+    /// Also: individual requests.
     Debug,
-    /// And: what the libraries underneath say.
+    /// Also: the records of libraries.
     Trace,
 }
 
@@ -70,10 +70,9 @@ pub struct OtlpExportConfig {
     pub endpoint: String,
     /// A file with the token to send there.
     pub token_file: Option<PathBuf>,
-    /// A file with the authorities to trust for https, in PEM; without one those of the system.
+    /// A PEM file with the authorities to trust for https. Without it, those of the system are trusted.
     pub ca_file: Option<PathBuf>,
-    /// Of the requests without a trace of their own, the share that begins one. A sampled trace of a caller is always
-    /// carried on.
+    /// The share of requests without a trace that start one. A caller's sampled trace is always continued.
     #[schemars(range(min = 0.0, max = 1.0))]
     pub trace_share: f64,
     /// How often metrics are sent.
@@ -105,11 +104,11 @@ impl Default for OtlpExportConfig {
 }
 
 impl TelemetryConfig {
-    /// Notes what no schema can say; the section is `telemetry`.
+    /// Checks what the schema cannot express; the section is `telemetry`.
     pub fn check(&self, check: &mut Check<'_>) {
         let otlp = &self.otlp;
         if !otlp.endpoint.is_empty() && parse_endpoint(&otlp.endpoint).is_none() {
-            let message = format!("{:?} is no OTLP gRPC endpoint", otlp.endpoint);
+            let message = format!("{:?} is not an OTLP gRPC endpoint", otlp.endpoint);
             check.refuse(&["telemetry.otlp.endpoint"], message, ENDPOINT_ALLOWED);
         }
         for (key, path) in [("telemetry.otlp.token_file", &otlp.token_file), ("telemetry.otlp.ca_file", &otlp.ca_file)]

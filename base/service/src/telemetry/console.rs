@@ -61,12 +61,12 @@ impl<S: Subscriber> Layer<S> for Console {
         let mut sink = self.sink.lock().unwrap_or_else(PoisonError::into_inner);
         basics::carry_on(
             sink.write_all(line.as_bytes()),
-            "nobody reads the console, and there is no other place to say so",
+            "the console cannot be written, and there is nowhere else to report that",
         );
     }
 }
 
-/// RFC 3339 with three digits of fraction, always, so that columns stand below each other.
+/// RFC 3339, always with three fractional digits, so that columns line up.
 fn in_milliseconds(time: Timestamp) -> String {
     let millis = time.0.div_euclid(1_000_000);
     let seconds = Timestamp::from_seconds(millis.div_euclid(1_000)).to_string();

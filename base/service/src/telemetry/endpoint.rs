@@ -1,8 +1,8 @@
-//! The way to a collector: one gRPC channel for logs, spans and metrics, and who we are there.
+//! The connection to a collector: one gRPC channel for logs, spans and metrics, and our credentials.
 //!
-//! The exporters of `opentelemetry-otlp` read `OTEL_EXPORTER_OTLP_*` from the environment. A shell that is set up for an
-//! application would then redirect this process, or lend it that application's token; so channel, timeout and token are
-//! all given here, and the token is put on last.
+//! The exporters of `opentelemetry-otlp` read `OTEL_EXPORTER_OTLP_*` from the environment. A shell that is set up for
+//! an application would then redirect this process, or lend it that application's token; so channel, timeout and token
+//! are all set here, and the token is added last.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -23,12 +23,12 @@ use crate::limits::EXPORT_TIMEOUT;
 use crate::secret::Secret;
 use crate::tls::system_authorities;
 
-/// How long a connection may take to come about.
+/// How long connecting may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// HTTP/2 pings on a silent connection, so that a peer that vanished is noticed before the next export.
 const PING_INTERVAL: Duration = Duration::from_secs(30);
 
-/// A collector that is sent to.
+/// A collector that receives our telemetry.
 #[derive(Debug, Clone)]
 pub(crate) struct Endpoint {
     address: String,
@@ -36,7 +36,7 @@ pub(crate) struct Endpoint {
     bearer: Bearer,
 }
 
-/// Puts on every call our token, and the tenant that it is for when that is not the token's own.
+/// Adds our token to every call, and the tenant if it is not the token's own.
 #[derive(Clone, Default)]
 pub(crate) struct Bearer {
     token: Option<MetadataValue<Ascii>>,
@@ -55,7 +55,7 @@ impl Interceptor for Bearer {
         for (name, value) in [("authorization", &self.token), ("x-scope-orgid", &self.tenant)] {
             match value {
                 Some(value) => drop(metadata.insert(name, value.clone())),
-                // One that came out of the environment was not meant for us.
+                // A header from the environment was not meant for us.
                 None => drop(metadata.remove(name)),
             }
         }
@@ -112,19 +112,19 @@ impl Endpoint {
         Ok(Endpoint { channel: endpoint.connect_lazy(), address, bearer })
     }
 
-    /// The same collector, for what belongs to this tenant.
+    /// The same collector, for this tenant's telemetry.
     pub(crate) fn of_tenant(&self, tenant: &str) -> Result<Endpoint, TelemetryError> {
         let mut endpoint = self.clone();
         endpoint.bearer.tenant = Some(tenant.parse().map_err(|_| self.unusable())?);
         Ok(endpoint)
     }
 
-    /// Where it is, for people.
+    /// Its address, for messages.
     pub(crate) fn address(&self) -> &str {
         &self.address
     }
 
-    /// The channel, and who we are on it.
+    /// The channel and our credentials.
     pub(crate) fn channel(&self) -> (Channel, Bearer) {
         (self.channel.clone(), self.bearer.clone())
     }

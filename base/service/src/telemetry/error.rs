@@ -11,9 +11,9 @@ use super::config::ENDPOINT_ALLOWED;
 #[derive(Debug, thiserror::Error)]
 pub enum TelemetryError {
     /// It was started before in this process.
-    #[error("telemetry is started already in this process")]
+    #[error("telemetry has already been started in this process")]
     Started,
-    /// The thread that exports cannot be had.
+    /// The export thread cannot be started.
     #[error("cannot start the telemetry thread")]
     Thread(#[source] io::Error),
     /// The endpoint cannot be sent to.
@@ -29,15 +29,15 @@ pub enum TelemetryError {
     File {
         /// What it should hold.
         what: &'static str,
-        /// Where it is.
+        /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// The token holds what no header may hold.
+    /// The token contains characters that a header may not contain.
     #[error("the token for the telemetry endpoint holds characters that cannot be sent")]
     Token,
-    /// The system has no list of authorities where it is looked for.
+    /// The system has no list of authorities in the usual locations.
     #[error("this system has no list of trusted authorities; name one in telemetry.otlp.ca_file")]
     NoAuthorities,
 }

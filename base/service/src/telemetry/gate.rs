@@ -1,6 +1,6 @@
-//! What passes to the console and the exporters: by level, by origin, and not too often.
+//! Filters what reaches the console and the exporters: by level, by origin and by rate.
 //!
-//! The gate stands before all of them, so that they agree; silence ([`quiet`](super::quiet)) is kept here.
+//! The gate comes before all of them, so that they agree. It also enforces [`quiet`](super::quiet).
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use super::quiet::is_quiet;
 use super::repeats::{Repeats, Site};
 use super::request_span::UNTRACED_TARGET;
 
-/// Where outside crates speak from. Of theirs, warnings and errors pass; the rest only at level `trace`.
+/// The targets of outside crates. Their warnings and errors pass; the rest only at level `trace`.
 const OUTSIDE: [&str; 9] =
     ["h2", "hyper", "hyper_util", "tonic", "tower", "rustls", "tokio", "opentelemetry", "tracing"];
 
@@ -27,7 +27,7 @@ const AMQP_CLIENT: &str = "lapin";
 /// The target of records that say who changed what. They pass whatever the level is and however many there are.
 pub const AUDIT_TARGET: &str = "audit";
 
-/// Which spans somebody takes.
+/// Which spans have a destination.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SpansWanted {
     None,
@@ -56,7 +56,7 @@ impl Gate {
         Gate { level, spans, repeats, clock }
     }
 
-    /// Decides by what never changes about a place in the code.
+    /// Decides by the static metadata of a call site.
     fn admits(&self, metadata: &Metadata<'_>) -> bool {
         if metadata.is_span() {
             // Spans are for traces alone, so a quieter console does not tear holes into them.
@@ -80,7 +80,7 @@ impl Gate {
 
 impl<S: Subscriber> Layer<S> for Gate {
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
-        // Never `always`: silence is asked for anew each time.
+        // Never `always`: `quiet` has to be checked each time.
         if self.admits(metadata) { Interest::sometimes() } else { Interest::never() }
     }
 
@@ -95,7 +95,7 @@ impl<S: Subscriber> Layer<S> for Gate {
 
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
         let metadata = event.metadata();
-        // Whoever asks for single requests wants each of them; and what somebody did is never only counted.
+        // An operator who turns on per-request logging wants every record, and audit records are never suppressed.
         if *metadata.level() > Level::INFO || metadata.target() == AUDIT_TARGET {
             return true;
         }
@@ -104,7 +104,7 @@ impl<S: Subscriber> Layer<S> for Gate {
     }
 }
 
-/// Tells whether a library speaks, and not one of our crates.
+/// Tells whether the target belongs to a library rather than to one of our crates.
 pub(crate) fn is_outside(target: &str) -> bool {
     let origin = target.split("::").next().unwrap_or_default();
     OUTSIDE

@@ -1,11 +1,11 @@
-//! Whether a destination takes what it is sent. Said once when it stops, and once when it goes on.
+//! Tracks whether a destination accepts exports. Logs once when it fails, and once when it recovers.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::quiet::aloud;
 use crate::metrics::Counter;
 
-/// The target of what is said about exports, by which exporters know to leave it out.
+/// The target of records about exports, by which exporters recognize and skip them.
 pub(crate) const EXPORT_TARGET: &str = "telemetry_export";
 
 /// The state of one signal on its way to one destination.

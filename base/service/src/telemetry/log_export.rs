@@ -32,8 +32,8 @@ impl LogProcessor for LogOutlets {
         }
     }
 
-    /// Two things are for the console alone, because sent, each would bring forth the next of its kind: that an export
-    /// fails, and what the libraries under our listeners say about each frame of it.
+    /// Two kinds of record go to the console only, because exporting one would cause the next: export failures, and
+    /// what the libraries under our listeners log about each frame of an export.
     fn event_enabled(&self, level: Severity, target: &str, _name: Option<&str>) -> bool {
         target != EXPORT_TARGET && (level >= Severity::Warn || !is_outside(target))
     }

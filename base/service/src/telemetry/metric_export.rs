@@ -1,7 +1,7 @@
-//! Metrics: what `/metrics` shows, as OTLP.
+//! Exports the values of `/metrics` as OTLP.
 //!
-//! OpenTelemetry's SDK lets nobody hand in values that were counted elsewhere, and histograms least of all. So the
-//! registry is translated to the published protobuf here, and nothing is counted twice.
+//! OpenTelemetry's SDK does not accept values that were counted elsewhere, least of all histograms. So the registry is
+//! translated to the published protobuf here, and nothing is counted twice.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -55,7 +55,7 @@ impl MetricSender {
         let mut client =
             MetricsServiceClient::with_interceptor(channel, bearer).max_decoding_message_size(EXPORT_ANSWER_BYTES_MAX);
         let request = ExportMetricsServiceRequest { resource_metrics: vec![resource_metrics] };
-        // Not tried again: the next values say the same and more.
+        // Not retried: the next export supersedes these values.
         let outcome = match tokio::time::timeout(EXPORT_TIMEOUT, client.export(request)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(status)) => Err(format!("gRPC code {:?}", status.code())),
@@ -64,7 +64,7 @@ impl MetricSender {
         self.health.note(outcome, count);
     }
 
-    /// Sends again and again, for as long as it is polled.
+    /// Sends at every interval, for as long as it is polled.
     pub(crate) async fn send_every(&self, interval: Duration) {
         let mut ticks = interval_at(tokio::time::Instant::now() + interval, interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -56,7 +56,7 @@ impl Metric {
             ),
             Metric::LogRecordsSuppressed => MetricDef::counter(
                 "outrigger_log_records_suppressed_total",
-                "Log records that were counted instead of written, because their place in the code repeated itself.",
+                "Log records that were counted instead of written, because their call site logged too often.",
                 &[],
             ),
             Metric::CpuSeconds => {
@@ -66,7 +66,7 @@ impl Metric {
                 MetricDef::gauge("process_resident_memory_bytes", "Memory of the process that is in RAM.", &[])
             }
             Metric::OpenFds => MetricDef::gauge("process_open_fds", "Open file descriptors.", &[]),
-            Metric::MaxFds => MetricDef::gauge("process_max_fds", "The most that may be open.", &[]),
+            Metric::MaxFds => MetricDef::gauge("process_max_fds", "The limit on open file descriptors.", &[]),
             Metric::StartTimeSeconds => {
                 MetricDef::gauge("process_start_time_seconds", "When the process began, in seconds since 1970.", &[])
             }

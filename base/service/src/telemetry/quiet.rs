@@ -1,4 +1,4 @@
-//! Silence about the process's own telemetry, so that a report does not cause the next one.
+//! Suppresses telemetry about the process's own telemetry, so that one report does not cause the next.
 
 use std::cell::Cell;
 use std::future::Future;
@@ -25,7 +25,7 @@ pub fn quiet<F: Future>(work: F) -> impl Future<Output = F::Output> {
     Quiet { work: Box::pin(work) }
 }
 
-/// Says something from within silence: that telemetry fails, which never comes of another report.
+/// Logs despite the suppression. For export failures, which never cause another report.
 pub(crate) fn aloud<T>(work: impl FnOnce() -> T) -> T {
     let _restore = Restore(QUIET.replace(false));
     work()

@@ -1,7 +1,7 @@
-//! Repeated log records are counted instead of written.
+//! Counts repeated log records instead of writing them.
 //!
-//! A broken disk or a wrong client can make one place in the code speak ten thousand times a second. The first
-//! few of each window pass; how many did not is said once the window is over.
+//! A broken disk or a faulty client can make one call site log ten thousand times a second. The first few of each
+//! window pass; the number of the others is logged when the window ends.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -10,14 +10,14 @@ use std::time::Duration;
 use crate::limits::{REPEAT_SITES_MAX, REPEAT_WINDOW, REPEATS_PER_WINDOW};
 use crate::metrics::Counter;
 
-/// A place in the code that speaks.
+/// A call site that logs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Site {
     pub(crate) file: &'static str,
     pub(crate) line: u32,
 }
 
-/// What a place has said in its window, and what of earlier windows nobody was told yet.
+/// A site's count in its current window, and the count suppressed in earlier windows and not yet reported.
 #[derive(Debug, Clone, Copy)]
 struct Window {
     started: Duration,
@@ -26,14 +26,14 @@ struct Window {
     owed: u64,
 }
 
-/// How many records of one place were not written.
+/// How many records of one site were suppressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Summary {
     pub(crate) site: Site,
     pub(crate) suppressed: u64,
 }
 
-/// The windows of all places that spoke lately.
+/// The windows of all sites that logged recently.
 #[derive(Debug, Default)]
 pub(crate) struct Repeats {
     windows: Mutex<HashMap<Site, Window>>,
@@ -44,7 +44,7 @@ impl Repeats {
     /// Tells whether a record of `site` is written, and counts it when it is not.
     pub(crate) fn passes(&self, site: Site, now: Duration) -> bool {
         let mut windows = self.windows.lock().unwrap_or_else(PoisonError::into_inner);
-        // Places are lines of code, so the ceiling is out of reach; beyond it nothing is held back.
+        // Sites are lines of code, so the ceiling is out of reach; beyond it nothing is suppressed.
         if windows.len() >= REPEAT_SITES_MAX && !windows.contains_key(&site) {
             return true;
         }
@@ -61,7 +61,7 @@ impl Repeats {
         false
     }
 
-    /// Says what was kept back in windows that are over, each once, and forgets who has been silent since.
+    /// Returns the suppressed counts of finished windows, each once, and forgets sites that have been silent since.
     pub(crate) fn summaries(&self, now: Duration) -> Vec<Summary> {
         let mut summaries = Vec::new();
         let mut windows = self.windows.lock().unwrap_or_else(PoisonError::into_inner);

@@ -12,8 +12,8 @@ use super::span_export::CallersTenant;
 use super::trace_context::TraceContext;
 use crate::caller::Caller;
 
-/// The target of spans that begin a trace of ours. They are for the configured endpoint: whoever does not trace finds no
-/// traces among its own.
+/// The target of spans that start a trace of ours. They go to the configured endpoint only, so a tenant that does not
+/// trace finds no traces in its data.
 pub(crate) const UNTRACED_TARGET: &str = "untraced_request";
 
 /// A target has to be known when the code is built, so there is one of these for each.
@@ -63,7 +63,7 @@ pub(crate) fn end(span: &Span, method: &http::Method, status: StatusCode) {
     // Signed, because the layer below writes unsigned numbers as text.
     span.record("http.response.status_code", i64::from(status.as_u16()));
     if status == StatusCode::NOT_FOUND {
-        // Paths that do not exist are without number, names of spans must not be.
+        // There are countless unknown paths, but span names must be few.
         span.record("otel.name", method.as_str());
     }
     if status.is_server_error() {

@@ -1,7 +1,8 @@
-//! Spans, from `tracing` through OpenTelemetry's SDK, or straight from a house, into the outboxes of their destinations.
+//! Passes spans into the outboxes of their destinations, from `tracing` through OpenTelemetry's SDK or straight from a
+//! service.
 //!
-//! Our own collector gets spans that belong to a tenant, each in that tenant, where the rest of its trace is. A configured
-//! endpoint gets all.
+//! Our own collector gets spans that belong to a tenant, each in that tenant, where the rest of its trace is. A
+//! configured endpoint gets all.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,14 +22,14 @@ use super::outbox::{Inbox, Outbox};
 use super::request_span::UNTRACED_TARGET;
 use crate::limits::EXPORT_DELAY;
 
-/// The attribute that says whose a span is.
+/// The attribute that names a span's tenant.
 pub(crate) const TENANT: &str = "tenant";
 
-/// Whose request it is: stands in the context of its span, for those below it.
+/// The tenant of a request, stored in its span's context for the child spans.
 pub(crate) struct CallersTenant(pub(crate) TenantName);
 
-/// Puts each span that has ended into the outboxes. It is a layer only so that houses find it where they find everything about
-/// telemetry: at the subscriber that is in force.
+/// Puts each finished span into the outboxes. It is a layer only so that services can find it in the current
+/// subscriber, like everything else about telemetry.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SpanOutlet {
     pub(crate) own: Option<Outbox<SpanData>>,
@@ -57,7 +58,7 @@ impl SpanOutlet {
 }
 
 impl SpanProcessor for SpanOutlet {
-    /// What is done within a request belongs to its caller.
+    /// Spans within a request belong to its caller's tenant.
     fn on_start(&self, span: &mut Span, context: &Context) {
         let is_below_ours = !context.span().span_context().is_remote();
         if let (true, Some(CallersTenant(tenant))) = (is_below_ours, context.get()) {
@@ -79,7 +80,7 @@ impl SpanProcessor for SpanOutlet {
     }
 }
 
-/// The tenant that a span belongs to; `None` for those of traces that only an endpoint is to have.
+/// The tenant of a span; `None` for traces that go to the configured endpoint only.
 fn tenant_of(span: &SpanData) -> Option<String> {
     let text = |key: &str| span.attributes.iter().find(|pair| pair.key.as_str() == key).map(|pair| pair.value.as_str());
     match text("target") {

@@ -1,9 +1,9 @@
-//! Spans that a house reports itself, for steps that begin in the past or outlive their request: the time of a message in its
-//! queue, the work of a consumer between two requests.
+//! Spans that a service reports itself, for steps that begin in the past or outlive their request: the time of a
+//! message in its queue, the work of a consumer between two requests.
 //!
-//! What happens within a request needs none of this: there, `tracing::info_span!` is a span below that of the request.
+//! Work within a request needs none of this: there, `tracing::info_span!` creates a child of the request's span.
 //!
-//! Always true: a span is made only below one that is sampled, so whoever does not trace pays nothing for it.
+//! Always true: a span is only created under a sampled parent, so callers that do not trace pay nothing for it.
 
 use std::borrow::Cow;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -18,12 +18,12 @@ use super::span_export::{SpanOutlet, TENANT};
 use super::trace_context::TraceContext;
 use crate::clock::random_u64;
 
-/// What a span is to its trace.
+/// The role of a span in its trace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SpanKind {
     /// A step of our own.
     Internal,
-    /// A request to somebody else.
+    /// A request to another service.
     Client,
     /// A message on its way to a queue.
     Producer,
@@ -70,7 +70,7 @@ impl SpanReport {
         Some(SpanReport { span })
     }
 
-    /// Its own place, for what happens below it.
+    /// Its own context, for child spans.
     pub fn context(&self) -> TraceContext {
         TraceContext(self.span.span_context.clone())
     }
@@ -93,7 +93,7 @@ impl SpanReport {
         self
     }
 
-    /// Reports it, as a part of the tenant's trace. Never waits: when too much is on its way, it is dropped and counted.
+    /// Reports it as part of the tenant's trace. Never waits: if the queue is full, it is dropped and counted.
     pub fn report(self, tenant: &TenantName, began: Timestamp, ended: Timestamp) {
         let mut span = self.span;
         span.attributes.push(KeyValue::new(TENANT, tenant.as_str().to_owned()));
@@ -104,7 +104,7 @@ impl SpanReport {
     }
 }
 
-/// The outlet of the subscriber that is in force, when spans go anywhere.
+/// The outlet of the current subscriber, if spans are exported.
 fn outlet() -> Option<SpanOutlet> {
     let found = tracing::dispatcher::get_default(|dispatch| dispatch.downcast_ref::<SpanOutlet>().cloned());
     found.filter(SpanOutlet::is_open)

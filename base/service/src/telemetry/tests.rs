@@ -23,9 +23,9 @@ use tower_service::Service;
 use basics::Timestamp;
 
 use super::*;
+use crate::access_control::AccessControl;
 use crate::auth::Auth;
 use crate::caller::{Access, Caller, Proof, Scope};
-use crate::front::Front;
 use crate::guard::Guard;
 use crate::metrics::MetricDef;
 use crate::server::{Body, BoxError, Listener, ResponseBody, Server, ServerSettings, serve};
@@ -125,11 +125,14 @@ fn start(tls: Option<Arc<Tls>>) -> Running {
     let address = listener.address();
     let server = Server::new(ServerSettings::default());
     let auth = Arc::new(Auth::new(None, Vec::new()));
-    let front =
-        Arc::new(Front::new(Guard::default(), Arc::clone(&auth), Arc::new(|_, _| Access::Needs(Scope::Ingest))));
+    let access_control = Arc::new(AccessControl::new(
+        Guard::default(),
+        Arc::clone(&auth),
+        Arc::new(|_, _| Access::Needs(Scope::Ingest)),
+    ));
     let collector = Collector::default();
     let tasks = Tasks::new();
-    tasks.spawn("collector", serve(listener, Arc::clone(&server), front, collector.clone(), Shutdown::new()));
+    tasks.spawn("collector", serve(listener, Arc::clone(&server), access_control, collector.clone(), Shutdown::new()));
     Running { address, collector, auth, server, _tasks: tasks }
 }
 
@@ -410,14 +413,14 @@ async fn an_endpoint_with_tls_is_held_against_its_authority_and_given_the_token(
 }
 
 /// A port where nobody listens.
-fn nobody() -> String {
+fn unreachable_endpoint() -> String {
     let socket = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     format!("http://{}", socket.local_addr().unwrap())
 }
 
 #[test]
 fn an_endpoint_that_is_gone_costs_counted_records_and_no_waiting() {
-    let mut config = config(&nobody(), false);
+    let mut config = config(&unreachable_endpoint(), false);
     config.log.level = LogLevel::Debug;
     let (telemetry, dispatch, screen) = begin(&config);
     let registry = Registry::new();

@@ -1,4 +1,4 @@
-//! A place in somebody's trace, as the W3C writes it in `traceparent` and `tracestate`.
+//! The W3C trace context: `traceparent` and `tracestate`.
 
 use http::HeaderMap;
 use opentelemetry::trace::{SpanContext, SpanId, TraceContextExt, TraceFlags, TraceId, TraceState};
@@ -9,13 +9,13 @@ use crate::clock::random_u64;
 /// Longest `tracestate` that is passed on, as the W3C recommends.
 const TRACE_STATE_BYTES_MAX: usize = 512;
 
-/// A place in a trace.
+/// A position in a trace.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TraceContext(pub(crate) SpanContext);
 
 impl TraceContext {
-    /// Reads `traceparent` and `tracestate`; `None` when the former is not what the W3C wrote. A `tracestate` that cannot be
-    /// used is left out.
+    /// Reads `traceparent` and `tracestate`; `None` if the former does not follow the W3C format. An unusable
+    /// `tracestate` is left out.
     pub fn parse(trace_parent: &str, trace_state: &str) -> Option<TraceContext> {
         let (trace_id, span_id, flags) = parse_trace_parent(trace_parent)?;
         let state = match trace_state.len() <= TRACE_STATE_BYTES_MAX {
@@ -32,7 +32,7 @@ impl TraceContext {
         TraceContext(SpanContext::new(TraceId::from(id), SpanId::INVALID, flags, false, TraceState::NONE))
     }
 
-    /// The caller's place in its trace, from the headers of its request.
+    /// The caller's trace context, from the headers of its request.
     pub(crate) fn of_headers(headers: &HeaderMap) -> Option<TraceContext> {
         let mut found = headers.get_all("traceparent").iter();
         let parent = found.next()?.to_str().ok()?;
@@ -53,7 +53,7 @@ impl TraceContext {
         (context.is_valid() && context.is_sampled()).then_some(TraceContext(context))
     }
 
-    /// Tells whether whoever began the trace wants its spans kept.
+    /// Tells whether the originator of the trace wants its spans kept.
     pub fn is_sampled(&self) -> bool {
         self.0.is_sampled()
     }
@@ -79,7 +79,7 @@ fn parse_trace_parent(text: &str) -> Option<(TraceId, SpanId, TraceFlags)> {
     Some((TraceId::from(trace_id), SpanId::from(u64::try_from(span_id).ok()?), flags))
 }
 
-/// So many lower-case hex digits.
+/// Parses exactly `digits` lower-case hex digits.
 fn hex(text: &str, digits: usize) -> Option<u128> {
     let is_hex = text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
     if text.len() == digits && is_hex { u128::from_str_radix(text, 16).ok() } else { None }

@@ -1,4 +1,4 @@
-//! TLS for connections that this process opens: whom it trusts, and what it shows of itself.
+//! TLS for outgoing connections: the trusted authorities and our client certificate.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,12 +17,12 @@ const SYSTEM_AUTHORITIES: [&str; 4] = [
     "/etc/ssl/cert.pem",
 ];
 
-/// The files of a connection that is opened.
+/// The files for an outgoing connection.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClientTlsFiles {
     /// The authorities to trust, in PEM; `None` trusts those of the system.
     pub ca: Option<PathBuf>,
-    /// What is shown to a server that asks for a certificate.
+    /// Presented to a server that asks for a certificate.
     pub identity: Option<IdentityFiles>,
 }
 
@@ -62,7 +62,7 @@ fn roots(ca: Option<&Path>) -> Result<RootCertStore, TlsError> {
     }
     let pem = system_authorities().ok_or(TlsError::NoAuthorities)?;
     let mut roots = RootCertStore::empty();
-    // One among many that cannot be used is nobody's mistake here.
+    // One unusable certificate among the system's many is not an error.
     roots.add_parsable_certificates(CertificateDer::pem_slice_iter(&pem).flatten());
     Ok(roots)
 }

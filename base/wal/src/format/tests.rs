@@ -1,6 +1,6 @@
 use super::{
-    BATCH_HEADER_BYTES, BatchHeader, ENTRY_HEADER_BYTES, HeaderPage, PAGE, Place, SEQUENCE_MAX, SegmentHeader,
-    entry_at, entry_header, verify_entries,
+    BATCH_HEADER_BYTES, BatchHeader, ChecksumContext, ENTRY_HEADER_BYTES, HeaderPage, PAGE, SEQUENCE_MAX,
+    SegmentHeader, entry_at, entry_header, verify_entries,
 };
 use crc32c::crc32c;
 
@@ -42,7 +42,7 @@ fn a_batch_and_its_entries_are_laid_out_as_drawn() {
     want.extend(crc32c(&want).to_le_bytes());
     assert_eq!(header.encode().as_slice(), want);
 
-    let place = Place { chain: header.chain_seed, salt: header.salt, sequence: header.first };
+    let place = ChecksumContext { chain: header.chain_seed, salt: header.salt, sequence: header.first };
     let (entry, crc) = entry_header(7, 2, crc32c(b"hi"), place);
     let mut want_entry = b"\x02\0\0\0\x07\0\0\0".to_vec();
     want_entry.extend(crc32c(b"hi").to_le_bytes());
@@ -108,7 +108,7 @@ fn a_batch_whose_lengths_lie_is_refused_before_anything_is_allocated() {
 
 #[test]
 fn an_entry_does_not_reach_beyond_its_batch() {
-    let place = Place { chain: 0, salt: 0, sequence: 1 };
+    let place = ChecksumContext { chain: 0, salt: 0, sequence: 1 };
     let (head, _) = entry_header(1, 10, 0, place);
     let batch = [head.as_slice(), &[0; 10]].concat();
     let entry = entry_at(&batch, 0).unwrap();

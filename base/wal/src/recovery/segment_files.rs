@@ -1,5 +1,5 @@
-//! Sorts the files of a log's directory out: which are segments, in what order, which are spare, and what becomes of
-//! those that hold nothing any more.
+//! Classifies the files of a log's directory: the segments and their order, the spares, and the files that hold nothing
+//! any more.
 
 use crate::error::WalError;
 use crate::format::{
@@ -13,7 +13,7 @@ use crate::{WalSettings, quarantine};
 use basics::{Disk, OpenMode, carry_on};
 use std::path::{Path, PathBuf};
 
-/// A segment file as its first page presents it, or, when that is damaged, what stands behind it.
+/// A segment file as described by its first page or, if that is damaged, by its batches.
 pub(super) struct Candidate {
     pub(super) path: PathBuf,
     pub(super) bytes: u64,
@@ -35,13 +35,12 @@ pub(super) struct SegmentFiles {
 /// What a file turned out to be.
 enum Kind {
     Segment(SegmentHeader),
-    /// Like a segment, with the header as its batches tell it.
+    /// Like a segment, with the header rebuilt from its batches.
     Damaged(SegmentHeader),
     Spare,
     /// No header was ever written, and no batch: a crash cut its creation short.
     Nothing,
-    /// A header that is damaged or cannot be read, and no whole batch of entries that are kept. What was in it nobody
-    /// can say.
+    /// A damaged or unreadable header, and no whole batch of entries that are kept. Its contents are unknown.
     Unknown,
 }
 
@@ -83,8 +82,8 @@ impl SegmentFiles {
         Ok(files)
     }
 
-    /// Marks what headers say of the files before them. A header means the last file with entries; files without any
-    /// between the two were begun in vain, and whether the disk has failed on them nobody can say.
+    /// Marks the files that later headers call suspect. A header refers to the last file with entries; for empty files
+    /// between the two, it is unknown whether the disk has failed on them.
     fn mark_suspects(&mut self) {
         for index in 1..self.candidates.len() {
             if !self.candidates[index].header.is_predecessor_suspect {
@@ -101,7 +100,7 @@ impl SegmentFiles {
         }
     }
 
-    /// Counts an abandoned file with what its entries take, as the process did that abandoned it.
+    /// Counts an abandoned file with the size of its entries, as the process that abandoned it did.
     fn book_suspects(&mut self, disk: &dyn Disk) {
         let ends: Vec<u64> = self.candidates.iter().skip(1).map(|next| next.header.first).collect();
         for (candidate, end) in self.candidates.iter_mut().zip(ends) {
@@ -111,8 +110,8 @@ impl SegmentFiles {
         }
     }
 
-    /// Takes out the segments that hold something from `kept_from` on. Abandoned files without entries are none: the
-    /// next header tells as much as theirs.
+    /// Takes out the segments that hold something from `kept_from` on. Abandoned files without entries are left: the
+    /// next header has the same information as theirs.
     pub(super) fn take_live(&mut self, kept_from: u64) -> Vec<Candidate> {
         let mut live = Vec::new();
         let mut end = u64::MAX;
@@ -126,7 +125,7 @@ impl SegmentFiles {
         live
     }
 
-    /// Keeps of the files that hold nothing any more those that are worth using again; the others go.
+    /// Of the files that hold nothing any more, keeps those worth reusing and removes the others.
     pub(super) fn give_up(&mut self, disk: &dyn Disk, settings: &WalSettings) -> Vec<Spare> {
         let mut kept = Vec::new();
         let most = spares_kept_max(settings.segment_bytes, settings.budget_bytes);
@@ -170,7 +169,7 @@ fn kind_of(disk: &dyn Disk, path: &Path, bytes: u64, kept_from: u64) -> Result<K
     })
 }
 
-/// Bytes of a file up to the end of its entries, which go on to before `end`. `None` when its batches do not tell.
+/// Bytes of a file up to the end of its entries before `end`. `None` if its batches do not show that.
 fn taken_bytes(disk: &dyn Disk, candidate: &Candidate, end: u64) -> Option<u64> {
     let file = disk.open(&candidate.path, OpenMode::Read).ok()?;
     let header = &candidate.header;
@@ -188,7 +187,7 @@ fn taken_bytes(disk: &dyn Disk, candidate: &Candidate, end: u64) -> Option<u64> 
     (at <= candidate.bytes).then_some(at)
 }
 
-/// Rebuilds a damaged header from the batches behind it. Those of the file's last life carry the highest id.
+/// Rebuilds a damaged header from the batches after it. Those from the file's last use carry the highest id.
 fn header_from_batches(
     file: &mut SalvageFile,
     file_bytes: u64,
@@ -217,7 +216,7 @@ fn header_from_batches(
                         kept_from: 1,
                         salt: header.salt,
                         chain_seed: header.chain_seed,
-                        // Batches do not say. A file that is not used again costs the least.
+                        // Batches do not record this. Not reusing the file is the cheapest safe choice.
                         is_predecessor_suspect: true,
                     });
                 }

@@ -1,10 +1,10 @@
 //! Bits that flip where they lie: each byte of a small log in turn.
 
 use super::bodies::body;
+use super::oracle::{Excuse, Findings, Verdict, violation};
 use super::run::{End, Run, settings};
 use super::script::Op;
 use super::stops::during;
-use super::witness::{Excuse, Findings, Verdict, violation};
 use crate::batch::{BatchPlace, EncodedBatch, Queued};
 use crate::format::{BatchHeader, verify_entries};
 use crate::{NewEntry, Position, WalSettings};
@@ -36,7 +36,7 @@ pub(super) fn flips() -> Verdict<usize> {
     let mut runs = 0;
     for path in log.disk.paths() {
         // The position is there twice, so that nothing at all may follow from one flipped bit.
-        log.witness.excuse.damage = path.extension().is_some();
+        log.oracle.excuse.damage = path.extension().is_some();
         for at in 0..log.disk.bytes_of(&path).len() {
             flip(&log, &path, at)?;
             runs += 1;
@@ -55,11 +55,11 @@ fn flip(log: &Run, path: &Path, at: usize) -> Verdict {
     };
     let findings = Findings::read(&mut opened.wal.reader(Position(0)))?;
     // Closed in an orderly way, the log has a mark behind its last entries: nothing may look torn.
-    let (next, want) = (opened.recovery.next, log.witness.next());
+    let (next, want) = (opened.recovery.next, log.oracle.next());
     if next < want {
         return violation(format!("{next} comes next and {want} should; {}", what()));
     }
-    log.witness.compare_running(&findings, &log.witness.known_now()).map_err(during(what))
+    log.oracle.compare_running(&findings, &log.oracle.known_now()).map_err(during(what))
 }
 
 /// Flips each bit of a batch in turn: none of them goes unnoticed, not even where nothing stands.
@@ -135,15 +135,15 @@ fn damage_is_named_with_its_file_its_place_and_its_entries() {
 #[test]
 fn a_page_that_the_disk_cannot_read_is_damage_like_any_other() {
     let mut log = small_log().unwrap();
-    log.witness.excuse.damage = true;
+    log.oracle.excuse.damage = true;
     for path in segments_of(&log.disk) {
         for page_at in (0..log.disk.bytes_of(&path).len() as u64).step_by(4096) {
             let disk = log.disk.copy();
             disk.spoil(&path, page_at + 700, 50);
             let opened = crate::open(Arc::new(disk), settings(), 99).unwrap();
             let findings = Findings::read(&mut opened.wal.reader(Position(0))).unwrap();
-            log.witness.compare_running(&findings, &log.witness.known_now()).unwrap();
-            assert!(opened.recovery.next >= log.witness.next(), "{}", opened.recovery);
+            log.oracle.compare_running(&findings, &log.oracle.known_now()).unwrap();
+            assert!(opened.recovery.next >= log.oracle.next(), "{}", opened.recovery);
             assert!(opened.wal.stats().lost_entries <= 3 || page_at == 3 * 4096, "{}", opened.recovery);
         }
     }

@@ -3,7 +3,7 @@
 //! docs/operations/durability.md has these tests in a table; a test here holds the page and the list against each
 //! other.
 
-use super::witness::Verdict;
+use super::oracle::Verdict;
 use super::{flips, quarantine, replay_guard, splices, stops, troubles};
 use crate::protection::{Protection, without};
 use testkit::faulty_disk::Fault;

@@ -1,8 +1,8 @@
 //! Damaged files are evidence: they are set aside, and nobody but the operator removes them.
 
+use super::oracle::{Excuse, Verdict, violation};
 use super::run::{End, Run};
 use super::script::Op;
-use super::witness::{Excuse, Verdict, violation};
 use std::path::PathBuf;
 use testkit::faulty_disk::Unsynced;
 

@@ -1,8 +1,8 @@
 //! One entry that brings the process down must not keep it down for ever.
 
 use super::bodies::body;
+use super::oracle::{Verdict, violation};
 use super::run::settings;
-use super::witness::{Verdict, violation};
 use crate::{NewEntry, Opened, Position, WalError};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Carries a script out on a faulty disk, with a witness.
 
 use super::bodies::{body, kind};
+use super::oracle::{Excuse, Findings, Oracle, Verdict, Violation, violation};
 use super::script::Op;
-use super::witness::{Excuse, Findings, Verdict, Violation, Witness, violation};
 use crate::limits::SEGMENT_BYTES_MIN;
 use crate::{NewEntry, Opened, Position, Step, WalError, WalReader, WalSettings, WalState};
 use bytes::Bytes;
@@ -57,7 +57,7 @@ pub(super) fn settings() -> WalSettings {
 pub(super) struct Run {
     pub(super) disk: FaultyDisk,
     pub(super) settings: WalSettings,
-    pub(super) witness: Witness,
+    pub(super) oracle: Oracle,
     pub(super) coverage: Coverage,
     pub(super) log: Option<Opened>,
     held: Option<(WalReader, Range<u64>)>,
@@ -72,12 +72,12 @@ pub(super) struct Run {
 impl Run {
     /// An empty disk, and no log yet.
     pub(super) fn new(seed: u64, excuse: Excuse) -> Run {
-        let mut witness = Witness::default();
-        witness.excuse = excuse;
+        let mut oracle = Oracle::default();
+        oracle.excuse = excuse;
         Run {
             disk: FaultyDisk::new(seed),
             settings: settings(),
-            witness,
+            oracle,
             coverage: Coverage::default(),
             log: None,
             held: None,
@@ -108,7 +108,7 @@ impl Run {
                         Err(Violation(text)) => failed = text,
                         Ok(findings) => {
                             self.write_down(&format!("found {}", opened.recovery));
-                            self.witness.compare_after_start(&opened.recovery, &findings)?;
+                            self.oracle.compare_after_start(&opened.recovery, &findings)?;
                             self.log = Some(opened);
                             return Ok(true);
                         }
@@ -192,7 +192,7 @@ impl Run {
             Op::Read => self.read(false),
             Op::Replay => self.read(true),
             Op::HoldReader => {
-                let known = self.witness.known_now();
+                let known = self.oracle.known_now();
                 self.held = self.log.as_ref().map(|log| (log.wal.reader(Position(0)), known));
                 Ok(())
             }
@@ -205,7 +205,7 @@ impl Run {
     fn append(&mut self, count: usize, bytes: usize) -> Verdict {
         let Some(log) = &self.log else { return Ok(()) };
         for _ in 0..count {
-            let number = self.witness.sends(bytes);
+            let number = self.oracle.sends(bytes);
             let answers = self.answers.clone();
             let done = move |result| answers.lock().unwrap().push((number, result));
             let entry = NewEntry { kind: kind(number), slices: in_slices(body(number, bytes)) };
@@ -213,7 +213,7 @@ impl Run {
                 if log.wal.stats().state == WalState::Ok {
                     return violation(format!("a healthy log refuses: {error}"));
                 }
-                self.witness.is_refused(number);
+                self.oracle.is_refused(number);
             }
         }
         Ok(())
@@ -223,7 +223,7 @@ impl Run {
     fn step(&mut self) -> Verdict {
         for _ in 0..TRIES {
             let Some(log) = &mut self.log else { return Ok(()) };
-            self.witness.begins_commit();
+            self.oracle.begins_commit();
             let step = log.writer.step();
             self.hear()?;
             let Some(log) = &mut self.log else { return Ok(()) };
@@ -232,7 +232,7 @@ impl Run {
             }
             log.writer.probe();
             if log.wal.stats().state == WalState::Ok && !self.disk.is_stopped() {
-                self.witness.hears_that_all_is_well();
+                self.oracle.hears_that_all_is_well();
             }
         }
         self.note_segments();
@@ -243,7 +243,7 @@ impl Run {
         for (number, result) in std::mem::take(&mut *self.answers.lock().unwrap()) {
             // After an error the outcome is open, which is what a sender knows who was told nothing.
             if let Ok(position) = result {
-                self.witness.hears_yes(number, position)?;
+                self.oracle.hears_yes(number, position)?;
             }
         }
         Ok(())
@@ -264,10 +264,10 @@ impl Run {
     }
 
     fn trim(&mut self, leave: u64) -> Verdict {
-        let before = self.witness.position_before_last(leave);
+        let before = self.oracle.position_before_last(leave);
         let Some(log) = &self.log else { return Ok(()) };
         let result = log.wal.trim(before);
-        self.witness.trims(before, result.is_ok());
+        self.oracle.trims(before, result.is_ok());
         self.coverage.trims += 1;
         Ok(())
     }
@@ -279,7 +279,7 @@ impl Run {
         if self.disk.is_stopped() || (findings.is_err() && self.is_in_outage) {
             return Ok(());
         }
-        self.witness.compare_running(&findings?, &self.witness.known_now())?;
+        self.oracle.compare_running(&findings?, &self.oracle.known_now())?;
         if is_replay {
             self.coverage.replays += 1;
             basics::carry_on(log.wal.end_replay(), "a replay that is not known to have ended is counted");
@@ -293,7 +293,7 @@ impl Run {
         if self.disk.is_stopped() || (findings.is_err() && self.is_in_outage) {
             return Ok(());
         }
-        self.witness.compare_running(&findings?, &known)
+        self.oracle.compare_running(&findings?, &known)
     }
 
     fn reopen(&mut self) -> Verdict {
@@ -303,7 +303,7 @@ impl Run {
         }
         for _ in 0..100 {
             let Some(log) = &mut self.log else { break };
-            self.witness.begins_commit();
+            self.oracle.begins_commit();
             let step = log.writer.step();
             self.hear()?;
             if step == Step::Closed {

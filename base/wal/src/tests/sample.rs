@@ -95,10 +95,10 @@ fn the_sample_has_every_part_of_the_format() {
     assert!(!state.spares.is_empty());
     assert!(state.segments.iter().any(|segment| segment.is_suspect.load(std::sync::atomic::Ordering::Acquire)));
     assert!(state.segments.len() >= 3);
-    let holds_an_older_life = |segment: &Segment| {
+    let holds_an_earlier_use = |segment: &Segment| {
         let bytes = log.disk.bytes_of(&segment.path);
         let headers = bytes.chunks(4096).skip(1).filter_map(BatchHeader::decode);
         headers.into_iter().any(|header| header.segment_id < segment.id)
     };
-    assert!(state.segments.iter().any(|segment| holds_an_older_life(segment)));
+    assert!(state.segments.iter().any(|segment| holds_an_earlier_use(segment)));
 }

@@ -1,9 +1,9 @@
 //! Workloads, faults and power cuts by lot: what nobody has thought of.
 
+use super::oracle::{Excuse, Verdict};
 use super::run::{End, Run};
 use super::script::script_by_lot;
 use super::stops::during;
-use super::witness::{Excuse, Verdict};
 use testkit::faulty_disk::{Chance, Fault, Unsynced};
 
 /// Seeds of the test command. `OUTRIGGER_SOAK_SEEDS` says another number.

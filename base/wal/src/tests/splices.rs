@@ -2,8 +2,8 @@
 //! directory went different ways and were mixed.
 
 use super::bodies::{body, kind};
+use super::oracle::{Verdict, violation};
 use super::run::settings;
-use super::witness::{Verdict, violation};
 use crate::{NewEntry, Position, ReadEntry, WalError};
 use std::path::Path;
 use std::sync::Arc;

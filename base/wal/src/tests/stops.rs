@@ -1,8 +1,8 @@
 //! The process ends at every call in turn: killed, or with the power cut.
 
+use super::oracle::{Excuse, Verdict, Violation};
 use super::run::{End, Run};
 use super::script::{Op, script};
-use super::witness::{Excuse, Verdict, Violation};
 use testkit::faulty_disk::{Call, Fault, Unsynced};
 
 /// Seeds of the lot at each call.

@@ -1,9 +1,9 @@
 //! What a trim promises: what it forgot stays forgotten, and what it did not forget is not given up.
 
+use super::oracle::{Excuse, Verdict};
 use super::run::{End, Run};
 use super::script::Op;
 use super::stops::during;
-use super::witness::{Excuse, Verdict};
 use testkit::faulty_disk::{Fault, Unsynced};
 
 /// A log of several segments, one of them of its own length or none.

@@ -1,9 +1,9 @@
 //! Calls go wrong, each in turn, each in every way; and all calls go wrong for a while.
 
+use super::oracle::{Excuse, Verdict};
 use super::run::{End, Run};
 use super::script::{Op, script};
 use super::stops::{calls_of, during};
-use super::witness::{Excuse, Verdict};
 use testkit::faulty_disk::{Fault, Unsynced};
 
 /// How many more operations there are before an outage ends.

@@ -1,7 +1,7 @@
-//! Finds what a path names in a JSON object, without building it.
+//! Finds the value at a path in a JSON object, without building the object.
 //!
-//! The text is walked once to see that the whole of it is one object, and notes on the way where the values of the keys
-//! begin that may lead on. Then the walk goes on within such a value. Nesting costs a bit each, no stack.
+//! One walk checks that the whole text is one object, and notes where the values of the keys on the path begin. The
+//! walk then continues within such a value. Each level of nesting costs one bit, and no stack.
 //!
 //! The text form of a map (see [`model::Value`]) is read by the same walk: its keys have one more `$` before a `$`.
 
@@ -14,18 +14,18 @@ use std::borrow::Cow;
 /// White space of JSON.
 pub(super) const WHITE: [char; 4] = [' ', '\t', '\n', '\r'];
 
-/// Whose JSON it is.
+/// The origin of the JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Syntax {
-    /// A sender's.
+    /// Written by a sender.
     Json,
-    /// Our own.
+    /// Our own text form.
     TextForm,
 }
 
 /// A value.
 #[derive(Debug, PartialEq)]
-pub(super) enum Found<'t> {
+pub(super) enum JsonValue<'t> {
     Null,
     Bool(bool),
     Str(Cow<'t, str>),
@@ -37,13 +37,13 @@ pub(super) enum Found<'t> {
     Within(Vec<Value>),
 }
 
-/// What the path names; `None` when nothing, or when the text is not one JSON object.
-pub(super) fn find<'t>(text: &'t str, path: &Path<'_>, syntax: Syntax) -> Option<Found<'t>> {
+/// The value at the path; `None` if there is none, or if the text is not one JSON object.
+pub(super) fn find<'t>(text: &'t str, path: &Path<'_>, syntax: Syntax) -> Option<JsonValue<'t>> {
     within(text, path, 0, syntax)
 }
 
 /// `from` is the first name of the path that is looked for here.
-fn within<'t>(object: &'t str, path: &Path<'_>, from: usize, syntax: Syntax) -> Option<Found<'t>> {
+fn within<'t>(object: &'t str, path: &Path<'_>, from: usize, syntax: Syntax) -> Option<JsonValue<'t>> {
     let start = if from == 0 { 0 } else { path.ends[from - 1] + 1 };
     let wanted = &path.text[start..];
     let mut values: [Option<&'t str>; BODY_PATH_NAMES_MAX] = [None; BODY_PATH_NAMES_MAX];
@@ -71,18 +71,18 @@ fn within<'t>(object: &'t str, path: &Path<'_>, from: usize, syntax: Syntax) -> 
     })
 }
 
-/// What the rest of a path names within a list. Lists are few, so this one is built.
-fn in_list<'t>(list: &str, path: &str, syntax: Syntax) -> Option<Found<'t>> {
+/// The value at the rest of a path within a list. Lists are rare, so this one is parsed into a value.
+fn in_list<'t>(list: &str, path: &str, syntax: Syntax) -> Option<JsonValue<'t>> {
     let list = match syntax {
         Syntax::Json => Walk { text: list, at: 0 }.build()?,
         Syntax::TextForm => Value::parse_text_form(list)?,
     };
     let values: Vec<Value> = path::values_at(&list, path).into_iter().cloned().collect();
-    (!values.is_empty()).then_some(Found::Within(values))
+    (!values.is_empty()).then_some(JsonValue::Within(values))
 }
 
-/// A number as a value: an integer of 64 bits, or a double where that has all of its digits. Any other is kept as it is
-/// written, since a rounded one would be another number.
+/// Parses a number as a 64-bit integer, or as a double if that keeps all of its digits. Any other is kept as written,
+/// since rounding would change it.
 pub(super) fn number(text: &str) -> Value {
     if let Ok(whole) = text.parse() {
         return Value::Int(whole);
@@ -106,24 +106,24 @@ fn key_length(key: &str, wanted: &str, syntax: Syntax) -> Option<usize> {
     let key = match (syntax, key.strip_prefix('$')) {
         (Syntax::Json, _) | (_, None) => &*key,
         (Syntax::TextForm, Some(sent)) if sent.starts_with('$') => sent,
-        // Bytes, or a double: no map.
+        // Bytes or a double, not a map.
         (Syntax::TextForm, Some(_)) => return None,
     };
     wanted.starts_with(key).then_some(key.len())
 }
 
-fn found(value: &str) -> Option<Found<'_>> {
+fn found(value: &str) -> Option<JsonValue<'_>> {
     Some(match value.as_bytes().first()? {
-        b'n' => Found::Null,
-        b't' => Found::Bool(true),
-        b'f' => Found::Bool(false),
-        b'"' => Found::Str(unescaped(value.get(1..value.len() - 1)?)),
-        b'{' | b'[' => Found::Nested(value),
-        _ => Found::Number(value),
+        b'n' => JsonValue::Null,
+        b't' => JsonValue::Bool(true),
+        b'f' => JsonValue::Bool(false),
+        b'"' => JsonValue::Str(unescaped(value.get(1..value.len() - 1)?)),
+        b'{' | b'[' => JsonValue::Nested(value),
+        _ => JsonValue::Number(value),
     })
 }
 
-/// A place in a text that may be JSON.
+/// A position in a text that may be JSON.
 struct Walk<'t> {
     text: &'t str,
     at: usize,
@@ -144,7 +144,7 @@ impl<'t> Walk<'t> {
         (self.peek() == Some(byte)).then(|| self.at += 1)
     }
 
-    /// Reads an object, and shows the keys (as they are written, without quotes) and values that stand in itself.
+    /// Reads an object, and passes its top-level keys (as written, without quotes) and values to `show`.
     fn object(&mut self, show: &mut dyn FnMut(&'t str, &'t str)) -> Option<()> {
         self.take(b'{')?;
         self.white();
@@ -164,7 +164,7 @@ impl<'t> Walk<'t> {
         }
     }
 
-    /// Reads a key and the colon behind it, up to the value.
+    /// Reads a key and the colon after it, up to the value.
     fn key(&mut self) -> Option<&'t str> {
         let key = self.string()?;
         self.white();
@@ -175,7 +175,8 @@ impl<'t> Walk<'t> {
 
     /// Reads a value of any kind.
     fn value(&mut self) -> Option<()> {
-        // One bit for each array or object around: set for an object. The object that is walked is one around already.
+        // One bit for each enclosing array or object, set for an object. The object being walked already counts as one
+        // level.
         let (mut kinds, mut depth) = (0u128, 0usize);
         loop {
             match self.peek()? {
@@ -206,7 +207,7 @@ impl<'t> Walk<'t> {
                 b'n' => self.word("null")?,
                 _ => self.number()?,
             }
-            // A value has ended: so may those around it.
+            // A value has ended; the enclosing ones may end too.
             loop {
                 if depth == 0 {
                     return Some(());
@@ -255,7 +256,7 @@ impl<'t> Walk<'t> {
         (self.at > start).then_some(())
     }
 
-    /// Reads a string; what stands between its quotes.
+    /// Reads a string, and returns the text between its quotes.
     fn string(&mut self) -> Option<&'t str> {
         self.take(b'"')?;
         let start = self.at;
@@ -284,7 +285,7 @@ impl<'t> Walk<'t> {
     }
 }
 
-/// A string as it was meant. It has been walked over, so its escapes are whole.
+/// Unescapes a string. It has been walked over, so its escapes are complete.
 fn unescaped(written: &str) -> Cow<'_, str> {
     if !written.contains('\\') {
         return Cow::Borrowed(written);
@@ -314,7 +315,7 @@ fn unescaped(written: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// The character of `XXXX`, or of `XXXX\uXXXX` where these are a pair, and what stands behind.
+/// The character of `XXXX`, or of the surrogate pair `XXXX\uXXXX`, and the text after it.
 fn code_point(text: &str) -> (char, &str) {
     let unit = |text: &str| text.get(..4).and_then(|digits| u32::from_str_radix(digits, 16).ok());
     let behind = text.get(4..).unwrap_or("");
@@ -327,7 +328,7 @@ fn code_point(text: &str) -> (char, &str) {
     (char::from_u32(first).unwrap_or(char::REPLACEMENT_CHARACTER), behind)
 }
 
-/// All of a text that is one JSON object.
+/// Parses a text that is one JSON object.
 pub(super) fn whole(text: &str) -> Option<Value> {
     let mut walk = Walk { text, at: 0 };
     walk.object(&mut |_, _| ())?;
@@ -376,10 +377,10 @@ impl Walk<'_> {
             _ => {
                 self.value()?;
                 match found(&self.text[start..self.at])? {
-                    Found::Null | Found::Nested(_) | Found::Within(_) => Value::Empty,
-                    Found::Bool(flag) => Value::Bool(flag),
-                    Found::Str(text) => Value::Str(text.into()),
-                    Found::Number(text) => number(text),
+                    JsonValue::Null | JsonValue::Nested(_) | JsonValue::Within(_) => Value::Empty,
+                    JsonValue::Bool(flag) => Value::Bool(flag),
+                    JsonValue::Str(text) => Value::Str(text.into()),
+                    JsonValue::Number(text) => number(text),
                 }
             }
         };

@@ -3,19 +3,19 @@
 use memchr::memchr;
 use std::borrow::Cow;
 
-/// What a key has.
+/// The value of a key.
 #[derive(Debug, PartialEq)]
 pub(super) enum Word<'t> {
     /// No value.
     Bare,
-    /// A value in quotes, as it was meant.
+    /// A quoted value, unescaped.
     Quoted(Cow<'t, str>),
     /// A value without quotes.
     Plain(&'t str),
 }
 
-/// What the key has; `None` when it is not there, or when the text is no logfmt line. A text that is prose is left at its
-/// first word that neither a key nor a pair can be, or at its end.
+/// The key's value; `None` if the key is missing or the text is not a logfmt line. Prose is rejected at its first word
+/// that can be neither a key nor a pair, or at its end.
 pub(super) fn find<'t>(text: &'t str, wanted: &str) -> Option<Word<'t>> {
     let mut found = None;
     walk(text, &mut |key, value| {
@@ -26,10 +26,10 @@ pub(super) fn find<'t>(text: &'t str, wanted: &str) -> Option<Word<'t>> {
     found.map(Written::read)
 }
 
-/// Shows each key of a logfmt line and what it has, in the order written; `None` when the text turns out to be none.
+/// Passes each key of a logfmt line and its value to `show`, in order; `None` if the text turns out not to be logfmt.
 pub(super) fn walk<'t>(text: &'t str, show: &mut dyn FnMut(&'t str, Written<'t>)) -> Option<()> {
     let line = text.trim();
-    // Every line has a pair, and what looks like JSON is none.
+    // Every logfmt line has a pair, and a text that looks like JSON is not logfmt.
     memchr(b'=', line.as_bytes()).filter(|_| !line.starts_with('{'))?;
     let mut rest = line;
     let (mut pairs, mut bare_keys) = (0usize, 0usize);
@@ -65,7 +65,7 @@ pub(super) fn walk<'t>(text: &'t str, show: &mut dyn FnMut(&'t str, Written<'t>)
     (pairs > bare_keys).then_some(())
 }
 
-/// What stands behind a key, as it is written.
+/// The value of a key, as written.
 pub(super) enum Written<'t> {
     Nothing,
     Quoted(&'t str),
@@ -88,7 +88,7 @@ fn key_length(text: &str) -> Option<usize> {
     (length > 0).then_some(length)
 }
 
-/// Up to the closing quote. A line break is none of a line's.
+/// The length up to the closing quote. A line cannot contain a line break.
 fn quoted_length(text: &str) -> Option<usize> {
     let mut is_escaped = false;
     for (place, byte) in text.bytes().enumerate() {

@@ -1,4 +1,4 @@
-use crate::tests::world::{NOW, check, record, record_with, text};
+use crate::tests::fixture::{NOW, check, record, record_with, text};
 use basics::Timestamp;
 use model::{Record, Severity, TraceId, Value};
 

@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::world::NOW;
+use crate::tests::fixture::NOW;
 
 fn show(node: &Node) -> String {
     let joined = |parts: &[Node]| parts.iter().map(show).collect::<Vec<_>>().join(" ");

@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::world::{check, record, record_with, text};
+use crate::tests::fixture::{check, record, record_with, text};
 use model::{Record, Severity, Value};
 use proptest::prelude::*;
 use testkit::{generate, naive};

@@ -1,4 +1,4 @@
-use crate::tests::world::{check, record, record_with, text};
+use crate::tests::fixture::{check, record, record_with, text};
 use model::Value;
 
 #[test]

@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::world::Standing;
+use crate::tests::fixture::Standing;
 use basics::MemoryBudget;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use testkit::{generate, naive};
 use text_index::fold;
 
-/// The guards of the test world belong to the build of this crate that `query` links.
+/// The guards of the test fixture belong to the build of this crate that `query` links.
 fn patient_guard() -> QueryGuard {
     QueryGuard::new(Arc::new(Standing), Duration::MAX, Arc::default(), MemoryBudget::new(1 << 40))
 }

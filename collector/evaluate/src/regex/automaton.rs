@@ -1,11 +1,11 @@
-//! What a shape alone tells about a regular expression: that all of its texts match, none, or that the text decides.
+//! Decides a regular expression from a shape alone: all of its texts match, none does, or the text decides.
 //!
-//! A shape is a language: its fixed pieces, with for each variable all values that its form covers. The expression's
-//! automaton reads all of them at once, as a set of states. Where each path ends in a match, each text matches; where none
-//! does, none does. The language may hold more than the texts, so either is true of them all the more.
+//! A shape is a language: its fixed pieces, and for each variable all values that its form covers. The expression's
+//! automaton reads all of them at once, as a set of states. If every path ends in a match, every text matches; if none
+//! does, no text does. The language may be larger than the actual texts, so both conclusions hold for them too.
 //!
-//! The automaton is built as it is walked, in memory of a fixed size, and every shape costs steps of a budget; where one
-//! of the two ends, or the expression asks for more than the automaton knows (borders of words beyond ASCII), the text
+//! The automaton is built lazily in memory of a fixed size, and every shape costs steps from a budget. If either runs
+//! out, or the expression needs something the automaton does not support (word boundaries beyond ASCII), the text
 //! decides.
 //!
 //! Start at [`Automaton::judge`].
@@ -22,10 +22,10 @@ use std::fmt;
 use std::sync::{Mutex, OnceLock, PoisonError};
 use text_index::{CharacterSet, ShapePiece, ShapeText, VariableForm};
 
-/// An expression as an automaton that reads shapes. It is built when it is asked first.
+/// An expression as an automaton that reads shapes. It is built on first use.
 pub(crate) struct Automaton {
     regex: String,
-    /// `None` for an expression that such an automaton does not know, or that is too large for it.
+    /// `None` for an expression that such an automaton does not support, or that is too large for it.
     built: OnceLock<Option<Built>>,
 }
 
@@ -45,9 +45,9 @@ struct Memory {
     cache: Cache,
     /// For each set of characters one byte of each class that the automaton tells apart in it.
     bytes_of: HashMap<CharacterSet, Vec<u8>>,
-    /// For the shapes of the part at hand.
+    /// For the shapes of the current part.
     steps_left: usize,
-    /// The cache has no more room.
+    /// The cache is full.
     is_full: bool,
 }
 
@@ -55,12 +55,12 @@ struct Memory {
 struct Unclear;
 
 impl Automaton {
-    /// Of an expression that can be compiled.
+    /// The expression must be valid.
     pub(crate) fn new(regex: &str) -> Automaton {
         Automaton { regex: regex.to_owned(), built: OnceLock::new() }
     }
 
-    /// Gives the steps back that shapes took: the shapes of one part are judged at a time.
+    /// Resets the budget of steps: shapes are judged one part at a time.
     pub(crate) fn begin_part(&self) {
         if let Some(Some(built)) = self.built.get() {
             built.memory.lock().unwrap_or_else(PoisonError::into_inner).steps_left = AUTOMATON_STEPS_MAX;
@@ -79,11 +79,11 @@ impl Built {
             .match_kind(MatchKind::All)
             .unicode_word_boundary(true)
             .cache_capacity(AUTOMATON_BYTES_MAX)
-            // States that are held must not go.
+            // States in use must not be evicted.
             .minimum_cache_clear_count(Some(0));
         let size = thompson::Config::new().nfa_size_limit(Some(REGEX_PROGRAM_BYTES_MAX));
         let dfa = DFA::builder().configure(config).thompson(size).build(regex).ok()?;
-        // An empty match may then be one within a character, which is none.
+        // An empty match may then fall inside a character, where it does not count.
         if dfa.get_nfa().has_empty() && !dfa.get_nfa().look_set_any().is_empty() {
             return None;
         }
@@ -130,7 +130,7 @@ impl Built {
 }
 
 impl Memory {
-    /// No state has room any more, and asking again would only build it once more.
+    /// No further state fits, and trying again would only rebuild it.
     fn fill(&mut self) -> Unclear {
         self.is_full = true;
         Unclear
@@ -141,11 +141,11 @@ impl Memory {
 struct Paths<'a> {
     dfa: &'a DFA,
     memory: &'a mut Memory,
-    /// The states of those that have neither matched nor failed, each once.
+    /// The distinct states of the paths that have neither matched nor failed.
     states: Vec<LazyStateID>,
     /// Where the next ones are gathered.
     next: Vec<LazyStateID>,
-    /// A path has matched: it does whatever follows.
+    /// A path has matched, whatever follows.
     some_match: bool,
     /// A path cannot match any more.
     some_fail: bool,
@@ -167,7 +167,7 @@ impl Paths<'_> {
         self.read(form.head())?;
         if !form.between().is_empty() {
             let bytes = self.bytes_of(form.between());
-            // Fewer bytes than there are make a language that holds more.
+            // Reading fewer bytes than the minimum only makes the language larger.
             for _ in 0..form.shortest().min(SHORTEST_READ_MAX) {
                 let states = std::mem::take(&mut self.states);
                 self.states = self.any_of(&states, &bytes)?;
@@ -183,7 +183,7 @@ impl Paths<'_> {
         self.read(form.tail())
     }
 
-    /// The states behind one more of these bytes.
+    /// The states after one more of these bytes.
     fn any_of(&mut self, states: &[LazyStateID], bytes: &[u8]) -> Result<Vec<LazyStateID>, Unclear> {
         for state in states {
             for byte in bytes {
@@ -193,7 +193,7 @@ impl Paths<'_> {
         Ok(std::mem::take(&mut self.next))
     }
 
-    /// Goes on from a state, into [`Paths::next`].
+    /// Advances from a state, into [`Paths::next`].
     fn step(&mut self, state: LazyStateID, byte: u8) -> Result<(), Unclear> {
         self.memory.steps_left = self.memory.steps_left.checked_sub(1).ok_or(Unclear)?;
         let reached = self.dfa.next_state(&mut self.memory.cache, state, byte);
@@ -240,9 +240,9 @@ impl Paths<'_> {
     }
 }
 
-/// Sets of characters of which bytes are kept.
+/// Most character sets whose bytes are cached.
 const SETS_KEPT_MAX: usize = 256;
-/// So many bytes of a variable are read one by one; that there are more is not told.
+/// At most this many bytes of a variable's minimum length are read one by one; the rest of the minimum is ignored.
 const SHORTEST_READ_MAX: usize = 32;
 
 fn are_few(states: &[LazyStateID]) -> Result<(), Unclear> {

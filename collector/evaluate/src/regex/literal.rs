@@ -1,4 +1,4 @@
-//! Pieces of text that each match of a regular expression holds, for the quick look at many strings and for the index.
+//! Pieces of text that every match of a regular expression contains, for the prefilter and the index.
 
 use regex_syntax::hir::{Class, Hir, HirKind, Look};
 use text_index::Needle;
@@ -6,39 +6,40 @@ use text_index::Needle;
 /// What is known of an expression.
 #[derive(Debug, Default)]
 pub(crate) struct Required {
-    pieces: Vec<Piece>,
+    pieces: Vec<LiteralPiece>,
 }
 
-/// A longest run of printable ASCII in a literal of the expression. A mark that values escape in their text form ends it.
+/// A maximal run of printable ASCII in a literal of the expression. It ends at any character that the text form of
+/// values escapes.
 #[derive(Debug)]
-struct Piece {
+struct LiteralPiece {
     text: String,
-    /// Nothing of a word stands right before it.
+    /// No word character comes directly before it.
     is_word_start: bool,
-    /// Nothing of a word stands right behind it.
+    /// No word character comes directly after it.
     is_word_end: bool,
-    /// What stands right behind it is ASCII, or the text's end.
+    /// It is followed by ASCII or by the end of the text.
     is_settled: bool,
 }
 
 impl Required {
     pub(crate) fn of(regex: &str) -> Required {
-        // Compiling it says what is wrong with one that cannot be parsed.
+        // Compiling reports the error of an expression that cannot be parsed.
         let Ok(hir) = regex_syntax::parse(regex) else { return Required::default() };
         let mut pieces = Vec::new();
         collect(&hir, false, &mut pieces);
         Required { pieces }
     }
 
-    /// The longest piece, as it stands in each match; empty when none is seen.
+    /// The longest piece, as it occurs in each match; empty if none is known.
     pub(crate) fn longest(&self) -> &str {
         let longest = self.pieces.iter().rev().max_by_key(|piece| piece.text.len());
         longest.map_or("", |piece| &piece.text)
     }
 
-    /// What occurs in each text that matches, the longest first, each once.
+    /// The distinct needles that occur in every matching text, longest first.
     pub(crate) fn needles(&self) -> Vec<Needle<'_>> {
-        let mut needles: Vec<Needle<'_>> = self.pieces.iter().map(Piece::needle).collect();
+        let mut needles: Vec<Needle<'_>> = self.pieces.iter().map(LiteralPiece::needle).collect();
         needles.retain(|needle| !needle.text.is_empty());
         needles.sort_by_key(|needle| std::cmp::Reverse(needle.text.len()));
         let mut different: Vec<Needle<'_>> = Vec::new();
@@ -51,17 +52,17 @@ impl Required {
     }
 }
 
-impl Piece {
-    /// An expression is put to texts as they were sent, the index to composed ones: a mark behind the piece may have become
-    /// one character with its last one.
+impl LiteralPiece {
+    /// An expression sees texts as they were sent, but the index holds composed ones: a combining mark after the piece
+    /// may have merged with its last character.
     fn needle(&self) -> Needle<'_> {
         let settled = if self.is_settled { &self.text } else { &self.text[..self.text.len() - 1] };
         Needle { text: settled, is_open_start: !self.is_word_start, is_open_end: !self.is_word_end }
     }
 }
 
-/// Adds the pieces of a part of an expression, behind which there is ASCII or the text's end, or anything.
-fn collect(hir: &Hir, is_ascii_behind: bool, pieces: &mut Vec<Piece>) {
+/// Adds the pieces of a subexpression. `is_ascii_behind` says that ASCII or the end of the text follows it.
+fn collect(hir: &Hir, is_ascii_behind: bool, pieces: &mut Vec<LiteralPiece>) {
     match hir.kind() {
         HirKind::Literal(literal) => collect_runs(&literal.0, is_ascii_behind, pieces),
         HirKind::Capture(capture) => collect(&capture.sub, is_ascii_behind, pieces),
@@ -76,7 +77,7 @@ fn collect(hir: &Hir, is_ascii_behind: bool, pieces: &mut Vec<Piece>) {
     }
 }
 
-fn collect_runs(bytes: &[u8], is_ascii_behind: bool, pieces: &mut Vec<Piece>) {
+fn collect_runs(bytes: &[u8], is_ascii_behind: bool, pieces: &mut Vec<LiteralPiece>) {
     let is_good = |byte: &u8| byte.is_ascii_graphic() && !matches!(byte, b'"' | b'\\');
     let mut end = 0;
     for run in bytes.chunk_by(|left, right| is_good(left) == is_good(right)) {
@@ -85,10 +86,10 @@ fn collect_runs(bytes: &[u8], is_ascii_behind: bool, pieces: &mut Vec<Piece>) {
         if !is_good(&run[0]) {
             continue;
         }
-        // What ends a run and is ASCII is no character of a word.
+        // An ASCII character that ends a run is not a word character.
         let before = start.checked_sub(1).map(|before| bytes[before]);
         let behind = bytes.get(end);
-        pieces.push(Piece {
+        pieces.push(LiteralPiece {
             text: run.iter().map(|byte| char::from(*byte)).collect(),
             is_word_start: before.is_some_and(|byte| byte.is_ascii()),
             is_word_end: behind.is_some_and(u8::is_ascii),
@@ -97,7 +98,7 @@ fn collect_runs(bytes: &[u8], is_ascii_behind: bool, pieces: &mut Vec<Piece>) {
     }
 }
 
-/// True when whatever matches begins with a character of ASCII, or stands at the text's end.
+/// True if every match begins with an ASCII character, or is at the end of the text.
 fn begins_in_ascii(hir: &Hir) -> bool {
     match hir.kind() {
         HirKind::Literal(literal) => literal.0.first().is_some_and(u8::is_ascii),

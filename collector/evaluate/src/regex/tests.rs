@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::world::{
+use crate::tests::fixture::{
     check, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text,
 };
 use model::{Filter, Record, TextTarget, TraceId, Value};
@@ -38,7 +38,7 @@ proptest! {
     ) {
         let inside: String = parts.into_iter().flat_map(|(what, times)| [what, times]).collect();
         for regex in [inside.clone(), format!("({inside}){{{times}}}"), format!("(?:{inside}|x)*"), format!("(?i){inside}")] {
-            if search_lang::parse(&format!("/{regex}/"), crate::tests::world::NOW).is_ok() {
+            if search_lang::parse(&format!("/{regex}/"), crate::tests::fixture::NOW).is_ok() {
                 prop_assert!(compile(&regex).is_ok(), "{}", regex);
             }
         }

@@ -1,8 +1,8 @@
 //! Tells an episode from chance: a stretch of time in which far more is bad than in all the rest.
 //!
-//! The time is cut into cells. Of all stretches the one is taken whose counts are the least likely if bad ones came evenly: the
-//! spatial scan statistic of Kulldorff, in one dimension. It needs no threshold for each service, finds few failures among few
-//! requests as well as many among many, and does not care how often something is asked.
+//! The time is cut into cells. The chosen stretch is the one whose counts would be least likely if bad events were
+//! spread evenly: Kulldorff's spatial scan statistic, in one dimension. It needs no threshold for each service, finds
+//! few failures among few requests as well as many among many, and does not depend on the request rate.
 
 use basics::Timestamp;
 use model::TimeRange;
@@ -10,32 +10,33 @@ use model::TimeRange;
 /// Most cells of the time that is looked at.
 pub(super) const CELLS: usize = 120;
 const SECOND: i128 = 1_000_000_000;
-/// How wide cells may be, in seconds; in longer times they have whole days. Those below a minute are for data that is younger than two
-/// hours.
+/// The allowed cell widths in seconds; longer times use whole days. Those below a minute are for data that is younger
+/// than two hours.
 const WIDTHS: [i128; 18] =
     [5, 10, 15, 20, 30, 60, 120, 180, 300, 600, 900, 1_200, 1_800, 3_600, 7_200, 10_800, 21_600, 43_200];
-/// A cell that is whole, where cells are weighed by their time.
+/// The weight of a whole cell, when cells are weighted by their time.
 const WHOLE: i128 = 1_000;
 
-/// How much likelier the episode must make the counts than chance, as a logarithm. There are some 7,000 stretches to choose from;
-/// chance alone gets here about once in a thousand questions.
+/// The log-likelihood ratio that an episode needs over chance. There are some 7,000 stretches to choose from; chance
+/// alone reaches this about once in a thousand queries.
 const LIKELIER: f64 = 12.0;
-/// The same for a stretch that another episode has already named. With only one stretch to test, less evidence is as reliable.
+/// The threshold for a stretch that another episode has already named. With only one stretch to test, less evidence is
+/// as reliable.
 const LIKELIER_CONFIRMING: f64 = 4.0;
-/// Fewer bad ones are no episode, whatever their share.
+/// Fewer bad events are not an episode, whatever their share.
 const BAD_MIN: u64 = 3;
-/// The share of bad ones within an episode is at least so many times that outside.
+/// The share of bad events within an episode is at least this many times that outside.
 const TIMES_MORE: f64 = 3.0;
-/// A cell beside an episode belongs to it when its share is so many times that outside: the first and the last moments of an
-/// episode seldom fill a cell.
+/// A cell next to an episode belongs to it when its share is this many times that outside: the first and the last
+/// moments of an episode seldom fill a cell.
 const TIMES_MORE_BESIDE: f64 = 10.0;
 /// Most episodes of one series.
 const EPISODES_MAX: usize = 4;
 
-/// Time in cells of one width.
+/// Time in cells of equal width.
 ///
-/// They begin at whole seconds, minutes, hours or days, wherever the time begins that is looked at: so a cell holds the same at each look, and
-/// what was found in it is found again. Only the last one grows.
+/// Cells begin at whole seconds, minutes, hours or days, wherever the examined time begins. So a cell has the same
+/// contents in every query, and findings are repeatable. Only the last cell grows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Grid {
     /// In nanoseconds, as the width and the end; a range may be longer than 64 bits of them.
@@ -45,10 +46,10 @@ pub(super) struct Grid {
 }
 
 impl Grid {
-    /// The whole cells of a time, and what there is of the last one.
+    /// The whole cells of a range, and the partial last one.
     pub(super) fn over(range: TimeRange) -> Grid {
         let (start, end) = (i128::from(range.start.0), i128::from(range.end.0));
-        // A range that ends a moment after now is no longer for that.
+        // A range that ends just after now does not get wider cells for that.
         let least = (end - start).max(0) / CELLS as i128;
         let width = WIDTHS.into_iter().map(|seconds| seconds * SECOND).find(|width| *width >= least);
         let day = 24 * 3_600 * SECOND;
@@ -66,14 +67,14 @@ impl Grid {
         i64::try_from(self.start + cell as i128 * self.width).map_or(Timestamp::MAX, Timestamp)
     }
 
-    /// How much time a cell has had, in parts of a whole one.
+    /// The time that a cell covers, as a fraction of a whole cell.
     pub(super) fn weight_of(&self, cell: usize) -> u64 {
         let passed = (self.end - self.start - cell as i128 * self.width).clamp(0, self.width);
         u64::try_from((passed * WHOLE / self.width).max(1)).unwrap_or(1)
     }
 }
 
-/// What there was in a cell, and how much of it was bad.
+/// The events in a cell, and how many of them were bad.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Cell {
     pub(super) all: u64,
@@ -84,9 +85,9 @@ pub(super) struct Cell {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Episode {
     pub(super) from: usize,
-    /// The first cell behind it.
+    /// The first cell after it.
     pub(super) until: usize,
-    /// What there was in it.
+    /// Its counts.
     pub(super) within: Cell,
     /// How much likelier than chance, as a logarithm.
     pub(super) likelier: f64,
@@ -97,7 +98,7 @@ impl Episode {
         self.from < other.until && other.from < self.until
     }
 
-    /// Takes in the cells beside it that are as bad.
+    /// Adds the adjacent cells that are as bad.
     fn widen(&mut self, cells: &[Cell]) {
         let total = sum(cells);
         let belongs = |cell: Cell, within: Cell| {
@@ -114,8 +115,8 @@ impl Episode {
     }
 }
 
-/// The episodes that reach into the range, which begins with cell `range_from`, the earliest first. One that was there when the time
-/// begins is none: nobody knows since when.
+/// The episodes that reach into the range, which begins with cell `range_from`, the earliest first. One that was
+/// already going on in the first cell is left out, because its start is unknown.
 pub(super) fn episodes(cells: &[Cell], range_from: usize) -> Vec<Episode> {
     let begins = cells.iter().position(|cell| cell.all > 0).unwrap_or(0);
     let (mut found, _) = taken_out(cells);
@@ -139,11 +140,11 @@ fn taken_out(cells: &[Cell]) -> (Vec<Episode>, Vec<Cell>) {
     let mut rest = cells.to_vec();
     let mut found = Vec::new();
     while let Some(mut episode) = strongest(&rest).filter(|_| found.len() < EPISODES_MAX) {
-        // Two with a calm time between them look like one when there is nothing bad outside.
+        // Two episodes with a calm time between them look like one when there is nothing bad outside.
         while let Some(part) = strongest(&rest[episode.from..episode.until]) {
             episode = Episode { from: episode.from + part.from, until: episode.from + part.until, ..part };
         }
-        // What is left is held against calm times only.
+        // The rest is compared with calm times only.
         rest[episode.from..episode.until].fill(Cell::default());
         found.push(episode);
     }
@@ -170,7 +171,7 @@ fn strongest(cells: &[Cell]) -> Option<Episode> {
     best
 }
 
-/// Whether so much more is bad during something than outside of it that chance is no reason.
+/// Whether the share of bad events is too much higher during a stretch than outside it to be chance.
 pub(super) fn is_clear(during: Cell, outside: Cell) -> bool {
     during.bad >= BAD_MIN && likelier(during, outside) >= LIKELIER
 }
@@ -181,8 +182,8 @@ pub(super) fn is_confirmed(during: Cell, outside: Cell) -> bool {
     during.bad >= BAD_MIN && likelier(during, outside) >= LIKELIER_CONFIRMING
 }
 
-/// Whether so much more is bad during an episode of something else than in calm times. Other episodes are none: the same work may be
-/// hit by several.
+/// Whether far more is bad during another series' episode than in calm times. Other episodes do not count as calm:
+/// several may hit the same work.
 pub(super) fn is_clear_in(episode: Episode, cells: &[Cell], is_enough: fn(Cell, Cell) -> bool) -> bool {
     let during = episode.from..episode.until;
     let within = sum(&cells[during.clone()]);
@@ -193,7 +194,7 @@ pub(super) fn is_clear_in(episode: Episode, cells: &[Cell], is_enough: fn(Cell, 
     is_clear_of(cells.to_vec()) || is_clear_of(taken_out(cells).1)
 }
 
-/// The logarithm of how much likelier the counts are with a share of its own within than with one share for all.
+/// The log-likelihood ratio of separate shares inside and outside over one share for all.
 fn likelier(within: Cell, without: Cell) -> f64 {
     if without.all == 0 || within.share() < TIMES_MORE * without.share() {
         return 0.0;

@@ -1,16 +1,16 @@
-//! Work that fails or is slow, at the place where that began.
+//! Finds work that fails or is slow, at its origin.
 //!
-//! First every operation is held against its own calm times. Of those that have an episode some traces are read, and each is
-//! followed down to the span that failed, or took the time, by itself. What was found there is then counted exactly.
+//! First every operation is compared with its own calm times. For those with an episode some traces are read, and each
+//! is followed down to the span that failed, or took the time, by itself. The work found there is then counted exactly.
 
 use super::Inquiry;
 use super::episodes::{Episode, episodes, is_clear, is_clear_in, is_confirmed};
 use super::measured::{Measure, Measured, Measuring, Side};
 use super::operations::{Course, Operation, Operations};
-use super::origin::{Step, Steps, Trouble, origin};
+use super::origin::{TraceSpan, TraceSpans, Trouble, origin};
 use super::question::{equals, of_service, one_of};
 use super::releases::Release;
-use super::shared::{SAMPLE_RECORDS, Shared, shared};
+use super::shared::{SAMPLE_RECORDS, SharedValue, shared};
 use crate::services::{Figures, NodeKind};
 use basics::Timestamp;
 use model::{Amount, Filter, Record, Signal, SpanKind, TimeRange, TraceId};
@@ -26,32 +26,32 @@ use std::time::Duration;
 pub struct Fault {
     /// Which of the two. What fails may be slow as well.
     pub kind: FaultKind,
-    /// Whose work it is.
+    /// The service that does the work.
     pub service: Box<str>,
     /// What the service calls there, where the work is a call that no other span explains.
     pub called: Option<Called>,
-    /// Who calls the service, where the work is calls that were meant for it and that no span of it answers. Operations, figures and
-    /// the question are then those of the caller.
+    /// The caller, if the work is calls to the service that none of its spans answers. Operations, figures and the
+    /// query are then those of the caller.
     pub caller: Option<Caller>,
     /// The names of the spans.
     pub operations: Vec<Box<str>>,
     /// When the first bad span began.
     pub since: Timestamp,
-    /// When the last one did; `None` when it goes on.
+    /// When the last one did; `None` while the fault continues.
     pub until: Option<Timestamp>,
     /// All such work since then.
     pub during: FaultFigures,
-    /// All such work before, in the time that is looked at: what is usual.
+    /// All such work earlier in the examined time: the baseline.
     pub before: FaultFigures,
-    /// From when on a span counts as slow.
+    /// The duration from which a span counts as slow.
     pub slow_nanos: Option<i64>,
     /// Services that failed or waited because of it, the nearest first.
     pub passed_on_by: Vec<Box<str>>,
     /// A version of the service that came shortly before.
     pub release: Option<Release>,
-    /// What the bad spans have in common, as others of this work do not.
-    pub shared: Vec<Shared>,
-    /// The question for the bad spans.
+    /// What the bad spans have in common, unlike others of this work.
+    pub shared: Vec<SharedValue>,
+    /// The query for the bad spans.
     pub query: String,
 }
 
@@ -83,12 +83,12 @@ pub struct Called {
     pub kind: NodeKind,
 }
 
-/// A service whose calls to another one do not come to anything.
+/// A service whose calls to another one go unanswered.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
     /// Its name.
     pub name: Box<str>,
-    /// Some were refused on their way: a circuit breaker is open, or nobody is there who could answer.
+    /// Some were refused on their way: a circuit breaker is open, or no host is available.
     pub is_refused: bool,
 }
 
@@ -107,13 +107,13 @@ const EPISODES_MAX: usize = 40;
 const EXAMPLES_MAX: usize = 5;
 /// Spans that are read in all.
 const SPANS_MAX: usize = 20_000;
-/// A smaller share of failed spans, in thousandths, wakes nobody.
+/// A smaller share of failed spans, in thousandths, is not reported.
 const FAILED_SHARE_MIN: u64 = 10;
-/// Or of slow ones: a few come and go by chance.
+/// The minimum share of slow spans: a few come and go by chance.
 const SLOW_SHARE_MIN: u64 = 50;
-/// Names that a question lists; work with more of them is asked for without.
+/// Most names that a query lists; with more, it lists none.
 const NAMES_MAX: usize = 8;
-/// So long before a fault a deployment is named with it.
+/// A deployment at most this long before a fault is named with it.
 const AFTER_RELEASE: Duration = Duration::from_secs(15 * 60);
 
 /// An episode of one operation.
@@ -145,7 +145,7 @@ struct Draft {
     service: Box<str>,
     called: Option<Called>,
     caller: Option<Caller>,
-    /// What names the called one in questions.
+    /// The query conditions that identify the callee.
     conditions: BTreeSet<String>,
     kind: SpanKind,
     names: BTreeSet<Box<str>>,
@@ -153,7 +153,7 @@ struct Draft {
     has_failures: bool,
     slow_nanos: Option<i64>,
     passed_on_by: Vec<Box<str>>,
-    /// The operation of the episode is that where the trouble began.
+    /// The trouble began in the episode's own operation.
     is_own: bool,
 }
 
@@ -212,16 +212,16 @@ fn read_traces(
     inquiry: &mut Inquiry<'_>,
     spans: &Snapshot,
     candidates: &[Candidate],
-) -> Result<HashMap<[u8; 16], Steps>, QueryError> {
+) -> Result<HashMap<[u8; 16], TraceSpans>, QueryError> {
     let ids: BTreeSet<[u8; 16]> = candidates.iter().flat_map(|candidate| candidate.examples.iter().copied()).collect();
     let of_any: Vec<Filter> = ids.into_iter().filter_map(TraceId::new).map(query::engine::of_id).collect();
-    let mut traces: HashMap<[u8; 16], Steps> = HashMap::new();
+    let mut traces: HashMap<[u8; 16], TraceSpans> = HashMap::new();
     if of_any.is_empty() {
         return Ok(traces);
     }
     let found = inquiry.newest(spans, Filter::Or(of_any), inquiry.window(), SPANS_MAX)?;
     for record in &found.records {
-        if let Some((id, step)) = record.trace_id.zip(Step::of(record)) {
+        if let Some((id, step)) = record.trace_id.zip(TraceSpan::of(record)) {
             traces.entry(*id.bytes()).or_default().add(step);
         }
     }
@@ -231,7 +231,7 @@ fn read_traces(
 /// Where the traces of a candidate lead to, if at least half of them lead there, or to calls that were refused.
 fn followed(
     candidate: &Candidate,
-    traces: &HashMap<[u8; 16], Steps>,
+    traces: &HashMap<[u8; 16], TraceSpans>,
     courses: &HashMap<Operation, Course>,
 ) -> Vec<Draft> {
     let mut drafts: Vec<(Draft, usize)> = Vec::new();
@@ -249,7 +249,7 @@ fn followed(
         let called = step.peer.as_ref().map(|(peer, _)| Called { name: peer.name.clone(), kind: peer.kind.into() });
         let by = step.peer.iter().flat_map(|(_, by)| by);
         let mut passed_on_by = found.passed_on_by;
-        // Whoever sends spans and does not answer is named, and not who asked in vain.
+        // Blame the service that sends spans but does not answer, not its caller.
         let unanswered = steps.unanswered(found.step).filter(|_| candidate.trouble == Trouble::Failure);
         let meant = unanswered.and_then(|(peer, _)| service_at(&peer.name, courses));
         let (service, called, caller) = match meant.filter(|service| *service != step.operation.service) {
@@ -295,7 +295,8 @@ fn service_at(address: &str, courses: &HashMap<Operation, Course>) -> Option<Box
     named(address).or_else(|| named(first))
 }
 
-/// One draft for each place and time. Where the trouble began tells its time; who only noticed it adds nothing to that.
+/// One draft for each place and time. The origin of the trouble sets the time; operations that only noticed it do not
+/// extend it.
 fn merged(mut drafts: Vec<Draft>) -> Vec<Draft> {
     drafts.sort_by_key(|draft| (!draft.is_own, draft.episode.from));
     let mut merged: Vec<Draft> = Vec::new();
@@ -337,7 +338,7 @@ impl Draft {
         }
     }
 
-    /// The question for all such work.
+    /// The query for all such work.
     fn question(&self) -> String {
         let mut conditions = vec![of_service(self.caller.as_ref().map_or(&self.service, |caller| &caller.name))];
         if !self.kind.name().is_empty() {
@@ -372,7 +373,7 @@ fn measured(
     }
     let mut measured = Measured::default();
     scan.outputs.iter().for_each(|kept| measured.absorb(kept));
-    // Traces of an episode may also lead to what is always so.
+    // Traces of an episode may also lead to work that always behaves this way.
     let is_enough = if draft.has_failures && !draft.is_own { is_confirmed } else { is_clear };
     let times = measured.first.zip(measured.last).filter(|_| is_enough(measured.within, measured.outside));
     // It may have ended in the range's first cell, and yet before the range.

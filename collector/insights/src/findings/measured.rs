@@ -32,9 +32,9 @@ pub(super) struct Side {
 /// What is to be measured.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Measure {
-    /// The episode. What is usual is measured before it only.
+    /// The episode. The baseline is measured before it only.
     pub(super) during: TimeRange,
-    /// From when on a span is slow.
+    /// The duration from which a span is slow.
     pub(super) slow_nanos: Option<i64>,
     /// Whether failed ones are the bad ones, or slow ones.
     pub(super) is_about_failures: bool,

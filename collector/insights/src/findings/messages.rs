@@ -3,7 +3,7 @@
 use super::Inquiry;
 use super::episodes::{CELLS, Cell, Episode, Grid, episodes};
 use super::question::{of_service, of_shape};
-use super::shared::{SAMPLE_RECORDS, Shared, shared};
+use super::shared::{SAMPLE_RECORDS, SharedValue, shared};
 use basics::Timestamp;
 use model::{Filter, Record, Signal, TimeRange, ValueKind};
 use query::engine::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, UNNAMED_SERVICE, scan_all};
@@ -18,25 +18,25 @@ const TROUBLE: &str = "level>=warn";
 /// A pattern that is new.
 #[derive(Debug)]
 pub struct NewPattern {
-    /// Who says it.
+    /// The service that logs it.
     pub service: Box<str>,
     /// The shape, with `<_>` for what varies in it.
     pub pattern: Box<str>,
-    /// The same with what all of its records say alike, and `…` for the rest.
+    /// The shape with the values that all of its records share, and `…` for the rest.
     pub message: String,
     /// Its newest record.
     pub record: Option<Record>,
     /// When its first record was.
     pub since: Timestamp,
-    /// When its last one was; `None` when it goes on.
+    /// When its last one was; `None` while it continues.
     pub until: Option<Timestamp>,
     /// How many there were since then.
     pub records: u64,
     /// How many there were earlier, in the time that is looked at.
     pub before: u64,
-    /// What they have in common, as others of the service do not.
-    pub shared: Vec<Shared>,
-    /// The question for its records.
+    /// What they have in common, unlike others of the service.
+    pub shared: Vec<SharedValue>,
+    /// The query for its records.
     pub query: String,
 }
 
@@ -127,7 +127,7 @@ fn described(
 struct Sample {
     those: Vec<Record>,
     others: Vec<Record>,
-    /// The question for the first ones.
+    /// The query for the pattern's records.
     query: String,
 }
 
@@ -147,7 +147,7 @@ fn sample(
         records.retain(|record| is_of_shape(&mut splitter, record, shape) == is_wanted);
         Ok(records)
     };
-    // What the newest of many say alike, the earlier ones may not.
+    // A value that the newest of many records share may differ in earlier ones.
     let stretches = if expected > SAMPLE_RECORDS as u64 { stretches_of(during) } else { vec![during] };
     let mut ask_over_time = |question: &str| -> Result<Vec<Record>, QueryError> {
         let mut records = Vec::new();
@@ -159,7 +159,8 @@ fn sample(
     let mut query = format!("{of_service} {TROUBLE} {of_shape}");
     let mut those = ask_over_time(&query)?;
     if those.is_empty() {
-        // The text of a map or a list is not what is searched in it. All trouble of the service has it among others.
+        // A search in a map or list does not see its text form. The query for all trouble of the service includes these
+        // records.
         query = format!("{of_service} {TROUBLE}");
         those = ask_over_time(&query)?;
     }
@@ -223,7 +224,7 @@ impl Seen {
         other.cells.iter().for_each(|(cell, times)| self.add(*cell, *times));
     }
 
-    /// How often it comes is held against time.
+    /// Its count is compared with elapsed time.
     fn cell(&self, cell: usize, weight: u64) -> Cell {
         Cell { all: weight, bad: self.cells.get(&cell).map_or(0, |times| times.count) }
     }
@@ -237,7 +238,7 @@ impl Seen {
 struct Messages {
     grid: Grid,
     splitter: Splitter,
-    /// Places by part, number of the shape and service, so that few texts are split.
+    /// Indexes by part, shape number and service, so that few texts are split.
     by_number: HashMap<(usize, u32, Box<str>), usize>,
     places: HashMap<Key, usize>,
     seen: Vec<Seen>,

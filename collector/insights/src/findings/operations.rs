@@ -1,4 +1,4 @@
-//! How each kind of work went over the time: how often, how often in vain, how long it took, and traces to look into.
+//! The course of each operation over time: its count, failures and durations, and example traces.
 //!
 //! An operation is a service, a kind of span and a name.
 
@@ -9,7 +9,7 @@ use query::engine::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator
 use signals::RecordColumns;
 use std::collections::{BTreeMap, HashMap};
 
-/// What is done.
+/// An operation.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Operation {
     pub(super) service: Box<str>,
@@ -18,13 +18,14 @@ pub(super) struct Operation {
     pub(super) name: Box<str>,
 }
 
-/// Operations that one worker tells apart. Names with an id in each are beyond counting; the work is then that of the service.
+/// Most operations that one worker tells apart. Names that contain an id are countless; the work is then attributed to
+/// the service.
 const OPERATIONS_MAX: usize = 4_096;
-/// Slower than usual is what takes so many times as long as nearly all of it does in calm times,
+/// A span is slow if it takes this many times as long as nearly all spans do in calm times,
 const TIMES_SLOWER: i64 = 3;
-/// and so much longer: what nobody feels is no fault.
+/// and this much longer: a delay that users cannot feel is not a fault.
 const SLOWER_NANOS: i64 = 50_000_000;
-/// Fewer spans of a cell do not say how long they take.
+/// A cell with fewer spans has no usable quantile.
 const SPANS_FOR_QUANTILE: u64 = 3;
 
 /// The course of an operation.
@@ -45,7 +46,7 @@ struct Spans {
     slowest: Option<(i64, [u8; 16])>,
 }
 
-/// What a cell takes, and each duration in it.
+/// The memory of a cell, and of each duration in it.
 const SPANS_BYTES: u64 = 256;
 const STEP_BYTES: u64 = 32;
 
@@ -66,7 +67,7 @@ impl Course {
         self.series(|spans| spans.failed)
     }
 
-    /// How many took so long.
+    /// How many were slower than `nanos`.
     pub(super) fn slower_than(&self, nanos: i64) -> Vec<Cell> {
         let first = step_of(nanos);
         self.series(|spans| spans.durations.range(first..).map(|(_, count)| count).sum())
@@ -77,8 +78,9 @@ impl Course {
         (0..CELLS).map(cell).collect()
     }
 
-    /// From when on a span is slow: measured by the calmest quarter of the time, so that an episode does not count itself as
-    /// usual. What was usual once stays so, or an episode that lasts would become it. `None` where there is too little to tell.
+    /// The duration from which a span is slow. It is based on the calmest quarter of the time, so that an episode does
+    /// not count itself as usual. What was usual once stays so, or a lasting episode would become the norm. `None` if
+    /// there is too little data.
     pub(super) fn slow_nanos(&self) -> Option<i64> {
         let mut so_far: Vec<u8> = Vec::new();
         let calmest = |step: u8| {
@@ -100,7 +102,7 @@ impl Course {
 }
 
 impl Spans {
-    /// The step that 95 of 100 do not go beyond.
+    /// The step of the 95th percentile.
     fn nearly_all(&self) -> Option<u8> {
         let wanted = (self.all * 95).div_ceil(100);
         let mut seen = 0;
@@ -112,7 +114,7 @@ impl Spans {
     }
 }
 
-/// Durations in steps, four between a number and its double.
+/// Durations in steps, four per doubling.
 fn step_of(nanos: i64) -> u8 {
     let nanos = u64::try_from(nanos).unwrap_or(0).max(4);
     let doubles = u64::BITS - 1 - nanos.leading_zeros();
@@ -127,7 +129,7 @@ fn nanos_of(step: u8) -> i64 {
     i64::try_from(nanos).unwrap_or(i64::MAX)
 }
 
-/// The next number with two figures, which a person would write.
+/// Rounds up to two significant digits, as a person would write it.
 fn rounded_up(nanos: i64) -> i64 {
     let figures = nanos.checked_ilog10().unwrap_or(0).saturating_sub(1);
     let step = 10i64.pow(figures);

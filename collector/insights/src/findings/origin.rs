@@ -1,4 +1,4 @@
-//! Where in a trace a failure or a delay began, and who passed it on.
+//! Where in a trace a failure or a delay began, and which services passed it on.
 
 use super::operations::Operation;
 use crate::services::{NamedBy, peer_of};
@@ -7,17 +7,17 @@ use query::engine::UNNAMED_SERVICE;
 use std::collections::{HashMap, HashSet};
 use std::ops::Index;
 
-/// Where spans have the status of an answer.
+/// The attributes with the status of an answer.
 const STATUS_KEYS: [&str; 2] = ["http.response.status_code", "http.status_code"];
 /// Where Envoy says why it answered itself: the circuit breaker is open, or no healthy host is left.
 const FLAGS_KEY: &str = "response_flags";
 const REFUSED_FLAGS: [&str; 2] = ["UO", "UH"];
-/// Where it says for whom a request was.
+/// The attributes in which Envoy names the target of a request.
 const CLUSTER_KEYS: [&str; 2] = ["upstream_cluster.name", "upstream_cluster"];
 
 /// A span of a trace, as far as it matters here.
 #[derive(Debug, Clone)]
-pub(super) struct Step {
+pub(super) struct TraceSpan {
     id: Option<SpanId>,
     parent: Option<SpanId>,
     pub(super) operation: Operation,
@@ -26,22 +26,22 @@ pub(super) struct Step {
     is_failed: bool,
     /// What it calls, and the attributes that say so.
     pub(super) peer: Option<(Peer, NamedBy)>,
-    /// A gateway or a service mesh refused the call itself, or nobody was there to answer it.
+    /// A gateway or a service mesh refused the call itself, or had no host to answer it.
     pub(super) is_refused: bool,
-    /// What was called has found a mistake in the call.
+    /// The callee found a mistake in the call.
     is_callers_fault: bool,
 }
 
-/// The spans of a trace, and who is below whom.
+/// The spans of a trace, and their children.
 #[derive(Debug, Default)]
-pub(super) struct Steps {
-    all: Vec<Step>,
+pub(super) struct TraceSpans {
+    all: Vec<TraceSpan>,
     places: HashMap<SpanId, usize>,
     children: HashMap<SpanId, Vec<usize>>,
 }
 
-impl Steps {
-    pub(super) fn add(&mut self, step: Step) {
+impl TraceSpans {
+    pub(super) fn add(&mut self, step: TraceSpan) {
         let place = self.all.len();
         if let Some(id) = step.id {
             self.places.insert(id, place);
@@ -56,7 +56,7 @@ impl Steps {
         self.all[of].id.and_then(|id| self.children.get(&id)).into_iter().flatten().copied()
     }
 
-    /// What a failed call was meant for, when no span below it tells how it went there: it failed on its way, or took too long.
+    /// The target of a failed call that has no child span: it failed on its way, or took too long.
     pub(super) fn unanswered(&self, at: usize) -> Option<&(Peer, NamedBy)> {
         let step = &self.all[at];
         let is_elsewhere = |below: usize| self.all[below].operation.service != step.operation.service;
@@ -69,10 +69,10 @@ impl Steps {
     }
 }
 
-impl Index<usize> for Steps {
-    type Output = Step;
+impl Index<usize> for TraceSpans {
+    type Output = TraceSpan;
 
-    fn index(&self, place: usize) -> &Step {
+    fn index(&self, place: usize) -> &TraceSpan {
         &self.all[place]
     }
 }
@@ -87,14 +87,14 @@ pub(super) enum Trouble {
 /// Where it began.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Origin {
-    /// The place of the span among the steps.
+    /// The index of the span among the steps.
     pub(super) step: usize,
     /// The services above that failed too, or waited; the nearest first.
     pub(super) passed_on_by: Vec<Box<str>>,
 }
 
-impl Step {
-    pub(super) fn of(record: &Record) -> Option<Step> {
+impl TraceSpan {
+    pub(super) fn of(record: &Record) -> Option<TraceSpan> {
         let span = record.span?;
         let mut name = String::new();
         record.body.plain_text(&mut name);
@@ -102,7 +102,7 @@ impl Step {
         let status = STATUS_KEYS.iter().find_map(|key| number_of(record.attribute(key)?));
         let is_flagged = record.attribute(FLAGS_KEY).is_some_and(|flags| is_any_of(flags, &REFUSED_FLAGS));
         let peer = if is_flagged { cluster_of(record) } else { None };
-        Some(Step {
+        Some(TraceSpan {
             id: record.span_id,
             parent: span.parent_span_id,
             operation: Operation {
@@ -124,7 +124,7 @@ impl Step {
     }
 
     /// How much of it passed while another span ran.
-    fn shared_with(&self, other: &Step) -> i64 {
+    fn shared_with(&self, other: &TraceSpan) -> i64 {
         self.end.min(other.end).saturating_sub(self.start.max(other.start)).max(0)
     }
 }
@@ -141,7 +141,7 @@ fn is_any_of(flags: &Value, wanted: &[&str]) -> bool {
     matches!(flags, Value::Str(flags) if flags.split(',').any(|flag| wanted.contains(&flag.trim())))
 }
 
-/// What a proxy was to ask.
+/// The upstream that a proxy was to call.
 fn cluster_of(record: &Record) -> Option<(Peer, NamedBy)> {
     CLUSTER_KEYS.iter().find_map(|key| match record.attribute(key)? {
         Value::Str(name) if !name.is_empty() => {
@@ -153,14 +153,15 @@ fn cluster_of(record: &Record) -> Option<(Peer, NamedBy)> {
 
 /// Follows trouble from an operation to where it began. `None` when the trace has no such trouble there.
 ///
-/// `is_unusual` tells whether work went worse than at other times: what always fails, or always takes that long, is no reason.
+/// `is_unusual` tells whether work went worse than at other times: work that always fails, or always takes that long,
+/// is not a cause.
 pub(super) fn origin(
-    steps: &Steps,
+    steps: &TraceSpans,
     operation: &Operation,
     trouble: Trouble,
     is_unusual: impl Fn(&Operation) -> bool,
 ) -> Option<Origin> {
-    let is_meant = |step: &&Step| {
+    let is_meant = |step: &&TraceSpan| {
         step.operation.service == operation.service
             && step.operation.kind == operation.kind
             && (operation.name.is_empty() || step.operation.name == operation.name)
@@ -179,7 +180,7 @@ pub(super) fn origin(
 }
 
 /// The child that the trouble came from.
-fn deeper(steps: &Steps, at: usize, trouble: Trouble, is_unusual: impl Fn(&Operation) -> bool) -> Option<usize> {
+fn deeper(steps: &TraceSpans, at: usize, trouble: Trouble, is_unusual: impl Fn(&Operation) -> bool) -> Option<usize> {
     let parent = &steps[at];
     let mut children: Vec<usize> = match trouble {
         Trouble::Failure => steps.children(at).filter(|child| steps[*child].is_failed).collect(),
@@ -190,14 +191,14 @@ fn deeper(steps: &Steps, at: usize, trouble: Trouble, is_unusual: impl Fn(&Opera
         }
     };
     children.sort_by_key(|child| match trouble {
-        // The last one first: what failed before was tried again.
+        // The last one first: earlier failures were retried.
         Trouble::Failure => -steps[*child].end,
         Trouble::Delay => -parent.shared_with(&steps[*child]),
     });
     children.into_iter().find(|child| is_unusual(&steps[*child].operation))
 }
 
-fn passed_on_by(steps: &Steps, from: usize, trouble: Trouble) -> Vec<Box<str>> {
+fn passed_on_by(steps: &TraceSpans, from: usize, trouble: Trouble) -> Vec<Box<str>> {
     let mut services: Vec<Box<str>> = Vec::new();
     let mut passed = HashSet::from([from]);
     let mut at = from;

@@ -1,9 +1,9 @@
-//! Writes questions in the search language, as a person would, so that every fact can be looked up.
+//! Writes queries in the search language, as a person would, so that every fact can be looked up.
 
 use query::engine::UNNAMED_SERVICE;
 use text_index::PLACEHOLDER;
 
-/// Most characters of a message that stand in a question: enough to tell it from others.
+/// Most characters of a message in a query: enough to tell it from others.
 const FIXED_CHARACTERS_MAX: usize = 160;
 
 /// The records of a service.
@@ -35,17 +35,17 @@ fn quoted(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\""))
 }
 
-/// The messages of a shape: what stands between its variables, piece by piece.
+/// The messages of a shape: the text between its variables, piece by piece.
 pub(super) fn of_shape(shape: &str) -> String {
     let mut left = FIXED_CHARACTERS_MAX;
     let mut pieces = Vec::new();
-    // Line breaks and colours are written in many ways; what stands between them is not.
+    // Line breaks and colours are written in many ways; the text between them is not.
     for piece in shape.split(|character: char| character == PLACEHOLDER || character.is_control()) {
         let words: Vec<&str> = piece.split_whitespace().collect();
         let mut text = words.join(" ");
         if text.chars().count() > left {
             let kept: String = text.chars().take(left).collect();
-            // A word that is cut is none.
+            // A truncated word would not match.
             text = kept.rsplit_once(' ').map_or("", |(whole, _)| whole).to_owned();
             left = 0;
         }

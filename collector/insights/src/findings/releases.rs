@@ -1,5 +1,5 @@
-//! Deployments: a `service.version` that comes after another one of the same service. And on the way, when anything was said
-//! at all.
+//! Deployments: a `service.version` that comes after another one of the same service. Also notes when anything was
+//! logged at all.
 
 use super::Inquiry;
 use super::episodes::{CELLS, Grid};
@@ -12,7 +12,7 @@ use signals::{RecordColumns, Snapshot};
 use std::collections::{BTreeMap, HashMap};
 
 const VERSION: &str = "service.version";
-/// So many cells after the time begins, whatever runs then has said something: a version that comes later is new.
+/// Within this many cells from the start, every running version has sent something; one that appears later is new.
 const SOON: usize = CELLS / 10;
 
 /// A version that was seen for the first time.
@@ -24,7 +24,7 @@ pub struct Release {
     pub version: Box<str>,
     /// When its first record or span was.
     pub time: Timestamp,
-    /// The question for its records.
+    /// The query for its records.
     pub query: String,
 }
 
@@ -34,10 +34,10 @@ type First = BTreeMap<(Box<str>, Box<str>), i64>;
 /// What the time looked like as a whole.
 #[derive(Debug)]
 pub(super) struct Course {
-    /// All that came in the time that is looked at, the earliest first. The first version of a service is none: it may have been
-    /// there long before.
+    /// All releases in the examined time, the earliest first. The first version of a service is not one: it may have
+    /// been there long before.
     pub(super) releases: Vec<Release>,
-    /// The cells in which log records came, whoever sent them. In others nobody could have told of trouble.
+    /// The cells with log records from any sender. In the others, no trouble could have been logged.
     pub(super) logged: [bool; CELLS],
 }
 

@@ -4,7 +4,7 @@ use model::{Record, Value};
 
 /// An attribute with one value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Shared {
+pub struct SharedValue {
     /// Its key.
     pub field: Box<str>,
     /// The value.
@@ -25,13 +25,13 @@ const HAVE_ANOTHER: usize = 30;
 /// Most attributes that are named.
 const SHARED_MAX: usize = 5;
 
-/// The attributes whose one value nearly all of `those` share while many of the others have another one. A value that stands in
-/// `said` is no news.
-pub(super) fn shared(those: &[Record], others: &[Record], said: &str) -> Vec<Shared> {
+/// The attributes for which nearly all of `those` share one value while many of the others have a different one. Values
+/// that occur in `said` are left out.
+pub(super) fn shared(those: &[Record], others: &[Record], said: &str) -> Vec<SharedValue> {
     let Some(example) = those.first() else { return Vec::new() };
     let stream = &example.stream;
     let attributes = example.attributes.iter().chain(&stream.scope).chain(&stream.resource);
-    let mut found: Vec<Shared> = Vec::new();
+    let mut found: Vec<SharedValue> = Vec::new();
     for (key, value) in attributes.filter(|(key, _)| &**key != "service.name") {
         let Some(text) = text_of(value).filter(|text| text.len() <= VALUE_BYTES_MAX && !said.contains(&**text)) else {
             continue;
@@ -45,7 +45,7 @@ pub(super) fn shared(those: &[Record], others: &[Record], said: &str) -> Vec<Sha
         if have_it * 100 >= those.len() * HAVE_IT && have_another > 0 && have_another * 100 >= told.len() * HAVE_ANOTHER
         {
             let (records, of) = (have_it as u64, those.len() as u64);
-            found.push(Shared { field: key.clone(), value: text, records, of });
+            found.push(SharedValue { field: key.clone(), value: text, records, of });
         }
     }
     found

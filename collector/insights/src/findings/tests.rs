@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::world::{NOW, TENANT, guard_of, new_logs, patient_guard};
+use crate::tests::fixture::{NOW, TENANT, guard_of, new_logs, patient_guard};
 use model::{Record, RecordPosition, Severity, SpanKind, Value};
 use signals::{NewRecords, RecordStore};
 use std::sync::Arc;

@@ -2,7 +2,7 @@ mod typing_errors;
 
 use super::*;
 use crate::limits::{SOURCE_OPERATIONS_MAX, names_max};
-use crate::tests::world::{
+use crate::tests::fixture::{
     LookingClock, NOW, Standing, TENANT, new_logs, patient_guard, record, store_with_parts, text,
 };
 use basics::Timestamp;

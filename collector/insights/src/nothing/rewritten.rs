@@ -1,9 +1,9 @@
-//! What may have been meant by a condition that matches nothing, known without a look at any record.
+//! Guesses what a condition without matches meant, without reading any record.
 
 use super::{BEGINNING, Near, about, field_of, with};
 use model::{BodyPath, Comparison, Field, Filter, Level, Literal, Term, TextTarget};
 
-/// All that can be said of a condition.
+/// All guesses for a condition.
 pub(super) fn all(parts: &[Filter], place: usize) -> impl Iterator<Item = Near> {
     let rules = [as_level, as_field_of_body, by_another_name, as_plain_text, as_part_of_a_word];
     rules.into_iter().filter_map(move |rule| rule(parts, place)).collect::<Vec<_>>().into_iter()
@@ -47,7 +47,7 @@ fn as_plain_text(parts: &[Filter], place: usize) -> Option<Near> {
     Some(Near { condition: place, asked: text.as_str().into(), found: format!("{text:?}").into(), filter })
 }
 
-/// `exception` is no word of `IllegalStateException`, and `*exception*` is a part of it.
+/// `exception` is not a word of `IllegalStateException`, but `*exception*` finds it.
 fn as_part_of_a_word(parts: &[Filter], place: usize) -> Option<Near> {
     let mut filter = parts.get(place)?.clone();
     let (Filter::Text { term, .. } | Filter::Exact { term, .. }) = &mut filter else { return None };

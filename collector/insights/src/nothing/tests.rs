@@ -1,6 +1,6 @@
 use super::*;
-use crate::tests::world::{
-    NOW, World, guard_of, patient_guard, record, record_with, snapshot_of, standing_guard, text, world,
+use crate::tests::fixture::{
+    Dataset, NOW, dataset, guard_of, patient_guard, record, record_with, snapshot_of, standing_guard, text,
 };
 use proptest::prelude::*;
 use testkit::{generate, naive};
@@ -23,7 +23,7 @@ fn check_near(query: &str, records: &[Record], want: &[&str]) {
     assert_eq!(near, want, "{query}");
     // What is suggested is found.
     for near in &answer.near {
-        let request = crate::tests::world::request_of(near.filter.clone());
+        let request = crate::tests::fixture::request_of(near.filter.clone());
         let alone = query::search(&snapshot_of(records), &request, &patient_guard()).unwrap();
         let is_alone = ask(query, records).conditions.len() == 1;
         assert!(alone.matched > 0 || !is_alone, "{query}: {near:?}");
@@ -81,7 +81,7 @@ fn what_was_copied_or_is_a_level_is_offered_as_such() {
 fn conditions_that_exclude_each_other_are_told_by_leaving_each_out() {
     let records = [record("a b"), record("b c"), record("c")];
     let answer = ask("a b c", &records);
-    let told = |counted: &[Counted]| -> Vec<(String, u64)> {
+    let told = |counted: &[CountedFilter]| -> Vec<(String, u64)> {
         counted.iter().map(|counted| (shown(&counted.filter), counted.records)).collect()
     };
     let pairs = |pairs: &[(&str, u64)]| -> Vec<(String, u64)> {
@@ -117,8 +117,8 @@ fn what_was_not_reached_is_said_to_be_missing() {
     assert_eq!(answer.cut_short, Some(CutShort::Deadline));
 }
 
-fn matching<'w>(world: &'w World, filter: &'w Filter) -> impl Iterator<Item = &'w Record> {
-    world.records.iter().filter(|record| naive::matches(filter, record))
+fn matching<'w>(dataset: &'w Dataset, filter: &'w Filter) -> impl Iterator<Item = &'w Record> {
+    dataset.records.iter().filter(|record| naive::matches(filter, record))
 }
 
 proptest! {
@@ -126,18 +126,18 @@ proptest! {
 
     #[test]
     fn counts_and_times_are_those_of_the_reference(
-        world in world(), filters in proptest::collection::vec(generate::simple_filter(), 1..4), start in 0..24i64, length in 1..8i64,
+        dataset in dataset(), filters in proptest::collection::vec(generate::simple_filter(), 1..4), start in 0..24i64, length in 1..8i64,
     ) {
         let filter = Filter::And(filters);
         let range = TimeRange { start: Timestamp(start), end: Timestamp(start + length) };
         let request = NothingRequest { filter: filter.clone(), range };
-        let answer = nothing(&world.snapshot, &request, &standing_guard()).unwrap();
+        let answer = nothing(&dataset.snapshot, &request, &standing_guard()).unwrap();
         prop_assert_eq!(answer.cut_short, None);
         for counted in answer.conditions.iter().chain(&answer.without) {
-            let want = matching(&world, &counted.filter).filter(|record| range.contains(record.position.time)).count();
+            let want = matching(&dataset, &counted.filter).filter(|record| range.contains(record.position.time)).count();
             prop_assert_eq!((counted.records, counted.is_more), (want as u64, false));
         }
-        let times = || matching(&world, &filter).map(|record| record.position.time);
+        let times = || matching(&dataset, &filter).map(|record| record.position.time);
         prop_assert_eq!(answer.last_before, times().filter(|time| *time < range.start).max());
         prop_assert_eq!(answer.first_after, times().filter(|time| *time >= range.end).min());
         for near in &answer.near {

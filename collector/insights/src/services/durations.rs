@@ -1,12 +1,12 @@
-//! How often which duration was seen, in buckets that grow with it: a quantile is within half a per cent of the exact one,
-//! and counts of several workers are added without any loss.
+//! A histogram of durations with buckets that grow with the value: a quantile is within half a per cent of the exact
+//! one, and counts of several workers are added without loss.
 
 use std::collections::BTreeMap;
 
-/// Buckets between a number and its double.
+/// Buckets per doubling.
 const BUCKETS_PER_DOUBLE: u64 = 1 << BITS;
 const BITS: u32 = 7;
-/// What a bucket takes in the tree.
+/// The memory of a bucket in the tree.
 const BUCKET_BYTES: u64 = 32;
 
 /// Durations, counted.
@@ -18,7 +18,7 @@ pub(super) struct Durations {
 }
 
 impl Durations {
-    /// Counts one; one below 0 counts as 0. Returns the bytes that it takes beyond those before it.
+    /// Counts a duration; a negative one counts as 0. Returns the additional bytes that it needs.
     pub(super) fn add(&mut self, nanos: i64) -> u64 {
         self.count += 1;
         let before = self.buckets.len();
@@ -37,7 +37,7 @@ impl Durations {
         self.count
     }
 
-    /// What so large a share of them did not take longer than.
+    /// The duration that this share of them did not exceed.
     pub(super) fn quantile(&self, share: f64) -> Option<i64> {
         #[expect(
             clippy::cast_possible_truncation,

@@ -1,9 +1,10 @@
-//! Who calls whom.
+//! Which service calls which.
 //!
-//! A call is the span of the caller (client, producer); the span that answers it names it as its parent. What no span answers
-//! is a database, a cache, a queue or a server elsewhere, by what the caller says of it. Messages go by way of their queue, which
-//! the consumer names where it does not say whose message it took. Some gateways have no span for what they ask of others: then
-//! the answer names the gateway's own request as its parent. Calls within a service are no edges.
+//! A call is the caller's span (client, producer); the span that answers it names it as its parent. A call that no span
+//! answers goes to a database, a cache, a queue or an external server, according to the caller's attributes. Messages
+//! go through their queue, which the consumer names if it does not say whose message it took. Some gateways have no
+//! span for their outgoing calls; the answer then names the gateway's own request as its parent. Calls within a service
+//! are not edges.
 
 use super::peers::PeerColumns;
 use super::{Figures, Requests, SHOWN_BYTES, ServicesRequest};
@@ -60,7 +61,7 @@ pub struct Node {
     pub name: Box<str>,
     /// What it is.
     pub kind: NodeKind,
-    /// How the requests to it went: of a service all, of others those that are known by their callers.
+    /// The figures of its requests: all of them for a service, otherwise those that its callers recorded.
     pub figures: Figures,
 }
 
@@ -69,7 +70,7 @@ pub struct Node {
 pub struct Edge {
     /// The name of the caller.
     pub from: Box<str>,
-    /// The name of who is called.
+    /// The name of the callee.
     pub to: Box<str>,
     /// How the calls went, as the caller saw them.
     pub figures: Figures,
@@ -80,11 +81,11 @@ pub struct Edge {
 pub struct GraphAnswer {
     /// By kind and name.
     pub nodes: Vec<Node>,
-    /// By caller and called.
+    /// By caller and callee.
     pub edges: Vec<Edge>,
     /// How many spans were looked at.
     pub scanned: u64,
-    /// Why not all of them.
+    /// Why not all spans were read.
     pub cut_short: Option<CutShort>,
     /// What it took.
     pub work: Work,
@@ -93,7 +94,7 @@ pub struct GraphAnswer {
 /// Tells a span from all others: the second half of its trace's id, which is always random, and its own.
 type SpanKey = (u64, u64);
 
-/// Some of all traces. Each is looked at whole, or not at all.
+/// A share of all traces. Each trace is read whole, or not at all.
 #[derive(Debug, Clone, Copy)]
 struct Share {
     number: u64,
@@ -124,7 +125,7 @@ struct Call {
     is_error: bool,
 }
 
-/// The span of who was called.
+/// The span of a callee.
 #[derive(Debug, Clone, Copy)]
 struct Answer {
     own: Option<SpanKey>,
@@ -171,10 +172,11 @@ struct Seen {
     answers: Vec<Answer>,
 }
 
-/// What a call or an answer takes.
+/// The memory of a call or an answer.
 const SPAN_BYTES: u64 = 128;
 
-/// In how many shares the traces are looked at, one after the other: in more where there is no memory for the spans of fewer.
+/// The numbers of shares to try. Shares are read one after another; more are used when the spans of one do not fit into
+/// memory.
 const SHARES: [u64; 4] = [1, 4, 16, 64];
 
 /// Finds who calls whom.
@@ -209,7 +211,7 @@ fn in_shares(
         answer.scanned = answer.scanned.max(scan.scanned);
         answer.cut_short = answer.cut_short.into_iter().chain(scan.cut_short).min();
         answer.work = answer.work.and(scan.work);
-        // Calls of which the answers were not read would lead elsewhere: they count only where there is nothing better.
+        // Calls whose answers were not read would get the wrong target, so they count only if there is nothing better.
         if number == 0 || !is_stopped {
             let mut all = Seen::default();
             scan.outputs.into_iter().for_each(|seen| all.absorb(seen));

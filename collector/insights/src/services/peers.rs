@@ -1,4 +1,4 @@
-//! What a span calls that sends no spans itself, read from columns and records.
+//! Reads a span's peer from columns and records: a callee that sends no spans itself.
 
 use model::{PEER_KEYS, Peer, Record, Value};
 use parts::{AttributeColumn, Batch};
@@ -37,7 +37,7 @@ impl<'a> PeerColumns<'a> {
 /// Attributes and their values.
 pub(crate) type NamedBy = Vec<(&'static str, Box<str>)>;
 
-/// The same of a record that is at hand, with the attributes that name the peer.
+/// The peer of a record in memory, with the attributes that name it.
 pub(crate) fn peer_of(record: &Record) -> Option<(Peer, NamedBy)> {
     let found = PEER_KEYS.map(|key| record.attribute(key).cloned().and_then(text_of));
     let mut rest = found.clone();

@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::world::{TENANT, guard_of, patient_guard};
+use crate::tests::fixture::{TENANT, guard_of, patient_guard};
 use model::{Record, Signal};
 use signals::{NewRecords, RecordStore};
 use testkit::spans::{failed, of_kind, span, span_batch_of, with};
@@ -16,7 +16,7 @@ fn snapshot_of(requests: &[Vec<Record>]) -> Snapshot {
 
 /// A gateway calls `pay`, which asks a database and a cache, publishes an order that `mail` takes, and calls a bank that sends
 /// no spans.
-fn world() -> Snapshot {
+fn dataset() -> Snapshot {
     let call = |record| of_kind(SpanKind::Client, record);
     let serve = |record| of_kind(SpanKind::Server, record);
     snapshot_of(&[
@@ -38,7 +38,7 @@ fn everything() -> ServicesRequest {
 
 #[test]
 fn requests_are_what_others_ask_for_and_not_the_work_within() {
-    let answer = services(&world(), &everything(), &patient_guard()).unwrap();
+    let answer = services(&dataset(), &everything(), &patient_guard()).unwrap();
     let shown: Vec<(&str, u64, u64, u64)> = answer
         .groups
         .iter()
@@ -50,7 +50,7 @@ fn requests_are_what_others_ask_for_and_not_the_work_within() {
 
 #[test]
 fn operations_are_told_apart_by_name_and_kind() {
-    let answer = operations(&world(), "pay", &everything(), &patient_guard()).unwrap();
+    let answer = operations(&dataset(), "pay", &everything(), &patient_guard()).unwrap();
     let names: Vec<(&str, &str)> = answer
         .groups
         .iter()
@@ -71,7 +71,7 @@ fn operations_are_told_apart_by_name_and_kind() {
 
 #[test]
 fn the_graph_knows_databases_caches_queues_and_servers_that_send_nothing() {
-    let graph = service_graph(&world(), &everything(), &patient_guard()).unwrap();
+    let graph = service_graph(&dataset(), &everything(), &patient_guard()).unwrap();
     let edges: Vec<(&str, &str)> = graph.edges.iter().map(|edge| (&*edge.from, &*edge.to)).collect();
     let wanted = [
         ("gateway", "pay"),

@@ -1,4 +1,4 @@
-use crate::tests::world::{
+use crate::tests::fixture::{
     NOW, TENANT, exact, new_logs, patient_guard, record, request_of, standing_guard, store_with_parts, text,
 };
 use crate::{NothingRequest, nothing};

@@ -1,4 +1,4 @@
-use crate::tests::world::{NOW, TENANT, exact, new_logs, record_with, standing_guard, text};
+use crate::tests::fixture::{NOW, TENANT, exact, new_logs, record_with, standing_guard, text};
 use crate::{NothingRequest, nothing};
 use basics::Timestamp;
 use model::{Filter, Record, Signal, TimeRange, TimeStep, Value};
@@ -31,12 +31,12 @@ struct CountingWorkers {
     scans: AtomicUsize,
 }
 
-impl Crew for CountingWorkers {
+impl WorkerPool for CountingWorkers {
     fn free(&self, most: usize) -> usize {
         most.min(self.free)
     }
 
-    fn run<'a>(&self, pieces: Vec<Piece<'a>>) {
+    fn run<'a>(&self, pieces: Vec<Job<'a>>) {
         self.scans.fetch_add(1, Ordering::Relaxed);
         pieces.into_iter().for_each(|piece| piece());
     }
@@ -46,7 +46,7 @@ impl Crew for CountingWorkers {
 
 fn guard_with(free: usize) -> (QueryGuard, Arc<CountingWorkers>) {
     let workers = Arc::new(CountingWorkers { free, scans: AtomicUsize::new(0) });
-    (standing_guard().with_crew(workers.clone()), workers)
+    (standing_guard().with_worker_pool(workers.clone()), workers)
 }
 
 fn open(disk: FaultyDisk) -> RecordStore {

@@ -12,7 +12,7 @@ use model::LabelSet;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// The place of a value in a table.
+/// The memory of a value's entry in a table.
 const PLACE_BYTES: usize = 48;
 
 pub(super) fn rows(

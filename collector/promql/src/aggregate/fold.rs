@@ -16,7 +16,7 @@ pub(super) trait Cell: Clone + Send {
 
     fn add(&mut self, value: f64);
 
-    /// Takes in what another piece of the series came to, of those that come later.
+    /// Merges the result of a later piece of the series.
     fn join(&mut self, later: &Self);
 
     /// A gap when there was no value.
@@ -78,7 +78,7 @@ impl<C: Cell> Groups<C> {
     }
 }
 
-/// What a group takes; its labels stand in a table too.
+/// The memory of a group; its labels are also in a table.
 fn held<C>(cells: usize, labels: usize) -> Size {
     Size { samples: cells * size_of::<C>().div_ceil(8), bytes: labels }
 }

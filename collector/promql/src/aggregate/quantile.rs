@@ -33,7 +33,7 @@ pub(super) fn rows(evaluator: &Evaluator<'_>, aggregate: &Aggregate, grid: Grid)
     Ok(results)
 }
 
-/// Shares are from 0 to 1; others have an answer that nobody wants.
+/// Shares are from 0 to 1; others have no useful answer.
 pub(crate) fn warn_of_shares(evaluator: &Evaluator<'_>, shares: &Numbers, grid: Grid, place: usize) {
     let steps = match shares {
         Numbers::Same(_) => 1,

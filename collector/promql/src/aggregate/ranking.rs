@@ -32,7 +32,7 @@ pub(super) fn rows(evaluator: &Evaluator<'_>, aggregate: &Aggregate, grid: Grid)
     Ok(results)
 }
 
-/// The best first; what is no number is worst on either side.
+/// The best first; NaN is worst in both directions.
 fn rank(one: f64, other: f64, is_top: bool) -> Ordering {
     match (one.is_nan(), other.is_nan()) {
         (false, false) if is_top => other.partial_cmp(&one).unwrap_or(Ordering::Equal),
@@ -41,7 +41,7 @@ fn rank(one: f64, other: f64, is_top: bool) -> Ordering {
     }
 }
 
-/// Takes all but `count` members away at a step. Of equal ones the first by labels stay, so that a later query leaves the same ones.
+/// Removes all but `count` members at a step. Ties are broken by labels, so that a later query keeps the same ones.
 fn leave_best(rows: &mut [Row], members: &[usize], step: usize, count: usize, is_top: bool) {
     let there = members.iter().map(|&index| (rows[index].values[step], index)).filter(|(value, _)| !is_gap(*value));
     let mut there: Vec<(f64, usize)> = there.collect();

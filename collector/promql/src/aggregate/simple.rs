@@ -28,7 +28,7 @@ impl Cell for Total {
     }
 }
 
-/// Any number wins against what is none.
+/// Any number wins against NaN.
 fn better(known: f64, value: f64, wins: bool) -> f64 {
     if wins || known.is_nan() { value } else { known }
 }

@@ -12,7 +12,7 @@ pub(crate) fn is_between_vectors(binary: &Binary) -> bool {
     binary.left.value_kind() == ValueKind::Vector && binary.right.value_kind() == ValueKind::Vector
 }
 
-/// What happens to each value of a vector when numbers stand on the other side, and whether it keeps its name.
+/// The change to each value of a vector when the other side is a scalar, and whether it keeps its name.
 pub(crate) fn with_numbers<'e>(binary: &Binary, numbers: Numbers, is_vector_left: bool) -> (Change<'e>, bool) {
     let ordered = move |value: f64, number: f64| if is_vector_left { (value, number) } else { (number, value) };
     match binary.operator {

@@ -39,7 +39,7 @@ pub(crate) fn numbers(
     }
 }
 
-/// The series of a function that is no [`Flow`].
+/// The series of a function that is not a [`Flow`].
 pub(crate) fn rows(
     evaluator: &Evaluator<'_>,
     function: Function,
@@ -85,7 +85,7 @@ fn without_labels(evaluator: &Evaluator<'_>, numbers: &Numbers, grid: Grid) -> R
     Ok(vec![Row { labels, loses_name: false, values }])
 }
 
-/// The value of the only series; no number at steps where there is none, or another one.
+/// The value of the only series; NaN at steps with no series or several.
 fn only_value(evaluator: &Evaluator<'_>, argument: &Node, grid: Grid) -> Result<Numbers, PromqlError> {
     let rows = evaluator.rows(argument, grid)?;
     evaluator.meter.hold(grid.count)?;

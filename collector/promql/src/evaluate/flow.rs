@@ -177,7 +177,7 @@ impl<'e> Flow<'e> {
                 let frame = Frame::new(evaluator, subquery.moment, subquery.range_ms, grid);
                 let mut flow = Flow::of(evaluator, &subquery.inner, inner_grid)?;
                 if flow.may_clash(evaluator) {
-                    // Series that take turns have to be one series before anything looks at a stretch of it.
+                    // Series that take turns must be merged into one before anything reads a range of it.
                     flow = Flow::from(Source::Rows { node: &subquery.inner, grid: inner_grid }, inner_grid);
                 }
                 flow.steps_max = flow.steps_max.max(grid.count);
@@ -198,7 +198,8 @@ impl<'e> Flow<'e> {
         }
     }
 
-    /// Hands each row that has a value to `take`; what comes of the pieces is in the order of the series. `take` may keep the values.
+    /// Passes each row that has a value to `take`; the results of the pieces are in the order of the series. `take` may
+    /// keep the values.
     pub(crate) fn each_row<T: Send>(
         self,
         evaluator: &Evaluator<'_>,

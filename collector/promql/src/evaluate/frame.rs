@@ -1,4 +1,4 @@
-//! Where a selector looks, seen from each step of a query.
+//! The time window of a selector at each step of a query.
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
@@ -14,7 +14,7 @@ pub(crate) struct Frame {
     pub(crate) range_ms: i64,
     /// Where the stretch of the first step ends.
     first_end_ms: i64,
-    /// How much later each next one ends: nothing when `@` pins them.
+    /// How much later each next window ends: zero when `@` pins them.
     advance_ms: i64,
 }
 
@@ -24,7 +24,7 @@ pub(crate) struct Window {
     pub(crate) step: usize,
     pub(crate) low: usize,
     pub(crate) high: usize,
-    /// Samples may be as late.
+    /// The inclusive end.
     pub(crate) end_ms: i64,
 }
 
@@ -93,7 +93,7 @@ impl Frame {
 #[derive(Default)]
 struct Edge {
     place: usize,
-    /// How many samples it passed the last time: mostly it is as many again.
+    /// How many samples it passed last time; usually it passes as many again.
     stride: usize,
 }
 

@@ -28,7 +28,7 @@ struct Pair {
     labels: LabelSet,
 }
 
-/// What a pair and its places in lists take, beside its labels.
+/// The memory of a pair and its entries in lists, without its labels.
 const PAIR_BYTES: usize = 128;
 
 struct Join<'j> {
@@ -38,12 +38,13 @@ struct Join<'j> {
     many: Vec<Row>,
     one: Vec<Row>,
     groups: Vec<Group>,
-    /// Stand for elements that a side lacks.
+    /// The values for elements that a side lacks.
     fill_many: Option<f64>,
     fill_one: Option<f64>,
 }
 
-/// Combines elements that belong together, and holds what comes of it; `combine` gets the value of the left side first and may give a gap.
+/// Combines matching elements, and charges the result; `combine` gets the value of the left side first and may return a
+/// gap.
 pub(crate) fn join(
     evaluator: &Evaluator<'_>,
     binary: &Binary,
@@ -114,8 +115,8 @@ fn is_there(rows: &[Row], index: usize, step: usize) -> bool {
 }
 
 impl Join<'_> {
-    /// Two elements of the one side for the same labels are a mistake, even if nothing on the other side wants them. Only where the
-    /// other side has no element at all nobody minds.
+    /// Two elements of the one side for the same labels are an error, even if nothing on the other side matches them.
+    /// They are tolerated only where the other side has no element at all.
     fn check_one_side(&self) -> Result<(), PromqlError> {
         if self.groups.iter().all(|group| group.one.len() < 2) {
             return Ok(());

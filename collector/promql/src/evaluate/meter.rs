@@ -7,7 +7,7 @@ use std::iter::Sum;
 use std::ops::Add;
 use std::sync::atomic::{AtomicIsize, AtomicU64, Ordering};
 
-/// A value of a series takes as much.
+/// The size of one value of a series.
 const BYTES_PER_SAMPLE: isize = 8;
 
 pub(crate) struct Meter<'a> {
@@ -17,11 +17,11 @@ pub(crate) struct Meter<'a> {
     read: AtomicU64,
 }
 
-/// What something takes.
+/// An amount of memory.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Size {
     pub(crate) samples: usize,
-    /// Beside them: labels, places in tables.
+    /// Other memory: labels and table entries.
     pub(crate) bytes: usize,
 }
 
@@ -76,12 +76,12 @@ impl<'a> Meter<'a> {
         Meter { watch, held: AtomicIsize::new(0), held_max, read: AtomicU64::new(0) }
     }
 
-    /// So many values more are in memory. Asked before they are, wherever their number is known. What is refused is not held.
+    /// Charges more values, before they are allocated wherever their number is known. A refused amount is not charged.
     pub(crate) fn hold(&self, samples: usize) -> Result<(), PromqlError> {
         self.hold_size(Size { samples, bytes: 0 })
     }
 
-    /// The same for values with labels.
+    /// Like `hold`, for values with labels.
     pub(crate) fn hold_size(&self, size: Size) -> Result<(), PromqlError> {
         let samples = signed(size.samples);
         let held = self.held.fetch_add(samples, Ordering::Relaxed).saturating_add(samples);
@@ -100,18 +100,18 @@ impl<'a> Meter<'a> {
         })
     }
 
-    /// Holds something until the result is gone.
+    /// Charges memory until the result is dropped.
     pub(crate) fn borrow(&self, size: Size) -> Result<Borrowed<'_>, PromqlError> {
         self.hold_size(size)?;
         Ok(Borrowed { meter: self, size })
     }
 
-    /// So many are gone again.
+    /// Releases values.
     pub(crate) fn release(&self, samples: usize) -> Result<(), PromqlError> {
         self.release_size(Size { samples, bytes: 0 })
     }
 
-    /// The same for values with labels.
+    /// Like `release`, for values with labels.
     pub(crate) fn release_size(&self, size: Size) -> Result<(), PromqlError> {
         let samples = signed(size.samples);
         let before = self.held.fetch_sub(samples, Ordering::Relaxed);
@@ -119,7 +119,7 @@ impl<'a> Meter<'a> {
         Ok(self.watch.holds(-size.in_bytes())?)
     }
 
-    /// Samples came from the source.
+    /// Counts samples read from the source.
     pub(crate) fn read(&self, samples: usize) {
         self.read.fetch_add(u64::try_from(samples).expect("a length fits 64 bits"), Ordering::Relaxed);
     }

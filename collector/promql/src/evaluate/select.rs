@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 pub(crate) type EachSeries<'e, T> = &'e (dyn Fn(&mut T, &LabelSet, Stretch<'_>) -> Result<(), PromqlError> + Sync);
 
 /// Selectors that a query has more than once, and their series from the first use to the last.
-pub(crate) struct Shared(HashMap<String, Mutex<SharedSelector>>);
+pub(crate) struct SharedSelectors(HashMap<String, Mutex<SharedSelector>>);
 
 #[derive(Default)]
 struct SharedSelector {
@@ -33,12 +33,12 @@ struct Kept {
     sample_count: usize,
 }
 
-impl Shared {
-    pub(crate) fn of(plan: &Node) -> Shared {
+impl SharedSelectors {
+    pub(crate) fn of(plan: &Node) -> SharedSelectors {
         let mut found = HashMap::new();
         count_uses(plan, &mut found);
         found.retain(|_, selector| selector.uses_left > 1);
-        Shared(found.into_iter().map(|(key, selector)| (key, Mutex::new(selector))).collect())
+        SharedSelectors(found.into_iter().map(|(key, selector)| (key, Mutex::new(selector))).collect())
     }
 }
 
@@ -70,8 +70,9 @@ fn count_uses(node: &Node, found: &mut HashMap<String, SharedSelector>) {
 }
 
 impl Evaluator<'_> {
-    /// Hands each series with its samples from `first_ms` to `last_ms` to `each`. Series are split into pieces in the same way on any
-    /// number of threads; each piece begins with `start`, and what comes of them is returned in the order of the series.
+    /// Passes each series with its samples from `first_ms` to `last_ms` to `each`. Series are split into pieces in the
+    /// same way on any number of threads; each piece begins with `start`, and the results are returned in the order of
+    /// the series.
     pub(crate) fn each_series<T: Send>(
         &self,
         selector: &Selector,
@@ -138,7 +139,7 @@ impl Evaluator<'_> {
             }
         };
         if pieces.len() > 1 {
-            self.engine.hands.together(pieces.len(), &take_pieces);
+            self.engine.workers.together(pieces.len(), &take_pieces);
         }
         take_pieces();
         // After a failure some pieces have no result: then the failure is what is collected.
@@ -176,8 +177,8 @@ impl Evaluator<'_> {
         Ok(kept)
     }
 
-    /// Reads series to keep them; nothing when that takes too much. A few of them tell how much all will take, so that little is read for
-    /// nothing.
+    /// Reads series into the cache; `None` when they are too large. The size is estimated from a few of them, so that
+    /// little is read in vain.
     fn keep(&self, selection: &SeriesSelection) -> Result<Option<Kept>, PromqlError> {
         let most = SHARED_SAMPLES_MAX.min(self.engine.settings.samples_max / 4);
         let found = self.engine.source.find(selection, self.engine.watch)?;
@@ -213,7 +214,7 @@ impl Evaluator<'_> {
         Ok(Some(Kept { first_ms, last_ms, series: Arc::new(series), sample_count }))
     }
 
-    /// The last use lets go of what was kept.
+    /// The last use releases the cached series.
     fn give_back(&self, selector: &Selector) -> Result<(), PromqlError> {
         let Some(shared) = self.shared.0.get(&selector.key) else { return Ok(()) };
         let mut shared = shared.lock().unwrap_or_else(PoisonError::into_inner);

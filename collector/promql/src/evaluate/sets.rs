@@ -31,7 +31,8 @@ impl<'m> Presence<'m> {
         Ok(presence)
     }
 
-    /// Leaves the values of each row at steps where the others are, or at all others. Rows whose labels the others have nowhere go, or stay.
+    /// Keeps each row's values either at the steps where the other side has a value, or at all other steps. Rows whose
+    /// labels the other side never has are accordingly dropped or kept.
     fn filter(
         &self,
         meter: &Meter<'_>,

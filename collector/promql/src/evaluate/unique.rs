@@ -1,4 +1,4 @@
-//! Rows that came to have the same labels are one series, as long as they do not meet.
+//! Merges rows that end up with the same labels into one series, as long as they do not overlap.
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
@@ -9,7 +9,7 @@ use std::collections::hash_map::Entry;
 
 pub(crate) const SAME_LABELS: &str = "vector cannot contain metrics with the same labelset";
 
-/// A row's place in a table by its labels, and in the list of those that stay.
+/// The memory of a row's entry in the table by labels, and in the list of remaining rows.
 const PLACE_BYTES: usize = 128;
 
 impl Evaluator<'_> {

@@ -23,7 +23,7 @@ const BOUND_LABEL: &str = "le";
 struct Histogram {
     /// Without the bound.
     labels: LabelSet,
-    /// Places of its series, ascending by bound.
+    /// Indexes of its series, ascending by bound.
     buckets: Vec<(f64, usize)>,
 }
 

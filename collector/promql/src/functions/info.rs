@@ -1,4 +1,4 @@
-//! `info`: adds labels of series such as `target_info`, which tell about a whole source, to the series of that source.
+//! `info`: adds labels of series such as `target_info`, which describe a whole source, to the series of that source.
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
@@ -15,10 +15,10 @@ use std::sync::Arc;
 /// Which source a series belongs to.
 const SOURCE_LABELS: [&str; 2] = ["instance", "job"];
 
-/// The series that tells about a source when none is named.
+/// The default info series.
 const INFO_METRIC: &str = "target_info";
 
-/// Info series of each source: for each of their names those of that name.
+/// The info series of each source, grouped by name.
 type Sources<'r> = HashMap<LabelSet, Vec<Vec<&'r Row>>>;
 
 pub(crate) fn rows(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) -> Result<Vec<Row>, PromqlError> {
@@ -62,7 +62,7 @@ fn info_names(mut names: Vec<LabelMatcher>) -> Result<Vec<LabelMatcher>, PromqlE
     Ok(names)
 }
 
-/// When the first selector of a node looks: the info series are taken from then.
+/// The time that a node's first selector reads; the info series are read at that time too.
 fn moment_of(node: &Node) -> Option<Moment> {
     match &node.kind {
         Kind::Number(_) | Kind::Text(_) => None,

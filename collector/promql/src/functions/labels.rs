@@ -14,7 +14,7 @@ use std::sync::Arc;
 pub(crate) fn replace(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) -> Result<Vec<Row>, PromqlError> {
     let target = label_name(arguments, 1, "destination", "label_replace")?;
     let [replacement, source, pattern] = [text(arguments, 2)?, text(arguments, 3)?, text(arguments, 4)?];
-    // The longest text that it may become is made before it is refused, so neither it nor what it is made of may be long.
+    // The result is built before its length is checked, so both the replacement and its input must be bounded.
     check_value(target, replacement.len())?;
     // The argument comes first, so that nested calls hold one compiled expression at a time.
     let rows = evaluator.rows(&arguments[0], grid)?;
@@ -23,7 +23,7 @@ pub(crate) fn replace(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid)
         .map_err(|problem| PromqlError::Evaluation(format!("{problem} in label_replace()")))?;
     changed(evaluator, rows, target, |labels| {
         let from = labels.get(source);
-        // An expression may look at a text once for each of its states: nobody knows how long that takes.
+        // An expression may read a text once for each of its states, so its time is unpredictable.
         evaluator.meter.worked(0)?;
         let Some(found) = pattern.captures(from) else { return Ok(None) };
         let mut value = String::new();
@@ -62,7 +62,7 @@ fn changed(
             let new = Size::of_bytes(size_of_labels(&row.labels) + target.len() + value.len());
             let _while_both_are_there = evaluator.meter.borrow(new)?;
             row.labels = with_label(&row.labels, &name, &value);
-            // A name that was just given is meant.
+            // A name that was just set is kept.
             row.loses_name &= target != NAME_LABEL;
             evaluator.meter.release_size(before)?;
             evaluator.meter.hold_size(row.size())?;
@@ -71,7 +71,7 @@ fn changed(
     evaluator.unique(rows)
 }
 
-/// Refuses a value that is too long to be one.
+/// Refuses a label value that is too long.
 fn check_value(target: &str, length: usize) -> Result<(), PromqlError> {
     if length <= LABEL_BYTES_MAX {
         return Ok(());

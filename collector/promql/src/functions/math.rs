@@ -34,7 +34,7 @@ pub(crate) enum Math {
     Tanh,
 }
 
-/// The function, with the numbers that were written behind its vector.
+/// The function, with the scalar arguments after its vector.
 pub(crate) fn change(math: Math, mut numbers: Vec<Numbers>) -> Change<'static> {
     let mut number = |missing: f64| if numbers.is_empty() { Numbers::Same(missing) } else { numbers.remove(0) };
     match math {
@@ -72,7 +72,7 @@ pub(crate) fn change(math: Math, mut numbers: Vec<Numbers>) -> Change<'static> {
     }
 }
 
-/// Nothing is left when the least is more than the most, and a bound that is no number makes every value none.
+/// Nothing is left when the minimum exceeds the maximum, and a NaN bound makes every value NaN.
 fn clamp(least: Numbers, most: Numbers) -> Change<'static> {
     let bounds = move |value: f64, step: usize| {
         let (least, most) = (least.at(step), most.at(step));

@@ -7,7 +7,7 @@ use crate::plan::Node;
 use crate::rows::{Grid, Row};
 use std::cmp::Ordering;
 
-/// By value; what is no number comes last either way.
+/// By value; NaN comes last in both directions.
 pub(crate) fn by_value(
     evaluator: &Evaluator<'_>,
     arguments: &[Node],

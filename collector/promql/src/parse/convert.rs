@@ -1,4 +1,4 @@
-//! The parser's tree to a plan, walked beside the tokens of the text: the tree knows no places, the tokens do.
+//! Converts the parser's tree to a plan. The tokens are walked alongside, because only they have locations.
 
 use super::pattern::{self, PatternError, Patterns};
 use super::tokens::{Kind as TokenKind, Token, at};
@@ -110,7 +110,7 @@ impl<'q> Converter<'q, '_> {
         let mut arguments = Vec::with_capacity(call.args.args.len());
         for (index, argument) in call.args.args.iter().enumerate() {
             match &**argument {
-                // It may match anything: that is no mistake here.
+                // This selector may match anything, which is allowed here.
                 Expr::VectorSelector(selector) if function == Function::Info && index == 1 => {
                     let place = self.place();
                     let selector = self.selector(selector, false)?;
@@ -223,7 +223,7 @@ impl<'q> Converter<'q, '_> {
         Ok(Selector { matchers, key, moment })
     }
 
-    /// Regular expressions stand as numbers of their tokens in the tree.
+    /// In the tree, regular expressions are replaced by the numbers of their tokens.
     fn matcher(&mut self, tree: &Matcher) -> Result<LabelMatcher, PromqlError> {
         let is_negated = matches!(tree.op, MatchOp::NotEqual | MatchOp::NotRe(_));
         let test = match tree.op {
@@ -323,7 +323,7 @@ impl<'q> Converter<'q, '_> {
         }
     }
 
-    /// `offset 5m` and `@ 100` behind a selector, in any order.
+    /// `offset 5m` and `@ 100` after a selector, in any order.
     fn skip_modifiers(&mut self) {
         while let Some(token) = self.peek() {
             if !(token.is_sign("@") || token.is_word("offset")) {
@@ -348,7 +348,7 @@ fn is_equal(matcher: &LabelMatcher) -> bool {
     !matcher.is_negated && matches!(matcher.test, LabelTest::Equal(_))
 }
 
-/// Tokens are checked before, so that no duration comes near the end of the numbers.
+/// Tokens were checked before, so no duration comes near overflowing.
 fn milliseconds(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }

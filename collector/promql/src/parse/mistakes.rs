@@ -1,7 +1,7 @@
-//! What is wrong with a text that the parser refused, and where: it says neither for most mistakes.
+//! Finds what is wrong with a text that the parser refused, and where: for most mistakes the parser says neither.
 //!
-//! The tokens are read once more as a chain of operands and operators. That finds the first token that cannot stand where it stands; a
-//! mistake of meaning is placed at the word that the parser's message quotes.
+//! The tokens are read once more as a chain of operands and operators, which finds the first misplaced token. A
+//! semantic mistake is located at the word that the parser's message quotes.
 
 use super::tokens::{BINARY_SIGNS, BINARY_WORDS, Kind, Token, at, unclosed};
 use crate::PromqlError;
@@ -24,7 +24,7 @@ const AGGREGATIONS: &[&str] = &[
     "count_values",
 ];
 
-/// Words that may stand before a parenthesis and are no functions.
+/// Words that may precede a parenthesis and are not functions.
 const LIST_WORDS: &[&str] = &[
     "by",
     "without",
@@ -46,7 +46,8 @@ const LIST_WORDS: &[&str] = &[
 /// Words and signs of Prometheus that the parser does not know.
 const UNSUPPORTED: &[&str] = &["anchored", "smoothed", "</", ">/"];
 
-/// Refuses texts that cannot be read, such as `"\\d"`, which expressions get when somebody turns their backquotes into other quotes.
+/// Refuses unreadable strings, such as `"\\d"`, which result from changing an expression's backquotes into other
+/// quotes.
 pub(super) fn check_texts(text: &str, tokens: &[Token<'_>]) -> Result<(), PromqlError> {
     let is_wrong = |token: &&Token<'_>| token.kind == Kind::Quoted && token.unquoted().is_none();
     let Some(wrong) = tokens.iter().find(is_wrong) else { return Ok(()) };
@@ -55,7 +56,8 @@ pub(super) fn check_texts(text: &str, tokens: &[Token<'_>]) -> Result<(), Promql
     Err(at(text, wrong.start, message))
 }
 
-/// Refuses labels behind `by` or `without` that do not stand in parentheses: read on, the last of them would be a function.
+/// Refuses labels after `by` or `without` that are not in parentheses: the last of them would otherwise be read as a
+/// function.
 pub(super) fn check_lists(text: &str, tokens: &[Token<'_>]) -> Result<(), PromqlError> {
     for (index, three) in tokens.windows(3).enumerate() {
         let [before, word, label] = three else { continue };
@@ -75,7 +77,7 @@ pub(super) fn check_lists(text: &str, tokens: &[Token<'_>]) -> Result<(), Promql
             Some(name) => format!("{name} {} ({labels}) (…)", word.text),
             None => format!("{} ({labels})", word.text),
         };
-        return Err(at(text, label.start, format!("labels stand in parentheses: `{written}`")));
+        return Err(at(text, label.start, format!("labels must be in parentheses: `{written}`")));
     }
     Ok(())
 }
@@ -114,7 +116,7 @@ pub(super) fn check_names(text: &str, tokens: &[Token<'_>]) -> Result<(), Promql
 
 /// The mistake that made the parser say `message`.
 pub(super) fn explain(text: &str, tokens: &[Token<'_>], message: &str) -> PromqlError {
-    if let Err(mistake) = (Reader { text, tokens, next: 0, open: Vec::new() }).read() {
+    if let Err(mistake) = (TokenReader { text, tokens, next: 0, open: Vec::new() }).read() {
         return mistake;
     }
     let quoted = message.split('\'').nth(1).unwrap_or("");
@@ -123,7 +125,7 @@ pub(super) fn explain(text: &str, tokens: &[Token<'_>], message: &str) -> Promql
     at(text, place, message)
 }
 
-struct Reader<'q> {
+struct TokenReader<'q> {
     text: &'q str,
     tokens: &'q [Token<'q>],
     next: usize,
@@ -131,7 +133,7 @@ struct Reader<'q> {
     open: Vec<&'q Token<'q>>,
 }
 
-impl<'q> Reader<'q> {
+impl<'q> TokenReader<'q> {
     fn read(&mut self) -> Result<(), PromqlError> {
         loop {
             self.operand()?;
@@ -175,7 +177,7 @@ impl<'q> Reader<'q> {
         }
     }
 
-    /// What may stand behind an operand, up to the next operator or comma; false at the end.
+    /// Reads what may follow an operand, up to the next operator or comma; false at the end.
     fn operator(&mut self) -> Result<bool, PromqlError> {
         while let Some(token) = self.take() {
             let is_operator = BINARY_SIGNS.iter().any(|sign| token.is_sign(sign))
@@ -195,7 +197,7 @@ impl<'q> Reader<'q> {
                     self.next -= 1;
                     self.skip_list()?;
                 }
-                ")" => return Err(at(self.text, token.start, "this parenthesis closes none")),
+                ")" => return Err(at(self.text, token.start, "this parenthesis closes nothing")),
                 _ => return Err(self.unexpected(token, "an operator")),
             }
         }
@@ -215,7 +217,7 @@ impl<'q> Reader<'q> {
         Ok(())
     }
 
-    /// The value behind `@` or `offset`.
+    /// The value after `@` or `offset`.
     fn skip_value(&mut self, word: &Token<'_>, what: &str) -> Result<(), PromqlError> {
         while self.peek_is("-") || self.peek_is("+") {
             self.next += 1;

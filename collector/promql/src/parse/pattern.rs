@@ -16,13 +16,13 @@ use std::str::Chars;
 /// Most repetitions that RE2 allows, `a{1000}`.
 const REPEATS_MAX: u32 = 1_000;
 
-/// Compiles an expression that becomes no larger than that; what is wrong with it is said in words.
+/// Compiles an expression of at most `bytes_max`; the error is a message for the user.
 pub(crate) fn compile(pattern: &str, bytes_max: usize) -> Result<Regex, String> {
     build(pattern, &rewrite(pattern, Groups::Capture)?, bytes_max)
 }
 
 fn build(pattern: &str, rewritten: &str, bytes_max: usize) -> Result<Regex, String> {
-    // What it remembers while it reads texts is limited alike.
+    // Its cache has the same limit.
     let built =
         RegexBuilder::new(rewritten).size_limit(bytes_max).dfa_size_limit(bytes_max.min(PATTERN_BYTES_MAX)).build();
     let regex = built.map_err(|error| match error {
@@ -53,7 +53,7 @@ pub(crate) struct Patterns<'w> {
     watch: &'w dyn QuestionWatch,
 }
 
-/// Beside its program an expression has what each of two threads remembers of the texts that it reads.
+/// An expression needs its program, and a cache for each of two threads.
 const COPIES: usize = 3;
 
 impl<'w> Patterns<'w> {
@@ -61,7 +61,7 @@ impl<'w> Patterns<'w> {
         Patterns { known: HashMap::new(), left: PATTERNS_BYTES_MAX, watch }
     }
 
-    /// Compiles an expression. What it takes is held as long as the watch is there.
+    /// Compiles an expression. Its memory stays charged as long as the watch lives.
     pub(crate) fn compile(&mut self, pattern: &str) -> Result<Regex, PatternError> {
         if let Some((known, bytes)) = self.known.get(pattern) {
             // A clone shares the program and has a cache of its own.
@@ -88,7 +88,7 @@ impl<'w> Patterns<'w> {
                     return Ok(regex);
                 }
                 Err(problem) if bytes_max >= ceiling => return Err(problem.into()),
-                // A mistake is found again, and told, with the next try.
+                // The next attempt finds the mistake again and reports it.
                 Err(_) => self.watch.holds(-held)?,
             }
             bytes_max = (bytes_max * 8).min(ceiling);
@@ -98,7 +98,7 @@ impl<'w> Patterns<'w> {
 
 /// Why there is no expression.
 pub(crate) enum PatternError {
-    /// It is none, or too large.
+    /// It is invalid or too large.
     Text(String),
     /// A limit ended the query.
     Stopped(SeriesError),
@@ -144,7 +144,7 @@ enum Escaped {
     Same(String),
 }
 
-/// Whether groups without a name note what they match. A selector has no use for that.
+/// Whether unnamed groups capture. A selector does not need that.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Groups {
     Capture,
@@ -212,7 +212,7 @@ impl Writer<'_> {
         Ok(Some(format!("{{{ahead}}}")))
     }
 
-    /// What stands after `(`: a name, flags, or nothing. `(?i)` sets flags and opens no group.
+    /// Reads what follows `(`: a name, flags, or nothing. `(?i)` sets flags and opens no group.
     fn opens_group(&mut self) -> Result<bool, String> {
         self.out.push('(');
         if self.rest.next_if_eq(&'?').is_none() {

@@ -15,7 +15,7 @@ fn refused(text: &str, want: &str) {
 fn mistakes_are_named_with_their_place() {
     refused("", "1:1: parse error: the query is empty");
     refused("sum(up", "1:4: parse error: this parenthesis is not closed");
-    refused("up)", "1:3: parse error: this parenthesis closes none");
+    refused("up)", "1:3: parse error: this parenthesis closes nothing");
     refused("up +", "1:5: parse error: the query ends where an expression is expected");
     refused("up * / 2", "1:6: parse error: unexpected `/`, expected an expression");
     refused("up down", "1:4: parse error: unexpected `down`, expected an operator");
@@ -59,9 +59,9 @@ fn mistakes_of_meaning_stand_at_the_word_they_are_about() {
 
 #[test]
 fn labels_without_their_parentheses_are_shown_with_them() {
-    refused("sum by job (up)", "1:8: parse error: labels stand in parentheses: `sum by (job) (…)`");
-    refused("sum by job, env (up)", "1:8: parse error: labels stand in parentheses: `sum by (job, env) (…)`");
-    refused("max(sum(up) without job, 2)", "1:21: parse error: labels stand in parentheses: `without (job)`");
+    refused("sum by job (up)", "1:8: parse error: labels must be in parentheses: `sum by (job) (…)`");
+    refused("sum by job, env (up)", "1:8: parse error: labels must be in parentheses: `sum by (job, env) (…)`");
+    refused("max(sum(up) without job, 2)", "1:21: parse error: labels must be in parentheses: `without (job)`");
     assert!(parse("sum by (job) (up) + on(job) by or sum(up) by (by)", &Settings::default()).is_ok());
 }
 

@@ -1,7 +1,8 @@
-//! The words and signs of a query, with their places: the parser tells no places, so mistakes and hints are placed by these.
+//! The tokens of a query, with their locations. The parser reports no locations, so mistakes and hints get theirs from
+//! here.
 
 use crate::limits::{DURATION_MS_MAX, NESTING_MAX, OPERATORS_MAX};
-use crate::{Place, PromqlError};
+use crate::{Location, PromqlError};
 use promql_parser::util::unquote_string;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,7 +58,7 @@ const LABEL_LISTS: &[&str] = &["by", "without", "on", "ignoring", "group_left", 
 
 const SIGNS: &[&str] = &["==", "!=", "<=", ">=", "=~", "!~", "</", ">/"];
 
-/// Takes a query apart, and refuses what the parser or the recursion over its tree could not bear.
+/// Splits a query into tokens, and refuses what the parser or the recursion over its tree could not handle.
 pub(super) fn tokens(text: &str) -> Result<Vec<Token<'_>>, PromqlError> {
     let mut found = Vec::new();
     let mut start = 0;
@@ -110,14 +111,14 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token<'_>>, PromqlError> {
 }
 
 pub(super) fn at(text: &str, offset: usize, message: impl Into<String>) -> PromqlError {
-    PromqlError::Text { place: Some(Place::in_text(text, offset)), message: message.into() }
+    PromqlError::Text { place: Some(Location::in_text(text, offset)), message: message.into() }
 }
 
 pub(super) fn unclosed(text: &str, offset: usize, what: &str) -> PromqlError {
     at(text, offset, format!("this {what} is not closed"))
 }
 
-/// The mistake of a name with dots, as OpenTelemetry has them. `open` is the bracket that it stands in.
+/// The mistake of a name with dots, as OpenTelemetry has them. `open` is the enclosing bracket.
 fn dotted(text: &str, dot: usize, open: Option<usize>) -> Option<PromqlError> {
     let is_of_name = |next: &char| is_word_start(*next) || next.is_ascii_digit() || *next == '.';
     // All of these are single bytes.
@@ -190,7 +191,7 @@ fn sign(rest: &str) -> usize {
     SIGNS.iter().find(|sign| rest.starts_with(**sign)).map_or(1, |sign| sign.len())
 }
 
-/// The parser takes a duration that does not fit its numbers for none at all, or gives up with a panic.
+/// The parser treats a duration that overflows its numbers as zero, or panics.
 fn check_durations(text: &str, tokens: &[Token<'_>]) -> Result<(), PromqlError> {
     let mut is_in_range = false;
     for (index, token) in tokens.iter().enumerate() {

@@ -34,7 +34,7 @@ impl Node {
     }
 }
 
-/// Marks each of them, also behind one that is not fixed.
+/// Marks all of them, even after one that is not fixed.
 fn mark_all<'n>(nodes: impl Iterator<Item = &'n mut Node>) -> bool {
     let mut are_all = true;
     for node in nodes {

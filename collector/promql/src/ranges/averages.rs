@@ -21,7 +21,7 @@ impl Summary for Mean {
     }
 }
 
-/// The sum by the number of samples. Where the sum is too large for a number, the mean of means, which is less exact.
+/// The sum divided by the number of samples. If the sum overflows, the mean of means, which is less exact.
 pub(super) fn average(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
     let (mut sums, mut means) = (Sliding::new(), Sliding::new());
     let mut values = Vec::with_capacity(frame.grid.count);

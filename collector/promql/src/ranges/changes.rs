@@ -4,12 +4,12 @@ use super::size;
 use crate::evaluate::frame::Frame;
 use crate::rows::{GAP, Stretch};
 
-/// From one value that is no number to another one is no change.
+/// NaN after NaN is not a change.
 pub(super) fn is_change(before: f64, value: f64) -> bool {
     value != before && !(value.is_nan() && before.is_nan())
 }
 
-/// How many samples of each range stand so to the one before them.
+/// Counts the samples of each range for which `is_counted` holds with their predecessor.
 pub(super) fn count(samples: Stretch<'_>, frame: &Frame, is_counted: impl Fn(f64, f64) -> bool) -> Vec<f64> {
     let mut counted = 0;
     let mut until = Vec::with_capacity(samples.values.len());

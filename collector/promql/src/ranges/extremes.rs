@@ -5,7 +5,7 @@ use super::sliding::{Sliding, Summary};
 use crate::evaluate::frame::Frame;
 use crate::rows::{GAP, Stretch};
 
-/// The largest value, or the smallest, and where it stands if anybody asks.
+/// The largest or smallest value, and its position if that is needed.
 #[derive(Clone, Copy)]
 struct Extreme<const IS_MAX: bool, P> {
     value: f64,
@@ -13,7 +13,7 @@ struct Extreme<const IS_MAX: bool, P> {
 }
 
 impl<const IS_MAX: bool, P: Copy> Summary for Extreme<IS_MAX, P> {
-    /// Anything wins against what is no number, and of equal ones the last is named.
+    /// Anything wins against NaN, and the last of equal values wins.
     fn join(self, later: Self) -> Self {
         let wins = if IS_MAX { later.value >= self.value } else { later.value <= self.value };
         if wins || self.value.is_nan() { later } else { self }

@@ -28,7 +28,7 @@ pub(super) fn over_range(function: OverRange, samples: Stretch<'_>, frame: &Fram
     values
 }
 
-/// How much longer than its samples a range is taken for.
+/// How far a range is extrapolated beyond its samples.
 #[derive(Default)]
 struct Reach {
     /// What everything below depends on: the distance of the samples from both ends of the range, and their number. Where samples are
@@ -40,7 +40,7 @@ struct Reach {
     /// How much is added at either end.
     before: f64,
     after: f64,
-    /// All of it by what is covered, and by the unit of the result.
+    /// The extrapolated time divided by the covered time, and by the unit of the result.
     factor: f64,
 }
 
@@ -55,7 +55,7 @@ impl Reach {
         }
         let covered = seconds(last_ms - first_ms);
         let between_samples = covered / size(count - 1);
-        // A sample that is missing at an end by more than that means that the series begins or ends there.
+        // A larger gap at an end means that the series begins or ends there.
         let near = between_samples * 1.1;
         let added = |gap_ms: i64| if seconds(gap_ms) >= near { between_samples / 2.0 } else { seconds(gap_ms) };
         let (before, after) = (added(gaps_ms.0), added(gaps_ms.1));
@@ -74,7 +74,7 @@ impl Reach {
     }
 }
 
-/// Where a counter began anew, and what it had counted until then.
+/// Where a counter was reset, and its value before that.
 struct Resets {
     places: Vec<usize>,
     lost: Vec<f64>,
@@ -114,7 +114,7 @@ impl Resets {
     }
 }
 
-/// `irate` by second, where a fall is a counter that began anew, and `idelta`.
+/// `irate` per second, where a fall is a counter reset, and `idelta`.
 pub(super) fn between_last_two(samples: Stretch<'_>, frame: &Frame, is_rate: bool) -> Vec<f64> {
     let mut values = Vec::with_capacity(frame.grid.count);
     frame.each_window(samples, |window| {

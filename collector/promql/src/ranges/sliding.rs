@@ -1,12 +1,13 @@
-//! What is known of a stretch of samples while both its ends go forward.
+//! Summarizes a sliding window of samples, both ends of which only advance.
 //!
-//! Nothing is ever taken out of a summary, which for sums of numbers would leave errors behind. Instead the stretch has two halves: of the
-//! earlier one there is a summary from each of its samples to its end, of the later one there is one summary, which grows. When the
-//! beginning passes the earlier half, the later one takes its place. So each sample is looked at twice, however long the stretch is.
+//! Nothing is ever subtracted from a summary, which would leave rounding errors in sums. Instead the window has two
+//! halves: the earlier one has a summary from each of its samples to its end, and the later one has a single summary
+//! that grows. When the start passes the earlier half, the later one takes its place. So each sample is read twice,
+//! however long the window is.
 
-/// Knowledge about some neighbouring samples.
+/// A summary of consecutive samples.
 pub(super) trait Summary: Copy {
-    /// About these and the `later` ones, which follow them.
+    /// Merges with the summary of the `later` samples that follow.
     fn join(self, later: Self) -> Self;
 }
 
@@ -25,7 +26,7 @@ impl<S: Summary> Sliding<S> {
         Sliding { earlier: Vec::new(), middle: 0, later: None, high: 0 }
     }
 
-    /// About the samples from `low` on, before `high`. Neither may be less than the last time.
+    /// Summarizes the samples `low..high`. Neither bound may be less than in the previous call.
     pub(super) fn over(&mut self, low: usize, high: usize, one: impl Fn(usize) -> S) -> Option<S> {
         if low >= high {
             return None;

@@ -16,7 +16,7 @@ pub(super) fn check(numbers: &[Numbers], grid: Grid) -> Result<(), PromqlError> 
     Ok(())
 }
 
-/// Each range begins anew, so this costs as much as its ranges are long together.
+/// Each range starts afresh, so the cost is the total length of all ranges.
 pub(super) fn smoothed(
     samples: Stretch<'_>,
     frame: &Frame,

@@ -42,12 +42,12 @@ impl Summary for Line {
     }
 }
 
-/// By second.
+/// Per second.
 pub(super) fn slope(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
     lines(samples, frame, |line, _| line.slope())
 }
 
-/// So many seconds after each step.
+/// The value `ahead` seconds after each step.
 pub(super) fn prediction(samples: Stretch<'_>, frame: &Frame, ahead: &Numbers) -> Vec<f64> {
     let first_ms = samples.times_ms.first().copied().unwrap_or(0);
     lines(samples, frame, |line, window| {
@@ -63,7 +63,7 @@ fn lines(samples: Stretch<'_>, frame: &Frame, wanted: impl Fn(Line, Window) -> f
         time: seconds(samples.times_ms[index] - samples.times_ms[0]),
         value: samples.values[index],
         times_squared: 0.0,
-        // 0, but no number where the value is infinite: then there is no line.
+        // 0, or NaN if the value is infinite: then there is no line.
         times_by_values: samples.values[index] * 0.0,
     };
     frame.each_window(samples, |window| {

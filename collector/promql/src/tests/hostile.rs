@@ -52,7 +52,7 @@ fn processor_time() -> Duration {
 }
 
 /// 2,000 series of two metrics with labels of usual length.
-fn world() -> Memory {
+fn dataset() -> Memory {
     let mut memory = Memory::default();
     for number in 0..2_000u32 {
         let name = if number % 2 == 0 { "a_total" } else { "b" };
@@ -78,7 +78,7 @@ fn ask_within(memory: &Memory, text: &str, deadline: Duration) -> Result<(), Pro
     let (watch, before) = (Budget::new(deadline), processor_time());
     let (outcome, taken) = measure(|| {
         let query = Query::parse_under(text, &settings, &watch)?;
-        let engine = Engine { source: memory, watch: &watch, hands: &Alone, settings: &settings };
+        let engine = Engine { source: memory, watch: &watch, workers: &Alone, settings: &settings };
         engine.range(&query, Steps { first_ms: 0, last_ms: 600_000, step_ms: 1_000 }).map(drop)
     });
     let shown: String = text.chars().take(120).collect();
@@ -91,7 +91,7 @@ fn ask_within(memory: &Memory, text: &str, deadline: Duration) -> Result<(), Pro
 
 #[test]
 fn labels_that_grow_are_refused_before_they_are_made() {
-    let memory = world();
+    let memory = dataset();
     let tenfold = "$1".repeat(10);
     for inner in ["vector(1)", "a_total"] {
         let mut text = format!("label_replace({inner}, \"z\", \"0123456789\", \"\", \"\")");
@@ -113,7 +113,7 @@ fn labels_that_grow_are_refused_before_they_are_made() {
 
 #[test]
 fn every_function_keeps_to_its_memory_however_it_is_nested() {
-    let memory = world();
+    let memory = dataset();
     let around = [
         "abs(#)",
         "sum by (pod) (#)",
@@ -158,7 +158,7 @@ fn every_function_keeps_to_its_memory_however_it_is_nested() {
 
 #[test]
 fn long_texts_keep_to_their_memory_and_their_time() {
-    let memory = world();
+    let memory = dataset();
     let names: Vec<String> = (0..6_000).map(|number| format!("name{number}")).collect();
     let names = names.join(",");
     drop(ask(&memory, &format!("sum by ({names}) (a_total)")));
@@ -174,7 +174,7 @@ fn long_texts_keep_to_their_memory_and_their_time() {
 
 #[test]
 fn regular_expressions_have_a_ceiling_for_each_and_for_all() {
-    let memory = world();
+    let memory = dataset();
     let matchers = |count: usize, pattern: &dyn Fn(usize) -> String| {
         let each: Vec<String> = (0..count).map(|number| format!("l{number}=~`{}`", pattern(number))).collect();
         format!("{{pod=~\".+\",{}}}", each.join(","))
@@ -200,7 +200,7 @@ fn regular_expressions_have_a_ceiling_for_each_and_for_all() {
 
 #[test]
 fn classes_groups_and_matchers_have_ceilings() {
-    let memory = world();
+    let memory = dataset();
     let refused = |text: String, why: &str| {
         let error = ask_within(&memory, &text, PATIENCE).unwrap_err().to_string();
         assert!(error.contains(why), "{error}");

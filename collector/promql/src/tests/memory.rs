@@ -38,7 +38,7 @@ impl Memory {
     }
 
     pub(super) fn engine<'a>(&'a self, settings: &'a Settings) -> Engine<'a> {
-        Engine { source: self, watch: &Patient, hands: &Alone, settings }
+        Engine { source: self, watch: &Patient, workers: &Alone, settings }
     }
 
     pub(super) fn instant(&self, text: &str, time_ms: i64, settings: &Settings) -> Result<Answer, PromqlError> {

@@ -2,7 +2,7 @@
 
 use super::memory::{Memory, Patient};
 use crate::rows::size_of_labels;
-use crate::{Alone, Engine, Hands, PromqlError, Query, Settings, Steps, Value};
+use crate::{Alone, Engine, PromqlError, Query, Settings, Steps, Value, WorkerThreads};
 use model::{NAME_LABEL, QuestionWatch, SeriesError};
 use std::sync::atomic::{AtomicIsize, AtomicUsize, Ordering};
 use std::thread;
@@ -23,7 +23,7 @@ fn many_series(count: u32) -> Memory {
 
 struct Several(usize);
 
-impl Hands for Several {
+impl WorkerThreads for Several {
     fn together(&self, most: usize, work: &(dyn Fn() + Sync)) {
         thread::scope(|scope| (0..self.0.min(most)).for_each(|_| drop(scope.spawn(work))));
     }
@@ -35,8 +35,8 @@ fn an_answer_does_not_depend_on_the_number_of_threads() {
     let settings = Settings::default();
     for text in ["sum by (job) (rate(x_total[1m]))", "avg(x_total)", "stddev by (job) (x_total)", "topk(3, x_total)"] {
         let query = Query::parse(text, &settings).unwrap();
-        let answers = [&Alone as &dyn Hands, &Several(2), &Several(7)].map(|hands| {
-            let engine = Engine { source: &memory, watch: &Patient, hands, settings: &settings };
+        let answers = [&Alone as &dyn WorkerThreads, &Several(2), &Several(7)].map(|workers| {
+            let engine = Engine { source: &memory, watch: &Patient, workers, settings: &settings };
             engine.range(&query, STEPS).unwrap().value
         });
         assert_eq!(answers[0], answers[1], "{text}");
@@ -128,7 +128,7 @@ fn a_query_holds_its_answer_and_nothing_else_when_it_is_done() {
     ];
     for text in queries {
         let watch = strict(usize::MAX);
-        let engine = Engine { source: &memory, watch: &watch, hands: &Alone, settings: &settings };
+        let engine = Engine { source: &memory, watch: &watch, workers: &Alone, settings: &settings };
         let answer = engine.range(&Query::parse(text, &settings).unwrap(), STEPS).unwrap();
         let Value::Matrix(series) = answer.value else { panic!("no matrix") };
         let size = |of: &crate::Series| 16 * of.samples.values.len() + size_of_labels(&of.labels);
@@ -143,7 +143,7 @@ fn a_query_that_takes_too_long_is_ended_with_the_reason() {
     let settings = Settings::default();
     for text in ["sum(x_total)", "quantile_over_time(0.5, x_total[5m])", "x_total + x_total"] {
         let watch = strict(1_000);
-        let engine = Engine { source: &memory, watch: &watch, hands: &Several(2), settings: &settings };
+        let engine = Engine { source: &memory, watch: &watch, workers: &Several(2), settings: &settings };
         let error = engine.range(&Query::parse(text, &settings).unwrap(), STEPS).unwrap_err();
         assert!(
             matches!(&error, PromqlError::Stopped(reason) if reason == "the query took too long"),

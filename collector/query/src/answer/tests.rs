@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::world::{patient_guard, snapshot_of};
+use crate::tests::fixture::{patient_guard, snapshot_of};
 use proptest::prelude::*;
 use testkit::generate;
 

@@ -1,11 +1,13 @@
 use super::*;
-use crate::tests::world::{World, exact, guard_of, patient_guard, record, sealed_snapshot_of, snapshot_of, world};
+use crate::tests::fixture::{
+    Dataset, dataset, exact, guard_of, patient_guard, record, sealed_snapshot_of, snapshot_of,
+};
 use proptest::prelude::*;
 use proptest::sample::Index;
 
 /// The records around one of the world, by looking at all of them.
-fn naive(world: &World, request: &ContextRequest) -> (Vec<Record>, Vec<Record>) {
-    let mut all = world.records.clone();
+fn naive(dataset: &Dataset, request: &ContextRequest) -> (Vec<Record>, Vec<Record>) {
+    let mut all = dataset.records.clone();
     all.sort_by_key(|record| record.position);
     let hit = all.iter().find(|record| record.position == request.position).unwrap().clone();
     all.retain(|record| !request.is_of_stream || exact(&record.stream) == exact(&hit.stream));
@@ -21,13 +23,13 @@ proptest! {
 
     #[test]
     fn what_stands_around_a_record_are_its_neighbours(
-        world in world(), of in any::<Index>(), before in 0..5usize, after in 0..5usize, is_of_stream in any::<bool>(),
+        dataset in dataset(), of in any::<Index>(), before in 0..5usize, after in 0..5usize, is_of_stream in any::<bool>(),
     ) {
-        prop_assume!(!world.records.is_empty());
-        let position = of.get(&world.records).position;
+        prop_assume!(!dataset.records.is_empty());
+        let position = of.get(&dataset.records).position;
         let request = ContextRequest { position, before, after, is_of_stream };
-        let answer = context(&world.snapshot, &request, &patient_guard()).unwrap();
-        let (before, after) = naive(&world, &request);
+        let answer = context(&dataset.snapshot, &request, &patient_guard()).unwrap();
+        let (before, after) = naive(&dataset, &request);
         prop_assert_eq!(answer.record.map(|record| record.position), Some(position));
         prop_assert_eq!(exact(&answer.before), exact(&before));
         prop_assert_eq!(exact(&answer.after), exact(&after));

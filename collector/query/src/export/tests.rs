@@ -1,6 +1,6 @@
 use super::*;
 use crate::pipeline::tests::value;
-use crate::tests::world::{exact, guard_of, patient_guard, range, record, request_of, sealed_snapshot_of, world};
+use crate::tests::fixture::{dataset, exact, guard_of, patient_guard, range, record, request_of, sealed_snapshot_of};
 use crate::{QueryGuard, SearchRequest};
 use model::Value;
 use proptest::prelude::*;
@@ -50,28 +50,28 @@ proptest! {
 
     #[test]
     fn all_that_matches_comes_once_and_in_order(
-        world in world(), filter in generate::filter(), range in range(), slice_records in 1..12usize, at_once in 1..30usize,
+        dataset in dataset(), filter in generate::filter(), range in range(), slice_records in 1..12usize, at_once in 1..30usize,
     ) {
-        let want = world.answer(&SearchRequest { range, ..request_of(filter.clone()) });
-        let got = records(exported(&world.snapshot, request(&filter, range), slice_records, at_once, patient_guard));
+        let want = dataset.answer(&SearchRequest { range, ..request_of(filter.clone()) });
+        let got = records(exported(&dataset.snapshot, request(&filter, range), slice_records, at_once, patient_guard));
         prop_assert_eq!(exact(&got), exact(&want));
     }
 
     #[test]
     fn exports_that_time_cuts_short_go_on_without_loss(
-        world in world(), filter in generate::filter(), slice_records in 1..4usize, looks in 2..6u64,
+        dataset in dataset(), filter in generate::filter(), slice_records in 1..4usize, looks in 2..6u64,
     ) {
-        let want = world.answer(&request_of(filter.clone()));
+        let want = dataset.answer(&request_of(filter.clone()));
         let guard = || guard_of(looks, 1 << 30);
-        let got = records(exported(&world.snapshot, request(&filter, TimeRange::ALL), slice_records, 1_000, guard));
+        let got = records(exported(&dataset.snapshot, request(&filter, TimeRange::ALL), slice_records, 1_000, guard));
         prop_assert_eq!(exact(&got), exact(&want));
     }
 
     #[test]
-    fn columns_hold_what_a_condition_would_find(world in world(), columns in proptest::collection::vec(generate::field(), 1..5)) {
-        let want = world.answer(&request_of(Filter::All));
+    fn columns_hold_what_a_condition_would_find(dataset in dataset(), columns in proptest::collection::vec(generate::field(), 1..5)) {
+        let want = dataset.answer(&request_of(Filter::All));
         let request = ExportRequest { columns: Some(columns.clone()), ..request(&Filter::All, TimeRange::ALL) };
-        let rows = exported(&world.snapshot, request, 5, 1_000, patient_guard);
+        let rows = exported(&dataset.snapshot, request, 5, 1_000, patient_guard);
         prop_assert_eq!(rows.len(), want.len());
         for (row, record) in rows.iter().zip(&want) {
             let ExportRow::Cells(cells) = row else { panic!("cells are expected") };

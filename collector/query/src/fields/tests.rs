@@ -1,6 +1,6 @@
 use super::*;
 use crate::pipeline::tests::{matching, value};
-use crate::tests::world::{guard_of, patient_guard, range, record, record_with, snapshot_of, text, world};
+use crate::tests::fixture::{dataset, guard_of, patient_guard, range, record, record_with, snapshot_of, text};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use testkit::generate;
@@ -19,11 +19,11 @@ proptest! {
 
     #[test]
     fn fields_are_those_of_the_newest_records_that_match(
-        world in world(), filter in generate::filter(), range in range(), records_max in 1..40usize, slice_records in 1..12usize,
+        dataset in dataset(), filter in generate::filter(), range in range(), records_max in 1..40usize, slice_records in 1..12usize,
     ) {
         let request = FieldsRequest { filter: filter.clone(), range, records_max };
-        let answer = fields(&world.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
-        let mut all = matching(&world, &filter);
+        let answer = fields(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let mut all = matching(&dataset, &filter);
         all.retain(|record| range.contains(record.position.time));
         let sample = &all[..all.len().min(records_max)];
         prop_assert_eq!(answer.records, sample.len() as u64);

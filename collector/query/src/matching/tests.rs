@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::world::{NOW, TENANT, guard_of, patient_guard, record, request_of, snapshot_of, store_with_parts};
+use crate::tests::fixture::{NOW, TENANT, guard_of, patient_guard, record, request_of, snapshot_of, store_with_parts};
 use crate::{HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, histogram, pipeline, search};
 use model::Record;
 use proptest::prelude::*;

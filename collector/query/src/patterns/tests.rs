@@ -1,6 +1,6 @@
 use super::*;
 use crate::pipeline::tests::matching;
-use crate::tests::world::{NOW, exact, guard_of, patient_guard, range, record, sealed_snapshot_of, world};
+use crate::tests::fixture::{NOW, dataset, exact, guard_of, patient_guard, range, record, sealed_snapshot_of};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,14 +11,15 @@ proptest! {
 
     #[test]
     fn trends_are_those_of_plain_maps(
-        world in world(), filter in generate::filter(), range in range(), count in 1..6usize, width in 1..9u64, slice_records in 1..12usize,
+        dataset in dataset(), filter in generate::filter(), range in range(), count in 1..6usize, width in 1..9u64,
+        slice_records in 1..12usize,
     ) {
         let range = TimeRange { start: range.start.max(Timestamp(-50)), end: range.end.min(Timestamp(80)) };
         prop_assume!(!range.is_empty());
         let bucket = TimeStep::utc(Duration::from_nanos(width));
         let request = PatternsRequest { filter: filter.clone(), range, count, bucket, now: NOW };
-        let answer = patterns(&world.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
-        let mut found = matching(&world, &filter);
+        let answer = patterns(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let mut found = matching(&dataset, &filter);
         found.retain(|record| range.contains(record.position.time));
         prop_assert_eq!(answer.matched, found.len() as u64);
         // By shape: the newest record first.

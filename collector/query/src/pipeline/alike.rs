@@ -1,8 +1,8 @@
-//! Records that are alike: for what is counted of them, one stands for all.
+//! Groups equal records, so that one can be counted for all.
 //!
-//! Most fields that people group by have few values, and records of one stream lie side by side. So a slice's records are grouped
-//! by numbers that their columns hold anyway (of the stream, of the severity, of a distinct string), and each group is made a row
-//! of once.
+//! Most fields that people group by have few values, and records of one stream are adjacent. So a slice's records are
+//! grouped by numbers that their columns hold anyway (of the stream, of the severity, of a distinct string), and only
+//! one row is built for each group.
 
 use arrow_array::{Array, Int64Array, StringArray};
 use arrow_buffer::NullBuffer;
@@ -17,9 +17,10 @@ use std::ops::Range;
 #[derive(Debug, Default)]
 pub(crate) struct Alike {
     codes: Vec<u64>,
-    /// For each place a code, the first record that has it, and how many have; none at a place that is free.
+    /// For each slot: a code, the first record that has it, and the number of such records, which is zero in a free
+    /// slot.
     table: Vec<(u64, u32, u64)>,
-    /// The places that are taken.
+    /// The slots in use.
     taken: Vec<usize>,
 }
 
@@ -29,19 +30,19 @@ enum Numbers<'a> {
     Severities(&'a [u8]),
     /// From 1; 0 for none.
     Strings(&'a [i32], Option<&'a NullBuffer>),
-    /// Behind the least of them, from 1; 0 for none.
+    /// Offset from the smallest value, from 1; 0 for none.
     Ints(&'a [i64], i64, Option<&'a NullBuffer>),
 }
 
-/// Places of the table: twice as many as a slice has records.
+/// Slots of the table: twice as many as a slice has records.
 const PLACES: usize = 2 * SLICE_RECORDS;
 const _: () = assert!(PLACES.is_power_of_two());
 
 impl Alike {
-    /// The records of a slice, of which `first` is the number of the first one: one of each group, and how many it stands for.
-    /// `None` where columns do not tell: then each record must be looked at.
+    /// Groups the records of a slice that begins at row `first`, and returns one record of each group with the number
+    /// it stands for. `None` if the columns do not suffice: each record must then be read.
     ///
-    /// `place` says where a key is in the batch, and `count` how many a record stands for itself.
+    /// `place` says where a key is in the batch, and `count` how many records a row itself stands for.
     pub(crate) fn grouped(
         &mut self,
         columns: RecordColumns<'_>,
@@ -88,7 +89,7 @@ impl Alike {
         }))
     }
 
-    /// Puts a field's numbers behind those that are there.
+    /// Appends a field's numbers to the codes.
     fn put(&mut self, numbers: &Numbers<'_>, first: usize, width: u32) {
         let codes = self.codes.iter_mut().enumerate();
         let is_there = |nulls: Option<&NullBuffer>, row: usize| nulls.is_none_or(|nulls| nulls.is_valid(first + row));
@@ -133,7 +134,7 @@ fn numbers_of<'a>(
         Field::Service | Field::ScopeName => Some(of_streams()),
         Field::Level => {
             let severities = columns.severity();
-            // Where a severity names no level, its text does.
+            // If a severity names no level, its text does.
             let is_named = |severity: &u8| Severity(*severity).level().is_some();
             let are_named =
                 severities[rows.clone()].iter().all(is_named) || has_no_texts(columns.severity_texts(), rows);
@@ -165,7 +166,7 @@ fn of_ints(column: &Int64Array, rows: Range<usize>) -> Option<(Numbers<'_>, u32)
     let numbers = column.values();
     let there = numbers.get(rows)?;
     let (least, most) = (there.iter().min()?, there.iter().max()?);
-    // What stands where there is none is some number as well.
+    // Null entries hold some number too.
     let width = most.checked_sub(*least)?.cast_unsigned().checked_add(1).map(bits_of)?;
     let nulls = column.nulls().filter(|nulls| nulls.null_count() > 0);
     (width <= u32::BITS).then_some((Numbers::Ints(numbers, *least, nulls), width))
@@ -182,7 +183,7 @@ fn bits_of(most: u64) -> u32 {
     u64::BITS - most.leading_zeros()
 }
 
-/// Where a key is in a batch: a row group knows, and of one in memory the few attributes without a column are looked at.
+/// Where a key is in a batch. A row group knows this; in memory, the few attributes without a column are searched.
 pub(crate) fn place_in(batch: &Batch, key: &str) -> KeyPlace {
     if let Some(place) = batch.key_place(key) {
         return place;

@@ -1,7 +1,7 @@
-//! One value of a row, and the order in which values stand.
+//! One value of a row, and the order of values.
 //!
-//! Two values are the same when they are of one type and have one text form: `5`, `5.0` and `"5"` are three. The order
-//! is total and depends on nothing else, so that groups always come in the same one.
+//! Two values are the same when they have the same type and text form: `5`, `5.0` and `"5"` all differ. The order is
+//! total and depends on nothing else, so groups always come in the same order.
 
 use crate::answer;
 use basics::Timestamp;
@@ -49,8 +49,8 @@ impl Rank<'_> {
 }
 
 impl Cell {
-    /// Bools, then numbers (strings that are one in full among them), durations, sizes, times, strings, all else, and what is
-    /// not there.
+    /// Bools, then numbers (including numeric strings), durations, sizes, times, strings, everything else, and missing
+    /// values.
     pub(crate) fn compare(&self, other: &Cell) -> Ordering {
         let (left, right) = (self.rank(), other.rank());
         let by_rank = match (&left, &right) {
@@ -63,11 +63,11 @@ impl Cell {
             (Rank::Text(left), Rank::Text(right)) => left.cmp(right),
             _ => left.class().cmp(&right.class()),
         };
-        // Whatever is not the same must not be equal.
+        // Different values must not compare as equal.
         by_rank.then_with(|| self.key().cmp(&other.key()))
     }
 
-    /// True for what has no place among the others when rows are sorted.
+    /// True for a value that has no rank when rows are sorted.
     pub(crate) fn is_nothing(&self) -> bool {
         matches!(self, Cell::Missing | Cell::Value(Value::Empty))
     }
@@ -93,7 +93,7 @@ impl Cell {
         key
     }
 
-    /// Appends what is the same for the same values only, and ends with a byte that stands nowhere else in it.
+    /// Appends a key that is equal only for the same values, and ends with a byte that occurs nowhere else in it.
     pub(crate) fn write_key(&self, out: &mut String) {
         match self {
             Cell::Missing => out.push('-'),
@@ -113,7 +113,7 @@ impl Cell {
         out.push('\0');
     }
 
-    /// What it takes beside itself.
+    /// Its heap memory.
     pub(crate) fn bytes(&self) -> u64 {
         match self {
             Cell::Missing | Cell::Time(_) | Cell::Duration(_) => 0,
@@ -121,7 +121,7 @@ impl Cell {
         }
     }
 
-    /// The amount with a unit that it is in full.
+    /// The amount, if the whole value is one with a unit.
     pub(crate) fn amount(&self) -> Option<Amount> {
         match self {
             Cell::Value(Value::Str(text)) => Amount::parse(text),
@@ -130,7 +130,7 @@ impl Cell {
         }
     }
 
-    /// The number it is, whole strings that read as one among them; NaN is none.
+    /// The number, also of a numeric string; `None` for NaN.
     pub(crate) fn number(&self) -> Option<Number> {
         match self {
             Cell::Missing | Cell::Time(_) | Cell::Duration(_) => None,

@@ -1,18 +1,18 @@
-//! Refuses pipes that have no meaning, before anything is read.
+//! Refuses meaningless pipes before anything is read.
 //!
-//! The columns of a table are known from the pipe that makes it, so a later pipe that asks for another one is a mistake and
-//! no column of nothing.
+//! The columns of a table are known from the pipe that makes it, so a later pipe that asks for another column is a
+//! mistake rather than an empty column.
 
-use super::step::{self, Step};
+use super::step::{self, RowStep};
 use super::{PipelineRequest, patterns, stats, stats::Stats, top};
 use evaluate::QueryError;
 use model::{Field, Pipe, StatGroup};
 use std::sync::Arc;
 
-/// Refuses what has no meaning before anything is read.
+/// Refuses meaningless pipes before anything is read.
 pub(super) fn check(request: &PipelineRequest) -> Result<(), QueryError> {
     let mut are_records = true;
-    // Names of the columns, where they are known: `parse` makes what it finds.
+    // The column names, if they are known: `parse` adds whatever it finds.
     let mut columns: Option<Vec<String>> = None;
     for pipe in &request.pipes {
         if let Some(columns) = &columns {
@@ -26,8 +26,8 @@ pub(super) fn check(request: &PipelineRequest) -> Result<(), QueryError> {
             Pipe::Top { field, .. } => columns = names(top::Top::new(field, 0)?.columns()),
             Pipe::Patterns { .. } => columns = names(&patterns::columns()),
             Pipe::Where(_) | Pipe::Parse { .. } | Pipe::Fields(_) => {
-                let step = Step::new(pipe)?;
-                if let Some(Step::Fields(choice)) = &step {
+                let step = RowStep::new(pipe)?;
+                if let Some(RowStep::Fields(choice)) = &step {
                     match choice.columns() {
                         Some(chosen) => columns = names(chosen),
                         None => {
@@ -38,7 +38,7 @@ pub(super) fn check(request: &PipelineRequest) -> Result<(), QueryError> {
                         }
                     }
                 }
-                if let Some(Step::Parse(_)) = step {
+                if let Some(RowStep::Parse(_)) = step {
                     columns = None;
                 }
             }
@@ -51,7 +51,7 @@ pub(super) fn check(request: &PipelineRequest) -> Result<(), QueryError> {
     Ok(())
 }
 
-/// Refuses a pipe that asks a table for a column that it lacks: nothing would come of it, silently.
+/// Refuses a pipe that asks a table for a column that it lacks, which would silently yield nothing.
 fn check_names(pipe: &Pipe, columns: &[String]) -> Result<(), QueryError> {
     let asked = match pipe {
         Pipe::Where(filter) => step::fields_of_filter(filter),

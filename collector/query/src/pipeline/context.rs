@@ -1,15 +1,15 @@
 //! `| context before 2 after 10`: the records around each one in its stream, by time and sequence.
 //!
-//! The range of the query does not bound them. All records are given once, newest first; those that were found have
-//! `is_hit` true, the others false.
+//! The range of the query does not bound them. Each record is returned once, newest first; `is_hit` is true for those
+//! that were found and false for the others.
 //!
-//! Between two neighbouring hits of a stream, the records that are around any hit are the first behind the lower one and
-//! the last before the upper one: for all other hits these are nearer. So one reading of the store finds all of them.
+//! Between two neighbouring hits of a stream, only the first records after the lower hit and the last before the upper
+//! one can be in the context of any hit. So one scan of the store finds all of them.
 
 use super::cell::Cell;
 use super::gather::make_rows;
 use super::view::{Row, View, touch_position};
-use crate::newest::Found;
+use crate::newest::FoundRecord;
 use crate::scan::{Accumulator, Held, Matches, Scan};
 use evaluate::{QueryGuard, Stop};
 use model::{Field, RecordPosition, Stream, Value};
@@ -26,11 +26,11 @@ pub(crate) struct Sides {
 }
 
 /// Collects the records around some hits.
-pub(crate) struct Surroundings {
+pub(crate) struct ContextCollector {
     hits: Vec<Row>,
     sides: Sides,
     timelines: Vec<Timeline>,
-    /// For each stream of a source, its place in `timelines`.
+    /// For each stream of a source, its index in `timelines`.
     places_by_source: HashMap<usize, Vec<Option<usize>>>,
 }
 
@@ -40,20 +40,20 @@ struct Timeline {
     stream: Option<Arc<Stream>>,
     /// Oldest first.
     hits: Vec<RecordPosition>,
-    /// One before each hit, and one behind the last.
+    /// One before each hit, and one after the last.
     gaps: Vec<Gap>,
 }
 
 /// What was found between two hits.
 #[derive(Default)]
 struct Gap {
-    /// The first ones behind the lower hit; the last of them is at hand.
-    behind: BinaryHeap<Found>,
-    /// The last ones before the upper hit; the first of them is at hand.
-    before: BinaryHeap<Reverse<Found>>,
+    /// The first records after the lower hit, with the last of them on top.
+    behind: BinaryHeap<FoundRecord>,
+    /// The last records before the upper hit, with the first of them on top.
+    before: BinaryHeap<Reverse<FoundRecord>>,
 }
 
-impl Accumulator for Surroundings {
+impl Accumulator for ContextCollector {
     fn touch(&self, columns: RecordColumns<'_>) {
         touch_position(columns);
         columns.batch().stream_indexes();
@@ -84,17 +84,17 @@ impl Accumulator for Surroundings {
     }
 }
 
-impl Surroundings {
+impl ContextCollector {
     /// With `is_of_stream`, only records of a hit's own stream surround it.
-    pub(crate) fn new(hits: Vec<Row>, sides: Sides, is_of_stream: bool) -> Surroundings {
-        Surroundings { timelines: timelines_of(&hits, is_of_stream), hits, sides, places_by_source: HashMap::new() }
+    pub(crate) fn new(hits: Vec<Row>, sides: Sides, is_of_stream: bool) -> ContextCollector {
+        ContextCollector { timelines: timelines_of(&hits, is_of_stream), hits, sides, places_by_source: HashMap::new() }
     }
 
     /// Returns the hits and the records of the scan around them.
     pub(crate) fn read(mut self, scan: &Scan, held: &mut Held<'_>, guard: &QueryGuard) -> Result<Vec<Row>, Stop> {
         let progress = scan.newest_first(&mut self, guard);
         progress.result()?;
-        let mut found: Vec<Found> = self.timelines.into_iter().flat_map(Timeline::into_found).collect();
+        let mut found: Vec<FoundRecord> = self.timelines.into_iter().flat_map(Timeline::into_found).collect();
         found.sort_unstable_by_key(|found| Reverse(found.position));
         found.dedup();
         let is_hit = Arc::new(Field::Attribute("is_hit".into()));
@@ -149,7 +149,7 @@ fn is_same(left: &Stream, right: &Stream) -> bool {
 }
 
 impl Timeline {
-    fn offer(&mut self, found: Found, sides: Sides, held: &mut Held<'_>) -> Result<(), Stop> {
+    fn offer(&mut self, found: FoundRecord, sides: Sides, held: &mut Held<'_>) -> Result<(), Stop> {
         let upper = self.hits.partition_point(|hit| *hit < found.position);
         if self.hits.get(upper) == Some(&found.position) {
             return Ok(());
@@ -157,7 +157,7 @@ impl Timeline {
         let gap = &mut self.gaps[upper];
         if upper > 0 && sides.after > 0 {
             if gap.behind.len() < sides.after {
-                held.take(2 * size_of::<Found>() as u64)?;
+                held.take(2 * size_of::<FoundRecord>() as u64)?;
                 gap.behind.push(found);
             } else if let Some(mut last) = gap.behind.peek_mut()
                 && found < *last
@@ -167,7 +167,7 @@ impl Timeline {
         }
         if upper < self.hits.len() && sides.before > 0 {
             if gap.before.len() < sides.before {
-                held.take(2 * size_of::<Found>() as u64)?;
+                held.take(2 * size_of::<FoundRecord>() as u64)?;
                 gap.before.push(Reverse(found));
             } else if let Some(mut first) = gap.before.peek_mut()
                 && found > first.0
@@ -178,7 +178,7 @@ impl Timeline {
         Ok(())
     }
 
-    /// True when nothing that is not newer than `frontier` can be around a hit.
+    /// True when no record at or before `frontier` can be in the context of a hit.
     fn is_done(&self, frontier: RecordPosition, sides: Sides) -> bool {
         let Some((oldest, gap)) = self.hits.first().zip(self.gaps.first()) else { return true };
         let is_full = gap.before.len() >= sides.before;
@@ -186,7 +186,7 @@ impl Timeline {
         is_full && first > frontier
     }
 
-    fn into_found(self) -> impl Iterator<Item = Found> {
+    fn into_found(self) -> impl Iterator<Item = FoundRecord> {
         self.gaps
             .into_iter()
             .flat_map(|gap| gap.behind.into_iter().chain(gap.before.into_iter().map(|Reverse(found)| found)))

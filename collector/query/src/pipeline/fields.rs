@@ -1,7 +1,7 @@
 //! `| fields user, service`, `| fields -trace_id`: which fields are shown.
 //!
-//! Names without `-` make rows of these columns; names with `-` alone leave the rest as it is. What is not shown is not
-//! there for the pipes behind, either.
+//! Names without `-` make rows of these columns; names with `-` alone leave the rest as it is. Later pipes cannot see a
+//! field that is not shown.
 
 use super::cell::Cell;
 use super::view::{Base, View};
@@ -77,7 +77,7 @@ impl Choice {
     }
 }
 
-/// True for what every record has, and for pieces of a body, which is left out whole.
+/// True for fields that every record has, and for parts of a body, which can only be left out whole.
 fn stays(field: &Field) -> bool {
     let always = [RecordField::ObservedTime, RecordField::Sequence, RecordField::Duration].map(Field::Record);
     matches!(field, Field::Time | Field::BodyPath(_)) || always.contains(field)
@@ -136,7 +136,7 @@ fn change_stream(record: &mut Record, change: impl FnOnce(&mut Stream)) {
     record.stream = Arc::new(stream);
 }
 
-/// A cell of a row that has the column; else nothing.
+/// A row's cell in the column, or a missing value.
 pub(crate) fn cell_of(made: &[super::view::Made], field: &Field) -> Cell {
     made.iter().find(|(made, _)| **made == *field).map_or(Cell::Missing, |(_, cell)| cell.clone())
 }

@@ -1,12 +1,12 @@
-//! `| sort by duration desc | limit 20`: the first rows of an order, without the others.
+//! `| sort by duration desc | limit 20`: the first rows of an order, without keeping the others.
 //!
-//! Of a record only what it is sorted by is read; the others of its fields when it is known to be one of the first.
-//! Workers pool their candidates after each slice, so that each rules out as many records as a single worker would.
+//! Only a record's sort keys are read; its other fields are read once it is known to be among the first. Workers pool
+//! their candidates after each slice, so that each rules out as many records as a single worker would.
 
 use super::cell::Cell;
 use super::sort::{by_key, by_keys, bytes_of, ranked};
 use super::view::View;
-use crate::newest::Found;
+use crate::newest::FoundRecord;
 use crate::scan::Held;
 use basics::Reservation;
 use evaluate::{Mask, QueryGuard, Stop};
@@ -15,13 +15,13 @@ use signals::RecordColumns;
 use std::cmp::{Ordering, Reverse};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The first records so far, and some that stood before others until better ones came.
+/// The first records so far, and some that have since been overtaken.
 #[derive(Debug)]
 pub(crate) struct First {
     keys: Vec<SortKey>,
     wanted: usize,
     found: Vec<Ranked>,
-    /// The last of those that are wanted, once there were so many: what is not before it is none of them.
+    /// The last wanted record, once there are enough; a record that does not sort before it is ruled out.
     last: Option<Ranked>,
     pool: Arc<Mutex<CandidatePool>>,
 }
@@ -35,9 +35,10 @@ pub(crate) struct CandidatePool {
     memory: Option<Reservation>,
 }
 
-type Ranked = (Vec<Cell>, Found);
+type Ranked = (Vec<Cell>, FoundRecord);
 
-/// Beyond half as many records as are wanted, and so many, those behind are let go: the sooner, the fewer are read for nothing.
+/// Overtaken records are discarded once they exceed half the wanted number plus this many: the sooner, the fewer are
+/// read in vain.
 const SLACK: usize = 8;
 
 impl First {
@@ -49,7 +50,7 @@ impl First {
         self.keys.iter().map(|key| key.field.clone()).collect()
     }
 
-    /// The records that may be among the first; the others are told by a column of numbers that they are not.
+    /// The records that may be among the first; a numeric column rules out the others.
     pub(crate) fn sift(&self, columns: RecordColumns<'_>, first_row: usize, records: Mask) -> Mask {
         let (Some(key), Some((last, _))) = (self.keys.first(), &self.last) else { return records };
         let (numbers, last) = match (&key.field, last.first()) {
@@ -66,11 +67,11 @@ impl First {
         }
     }
 
-    /// Notes a record, unless there are as many before it as are wanted. Says whether it was noted.
+    /// Notes a record, unless enough others sort before it. Returns whether it was noted.
     pub(crate) fn offer(
         &mut self,
         view: &View<'_>,
-        found: impl FnOnce() -> Found,
+        found: impl FnOnce() -> FoundRecord,
         guard: &QueryGuard,
         held: &mut Held<'_>,
     ) -> Result<bool, Stop> {
@@ -79,7 +80,7 @@ impl First {
         }
         let Some((key, others)) = self.keys.split_first() else { return Ok(false) };
         let cell = ranked(&key.field, view.value(&key.field, guard)?);
-        // Most records are behind by their first key.
+        // Most records are ruled out by their first key.
         if self.last.as_ref().is_some_and(|(last, _)| by_key(key, &cell, &last[0]).is_gt()) {
             return Ok(false);
         }
@@ -92,7 +93,7 @@ impl First {
         if self.last.as_ref().is_some_and(|last| compare(&self.keys, &ranked, last).is_gt()) {
             return Ok(false);
         }
-        held.take(bytes_of::<Found>(&ranked.0))?;
+        held.take(bytes_of::<FoundRecord>(&ranked.0))?;
         self.found.push(ranked);
         Ok(true)
     }
@@ -115,7 +116,7 @@ impl First {
         if self.found.is_empty() {
             return;
         }
-        let mut memory = held.split(self.found.iter().map(|(cells, _)| bytes_of::<Found>(cells)).sum());
+        let mut memory = held.split(self.found.iter().map(|(cells, _)| bytes_of::<FoundRecord>(cells)).sum());
         if let Some(pooled) = pool.memory.take() {
             memory.absorb(pooled);
         }
@@ -139,19 +140,19 @@ impl First {
     fn settle(&mut self, held: &mut Held<'_>) {
         self.found.sort_unstable_by(|left, right| compare(&self.keys, left, right));
         let behind = self.found.drain(self.wanted.min(self.found.len())..);
-        held.give_back(behind.map(|(cells, _)| bytes_of::<Found>(&cells)).sum());
+        held.give_back(behind.map(|(cells, _)| bytes_of::<FoundRecord>(&cells)).sum());
         self.last = self.found.last().filter(|_| self.found.len() == self.wanted).cloned();
     }
 
     /// The first records of all workers, in their order.
-    pub(crate) fn into_sorted(mut self, held: &mut Held<'_>) -> Vec<Found> {
+    pub(crate) fn into_sorted(mut self, held: &mut Held<'_>) -> Vec<FoundRecord> {
         let mut pool = std::mem::take(&mut *self.pool.lock().unwrap_or_else(PoisonError::into_inner));
         self.settle_with(&mut pool, held);
         self.found.into_iter().map(|(_, found)| found).collect()
     }
 }
 
-/// Equal records stand newest first.
+/// Equal records sort newest first.
 fn compare(keys: &[SortKey], (left, left_found): &Ranked, (right, right_found): &Ranked) -> Ordering {
     by_keys(keys, left, right).then_with(|| Reverse(left_found.position).cmp(&Reverse(right_found.position)))
 }

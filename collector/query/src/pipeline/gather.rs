@@ -8,13 +8,13 @@
 use super::first::{CandidatePool, First};
 use super::groups::Groups;
 use super::sort::Sorter;
-use super::step::{Reads, Step, run_all};
+use super::step::{Reads, RowStep, run_all};
 use super::tally::Tables;
 use super::view::{Row, View};
 use super::{PipelineRequest, Plan, groups_of, rate_range};
 use crate::found_rows::FoundRows;
 use crate::limits::{CONTEXT_HITS_MAX, PIPES_GRACE};
-use crate::newest::{Found, Newest};
+use crate::newest::{FoundRecord, Newest};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, Sources};
 use evaluate::{Mask, QueryError, QueryGuard, Stop};
 use model::{Pipe, RecordPosition, TimeRange};
@@ -28,7 +28,7 @@ pub(super) enum Target {
     Groups(Groups),
     /// All records, sorted.
     Sort(Sorter),
-    /// The first ones of an order.
+    /// The first records of an order.
     First(First),
     /// The newest ones.
     Newest(Newest),
@@ -147,7 +147,7 @@ impl TargetTemplate<'_> {
 
 /// Passes matches through the steps into a target.
 struct Feed {
-    steps: Vec<Step>,
+    steps: Vec<RowStep>,
     reads: Reads,
     target: Target,
     /// How many records passed the steps.
@@ -155,7 +155,7 @@ struct Feed {
 }
 
 impl Feed {
-    fn new(steps: Vec<Step>, target: Target) -> Feed {
+    fn new(steps: Vec<RowStep>, target: Target) -> Feed {
         let mut reads = Reads::default();
         steps.iter().for_each(|step| step.reads(&mut reads));
         match &target {
@@ -283,8 +283,8 @@ impl Accumulator for Feed {
 /// Like [`make_rows`], for an order that jumps between row groups: each of them is read once.
 pub(crate) fn make_sorted_rows(
     sources: &Sources,
-    steps: &[Step],
-    mut found: Vec<Found>,
+    steps: &[RowStep],
+    mut found: Vec<FoundRecord>,
     held: &mut Held<'_>,
     guard: &QueryGuard,
 ) -> Result<Vec<Row>, Stop> {
@@ -299,8 +299,8 @@ pub(crate) fn make_sorted_rows(
 /// Makes rows of the records that were found, in their order.
 pub(crate) fn make_rows(
     sources: &Sources,
-    steps: &[Step],
-    found: &[Found],
+    steps: &[RowStep],
+    found: &[FoundRecord],
     held: &mut Held<'_>,
     guard: &QueryGuard,
 ) -> Result<Vec<Row>, Stop> {

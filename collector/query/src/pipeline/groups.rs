@@ -96,7 +96,7 @@ impl Groups {
         self.add_counted(part.columns(), &totals, guard, held)
     }
 
-    /// What may be counted in advance: the fields that are read, and the buckets of time; `None` for what needs each record.
+    /// What a rollup must provide: the fields that are read, and the time buckets; `None` if each record is needed.
     fn counted_by(&self) -> Option<(Vec<Field>, Vec<TimeStep>)> {
         match self {
             Groups::Stats(stats) if stats.counts_rows() => Some((stats.fields_beside_steps(), stats.steps().collect())),
@@ -105,7 +105,7 @@ impl Groups {
         }
     }
 
-    /// Adds a row that stands for many; only where they may be counted in advance.
+    /// Adds a row that stands for many records; only if rollups may be used.
     fn add_alike(&mut self, view: &View<'_>, rows: u64, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         match self {
             Groups::Stats(stats) => stats.add(view, rows, guard, held),
@@ -114,7 +114,7 @@ impl Groups {
         }
     }
 
-    /// Adds the rows of a rollup, each of which stands for so many records; only where they may be counted in advance.
+    /// Adds the rows of a rollup, each with its number of records; only if rollups may be used.
     fn add_counted(
         &mut self,
         columns: RecordColumns<'_>,
@@ -153,7 +153,7 @@ impl Groups {
         }
     }
 
-    /// Counts what was only noted so far; what fails has lost some of it. A worker that another one is to absorb must do it.
+    /// Counts the pending values; a failure loses some of them. A worker must call this before another one absorbs it.
     pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         match self {
             Groups::Top(top) => top.settle(guard, held),

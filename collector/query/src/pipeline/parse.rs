@@ -1,8 +1,9 @@
-//! `| parse regex /user=(?P<user>\w+)/ from msg`, `| parse json`, `| parse logfmt`: fields out of a text.
+//! `| parse regex /user=(?P<user>\w+)/ from msg`, `| parse json`, `| parse logfmt`: extracts fields from a text.
 //!
-//! A regular expression makes a string of each named group that took part in its first match. JSON makes a field of each
-//! value that is no object; those within objects are named by their path, with dots. Logfmt makes a field of each key.
-//! Where two would have one name, it is the one that `body.name` would find. A text that is none of these makes nothing.
+//! A regular expression yields a string for each named group that took part in its first match. JSON yields a field for
+//! each value other than an object; nested ones are named by their path, with dots. Logfmt yields a field for each key.
+//! If two would have the same name, the one that `body.name` would find wins. A text that does not parse yields
+//! nothing.
 
 use super::cell::Cell;
 use super::view::View;
@@ -96,7 +97,7 @@ fn named(name: &str) -> Arc<Field> {
     Arc::new(Field::Attribute(name.into()))
 }
 
-/// The first of a name is made.
+/// The first field with a name wins.
 fn make_all(view: &mut View<'_>, fields: Vec<(String, Value)>) {
     let mut made: Vec<String> = Vec::new();
     for (name, value) in fields {
@@ -107,13 +108,13 @@ fn make_all(view: &mut View<'_>, fields: Vec<(String, Value)>) {
     }
 }
 
-/// Lists the values that are no objects: the object's own first, then those within others, the longest key first, as
-/// paths into bodies are read. Objects nest as deep as a body may.
+/// Lists the values other than objects: the object's own first, then nested ones, the longest key first, as paths into
+/// bodies are read. Objects nest as deep as a body may.
 fn flatten(entries: Attributes, before: &str, out: &mut Vec<(String, Value)>) {
     let mut nested: Vec<(Box<str>, Attributes)> = Vec::new();
     let mut seen: Vec<Box<str>> = Vec::new();
     for (key, value) in entries {
-        // As many as can be made anyway.
+        // No more could be used anyway.
         if out.len() + nested.len() >= PARSED_FIELDS_MAX * 2 || seen.contains(&key) {
             continue;
         }

@@ -1,8 +1,7 @@
-//! `| sort by count desc, user`: in which order.
+//! `| sort by count desc, user`: the order of rows.
 //!
-//! Bools, then numbers (strings that are one in full among them), times, strings by code point; levels by their severity.
-//! What a row lacks is last in either direction. Rows that are equal stay in the order in which they came; records come
-//! newest first.
+//! Bools, then numbers (including numeric strings), times, strings by code point; levels by their severity. Missing
+//! values come last in either direction. Equal rows keep their order; records come newest first.
 
 use super::cell::Cell;
 use super::view::{Row, View};
@@ -47,7 +46,7 @@ impl Sorter {
         self.rows.extend(other.rows);
     }
 
-    /// Records come in no order; equal ones stand newest first.
+    /// Records arrive in no order; equal ones sort newest first.
     pub(crate) fn finish(mut self) -> Vec<Row> {
         let keys = &self.keys;
         self.rows.sort_by(|(left, left_row), (right, right_row)| {
@@ -57,7 +56,7 @@ impl Sorter {
     }
 }
 
-/// Sorts rows that stand in an order already.
+/// Sorts rows that already have an order.
 pub(crate) fn sort(
     rows: Vec<Row>,
     keys: &[SortKey],
@@ -94,7 +93,7 @@ pub(crate) fn by_key(key: &SortKey, left: &Cell, right: &Cell) -> Ordering {
     }
 }
 
-/// A level stands where its severity does.
+/// A level sorts by its severity.
 pub(crate) fn ranked(field: &Field, cell: Cell) -> Cell {
     match (field, &cell) {
         (Field::Level, Cell::Value(Value::Str(name))) => match Level::parse(name) {
@@ -105,7 +104,7 @@ pub(crate) fn ranked(field: &Field, cell: Cell) -> Cell {
     }
 }
 
-/// What the cells of a row take, and a place for a `T` beside them.
+/// The memory of a row's cells, plus that of a `T`.
 pub(crate) fn bytes_of<T>(cells: &[Cell]) -> u64 {
     (size_of::<(Vec<Cell>, T)>() + size_of_val(cells)) as u64 + cells.iter().map(Cell::bytes).sum::<u64>()
 }

@@ -1,9 +1,9 @@
 //! `| stats count(), p95(took) by service, 1m`: figures over groups.
 //!
-//! Rows that lack a group's field are a group of their own. Groups come in the order of their values, by the first name,
-//! where that is equal by the next. Without `by` there is one group, also of nothing.
+//! Rows that lack a group's field are a group of their own. Groups are ordered by their values, first name first.
+//! Without `by` there is one group, even without rows.
 //!
-//! The figures, one file each where there is more to say: [`exact_sum`].
+//! Figures that need more explanation have their own file: [`exact_sum`].
 
 mod exact_sum;
 mod figure;
@@ -31,7 +31,7 @@ pub(crate) struct Stats {
     groups: Vec<StatGroup>,
     functions: Vec<StatFunction>,
     columns: Vec<Arc<Field>>,
-    /// What is asked about in seconds, for rates; `None` when it has no beginning or no end.
+    /// The queried range, for rates; `None` when it has no beginning or no end.
     range: Option<TimeRange>,
     places: HashMap<Box<str>, usize>,
     found: Vec<Group>,
@@ -136,7 +136,7 @@ impl Stats {
         Ok(true)
     }
 
-    /// Adds the rows of a rollup, each of which stands for so many records. Only where [`Stats::counts_rows`].
+    /// Adds the rows of a rollup, each with its number of records. Only if [`Stats::counts_rows`].
     pub(crate) fn add_counted(
         &mut self,
         columns: RecordColumns<'_>,
@@ -172,7 +172,7 @@ impl Stats {
         Ok(())
     }
 
-    /// Adds a row that stands for so many: more than one only where [`Stats::counts_rows`].
+    /// Adds a row with its number of records, which exceeds one only if [`Stats::counts_rows`].
     pub(crate) fn add(
         &mut self,
         view: &View<'_>,
@@ -209,7 +209,7 @@ impl Stats {
 
     fn begin(&mut self, cells: Vec<Cell>, held: &mut Held<'_>) -> Result<usize, Stop> {
         let columns = cells.len() + self.functions.len();
-        // The cells are held as such, and as a row of the answer, which is made when nothing else is given up yet.
+        // The cells are held twice: as such, and as a row of the answer, which is built before anything is released.
         let cell_bytes: u64 = cells.iter().map(Cell::bytes).sum();
         let row_bytes = (columns * size_of::<super::view::Made>()) as u64 + size_of::<super::view::Row>() as u64;
         let figures = (self.functions.len() * size_of::<Measured>()) as u64;
@@ -270,7 +270,7 @@ impl Stats {
     }
 }
 
-/// How long a group's records took: as long as the range, or as its bucket within the range.
+/// The time that a group covers: the range, or its bucket within the range.
 fn seconds_of(range: Option<TimeRange>, bucket: Option<(Timestamp, TimeStep)>) -> Option<f64> {
     let range = match bucket {
         None => range?,
@@ -283,7 +283,7 @@ fn seconds_of(range: Option<TimeRange>, bucket: Option<(Timestamp, TimeStep)>) -
     (seconds > 0.0).then_some(seconds)
 }
 
-/// What a figure is of.
+/// The field that a figure is computed from.
 pub(super) fn field_of(function: &StatFunction) -> Option<&Field> {
     match function {
         StatFunction::Count(field) => field.as_ref(),

@@ -9,15 +9,15 @@ use evaluate::{QueryError, QueryGuard, RowQuestion, Stop};
 use model::{Field, Filter, Pipe, TextTarget};
 use signals::RecordColumns;
 
-/// Such a pipe, made ready.
+/// Such a pipe, compiled.
 #[derive(Debug)]
-pub(crate) enum Step {
+pub(crate) enum RowStep {
     Where(RowQuestion, Reads),
     Parse(Parse),
     Fields(Choice),
 }
 
-/// Which columns are read, so that damage is known before anything is made of them.
+/// The columns that are read, so that damage is known before their values are used.
 #[derive(Debug, Default)]
 pub(crate) struct Reads {
     fields: Vec<Field>,
@@ -25,13 +25,13 @@ pub(crate) struct Reads {
     has_position: bool,
 }
 
-impl Step {
+impl RowStep {
     /// `None` for a pipe that looks at more than one row.
-    pub(crate) fn new(pipe: &Pipe) -> Result<Option<Step>, QueryError> {
+    pub(crate) fn new(pipe: &Pipe) -> Result<Option<RowStep>, QueryError> {
         Ok(Some(match pipe {
-            Pipe::Where(filter) => Step::Where(RowQuestion::compile(filter)?, Reads::of_filter(filter)),
-            Pipe::Parse { syntax, from } => Step::Parse(Parse::new(syntax, from.as_ref())?),
-            Pipe::Fields(chosen) => Step::Fields(Choice::new(chosen)?),
+            Pipe::Where(filter) => RowStep::Where(RowQuestion::compile(filter)?, Reads::of_filter(filter)),
+            Pipe::Parse { syntax, from } => RowStep::Parse(Parse::new(syntax, from.as_ref())?),
+            Pipe::Fields(chosen) => RowStep::Fields(Choice::new(chosen)?),
             Pipe::Stats { .. }
             | Pipe::Top { .. }
             | Pipe::Patterns { .. }
@@ -44,9 +44,9 @@ impl Step {
     /// Says whether the row is kept.
     pub(crate) fn run<'a>(&'a self, view: &mut View<'a>, guard: &QueryGuard) -> Result<bool, Stop> {
         match self {
-            Step::Where(question, _) => question.matches(view, guard),
-            Step::Parse(parse) => parse.run(view, guard).map(|()| true),
-            Step::Fields(choice) => choice.run(view, guard).map(|()| true),
+            RowStep::Where(question, _) => question.matches(view, guard),
+            RowStep::Parse(parse) => parse.run(view, guard).map(|()| true),
+            RowStep::Fields(choice) => choice.run(view, guard).map(|()| true),
         }
     }
 
@@ -60,7 +60,7 @@ impl Step {
         if !has_record {
             row.record = None;
         }
-        if let (Step::Fields(choice), Some(record)) = (self, &mut row.record) {
+        if let (RowStep::Fields(choice), Some(record)) = (self, &mut row.record) {
             choice.left_out().iter().for_each(|field| leave_out(record, field));
         }
         let after: u64 = row.made.iter().map(bytes_of_made).sum();
@@ -72,12 +72,12 @@ impl Step {
 
     pub(crate) fn reads(&self, reads: &mut Reads) {
         match self {
-            Step::Where(_, own) => {
+            RowStep::Where(_, own) => {
                 reads.fields.extend(own.fields.iter().cloned());
                 reads.has_anywhere |= own.has_anywhere;
             }
-            Step::Parse(parse) => reads.fields.push(parse.from().clone()),
-            Step::Fields(choice) => {
+            RowStep::Parse(parse) => reads.fields.push(parse.from().clone()),
+            RowStep::Fields(choice) => {
                 reads.has_position |= choice.columns().is_some();
                 reads.fields.extend(choice.sources().iter().cloned());
             }
@@ -96,8 +96,8 @@ pub(crate) fn all_fields_of_filter(filter: &Filter) -> Option<Vec<Field>> {
     (!reads.has_anywhere).then_some(reads.fields)
 }
 
-/// Runs steps one behind the other; says whether the row is kept.
-pub(crate) fn run_all<'a>(steps: &'a [Step], view: &mut View<'a>, guard: &QueryGuard) -> Result<bool, Stop> {
+/// Runs the steps in order; returns whether the row is kept.
+pub(crate) fn run_all<'a>(steps: &'a [RowStep], view: &mut View<'a>, guard: &QueryGuard) -> Result<bool, Stop> {
     for step in steps {
         if !step.run(view, guard)? {
             return Ok(false);

@@ -1,15 +1,15 @@
-//! How often texts were seen.
+//! Counts how often texts occur.
 //!
-//! Few texts are counted in one [`table`]. A table of a million texts is larger than the caches of a processor, and each
-//! look at it would wait for memory. Where there are many, they are parted by the first bits of their hashes into
-//! [`BINS`], each with a table that fits; a text is first written behind those that wait for the same table ([`waiting`]),
-//! and when there are enough of them, they are counted one after the other. All workers of a query count in the same tables
-//! ([`Tables`]), so that no text is counted twice and nothing is left to be put together.
+//! Few texts are counted in one [`table`]. A table of a million texts is larger than the processor's caches, so each
+//! look-up would wait for memory. Many texts are therefore partitioned by the first bits of their hashes into [`BINS`],
+//! each with a table that fits. A text is first queued for its table ([`waiting`]), and once there are enough, they are
+//! counted together. All workers of a query count in the same tables ([`Tables`]), so no text is counted twice and
+//! nothing has to be merged.
 //!
 //! Always true:
-//! - texts that wait take memory only where it is free, and for each worker about as much as the tables do; where a table
-//!   cannot grow, they are counted, and what they took is let go;
-//! - what was settled is either in a tally's own table, or in the common ones when there are any.
+//! - queued texts only use free memory, for each worker about as much as the tables do; when a table cannot grow, they
+//!   are counted and their memory is released;
+//! - settled texts are either in a tally's own table, or in the shared ones if those exist.
 
 mod table;
 mod waiting;
@@ -21,7 +21,7 @@ use evaluate::{Mask, QueryGuard, Stop};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use table::{Hash, Hashed, Table};
-pub(super) use table::{Room, Stored};
+pub(super) use table::{Stored, TextBuffer};
 use waiting::Waiting;
 
 /// Texts, each with its count.
@@ -32,11 +32,11 @@ pub(crate) struct Tally {
     tables: Tables,
     /// None, or [`BINS`].
     waiting: Vec<Waiting>,
-    /// There was no memory to let any wait.
+    /// There was no memory for queues.
     stays_whole: bool,
 }
 
-/// What the tallies of all workers count in together.
+/// The tables that the tallies of all workers share.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Tables(Arc<Common>);
 
@@ -45,7 +45,7 @@ struct Common {
     hash: Hash,
     /// Made when the first of the tallies has too many texts for a table of its own.
     bins: OnceLock<Bins>,
-    /// Workers that brought to an end what waits.
+    /// How many workers have flushed their queues.
     settling: AtomicUsize,
 }
 
@@ -55,10 +55,10 @@ struct Bins {
     _memory: Reservation,
 }
 
-/// A table that would become larger is parted. It fits the second cache beside what else is read.
+/// A table that would grow beyond this is partitioned. It fits the L2 cache along with the other data being read.
 const TABLE_BYTES_MAX: usize = if cfg!(test) { 16 * 1_024 } else { 1 << 20 };
 const BINS: usize = 256;
-/// Texts that are counted between two looks at whether to stop.
+/// Texts that are counted between two checks of the guard.
 const TURN: usize = 128;
 /// What looking one text up costs.
 const WORK_PER_TEXT: usize = 16;
@@ -68,12 +68,12 @@ impl Tables {
         self.0.bins.get().map_or(&[], |bins| &bins.tables)
     }
 
-    /// Makes them, unless there is no memory for it.
+    /// Creates the tables, unless there is no memory for them.
     fn make(&self, held: &mut Held<'_>) -> Result<(), Stop> {
         let bytes = (BINS * size_of::<Mutex<Table>>()) as u64;
         held.take(bytes)?;
         let memory = held.split(bytes);
-        // Another worker may be first; what was taken for these then goes.
+        // Another worker may be first; the memory reserved here is then released.
         self.0.bins.get_or_init(|| {
             let tables = std::iter::repeat_with(Mutex::default).take(BINS).collect();
             Bins { tables, _memory: memory }
@@ -88,13 +88,13 @@ fn locked(table: &Mutex<Table>) -> MutexGuard<'_, Table> {
 }
 
 impl Tally {
-    /// An empty one that counts together with all that have the same tables.
+    /// An empty tally that counts together with all others that have these tables.
     pub(crate) fn in_tables(tables: Tables) -> Tally {
         Tally { tables, ..Tally::default() }
     }
 
-    /// Shows the texts and their counts, in no order. `show` tells which count is the least of interest from there on; it
-    /// may be shown others. None may wait, see [`Tally::settle`].
+    /// Passes the texts and their counts to `show`, in no order. `show` returns the lowest count that still interests
+    /// it, but may be given lower ones. No text may be queued, see [`Tally::settle`].
     pub(crate) fn show_all(&self, mut show: impl FnMut(Stored<'_>, u64) -> Result<u64, Stop>) -> Result<(), Stop> {
         debug_assert!(self.waiting.iter().all(|waiting| waiting.len() == 0), "what waits is not counted");
         let mut least = 0;
@@ -105,7 +105,7 @@ impl Tally {
         let mut bins: Vec<(u64, &Mutex<Table>)> = bins.map(|bin| (locked(bin).most(), bin)).collect();
         bins.sort_unstable_by_key(|(most, _)| std::cmp::Reverse(*most));
         for (most, bin) in bins {
-            // So it is in all that follow.
+            // That holds for all following tables too.
             if most < least {
                 break;
             }
@@ -116,11 +116,12 @@ impl Tally {
         Ok(())
     }
 
-    /// Counts a text so many times.
+    /// Counts a text `count` times.
     #[inline]
     pub(crate) fn add(&mut self, text: &str, count: u64, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        // Nearly all are short, and there is room. This stays small, so that a loop around it has little to write: what is
-        // noted goes into memory that is not in the first cache, and the processor can only wait for a few writes at a time.
+        // Nearly all texts are short and fit into their queue. This path stays small, so that a loop around it writes
+        // little: queued texts go to memory outside the L1 cache, and the processor can only have a few writes
+        // outstanding.
         if count == 1
             && let Some((key, bin)) = self.tables.0.hash.of_short(text)
             && self.waiting.get_mut(bin).is_some_and(|waiting| waiting.note_key(key))
@@ -168,7 +169,7 @@ impl Tally {
     #[inline(never)]
     fn add_otherwise(&mut self, text: &str, count: u64, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         let hashed = self.tables.0.hash.of(text).ok_or(Stop::OUT_OF_MEMORY)?;
-        // There is none when the table is not parted.
+        // There is no queue when the table is not partitioned.
         match self.waiting.get_mut(hashed.bin()).map(|waiting| waiting.note(hashed, count)) {
             Some(true) => Ok(()),
             Some(false) => self.add_to_full(hashed, count, guard, held),
@@ -182,7 +183,7 @@ impl Tally {
         }
     }
 
-    /// Counts those who wait where no other one can.
+    /// Counts the texts of a full queue, to make space for another.
     #[cold]
     fn add_to_full(
         &mut self,
@@ -196,7 +197,7 @@ impl Tally {
         let put = self.waiting[number].count_and_put(hashed, count, &mut table, hash, held);
         drop(table);
         match put {
-            // The memory of those who wait is let go.
+            // Release the memory of the queues.
             Err(Stop::OUT_OF_MEMORY) => {
                 self.settle(guard, held)?;
                 locked(&self.tables.bins()[number]).add(hashed, count, &self.tables.0.hash, held)
@@ -205,7 +206,7 @@ impl Tally {
         }
     }
 
-    /// Counts all that waits; afterwards none does. What fails has lost those for whom there was no memory or no time.
+    /// Counts all queued texts. A failure loses those for which there was no memory or no time.
     pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         let settled = self.settle_waiting(guard, held);
         // Nothing is left to be released where all went well.
@@ -217,7 +218,7 @@ impl Tally {
         // Workers that end at the same time begin at different tables.
         let first = self.tables.0.settling.fetch_add(BINS / 4 + 1, Ordering::Relaxed);
         let mut settled = Ok(());
-        // What is settled makes room for other tables: who found none at first may find it then.
+        // Settling frees memory for other tables, so a queue that failed in the first round may succeed in the second.
         for _ in 0..2 {
             settled = Ok(());
             for turn in 0..self.waiting.len() {
@@ -236,34 +237,34 @@ impl Tally {
         settled
     }
 
-    /// Brings the texts of its own table into the common ones, if there are any.
+    /// Moves the texts of its own table into the shared ones, if those exist.
     fn settle_table(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         let (bins, hash) = (self.tables.bins(), &self.tables.0.hash);
         if bins.is_empty() {
             return Ok(());
         }
-        // What fails leaves nothing that would be shown twice.
+        // A failure leaves nothing that would be shown twice.
         for (stored, count) in std::mem::take(&mut self.table).iter() {
             guard.spend(WORK_PER_TEXT + stored.len())?;
-            let mut room = Room::default();
-            let hashed = hash.of(stored.text(&mut room)).ok_or(Stop::OUT_OF_MEMORY)?;
+            let mut buffer = TextBuffer::default();
+            let hashed = hash.of(stored.text(&mut buffer)).ok_or(Stop::OUT_OF_MEMORY)?;
             locked(&bins[hashed.bin()]).add(hashed, count, hash, held)?;
         }
         Ok(())
     }
 
-    /// Adds the texts of another one that has the same tables, and in which none waits.
+    /// Adds the texts of another tally that has the same tables and no queued texts.
     pub(crate) fn absorb(&mut self, other: Tally, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         assert!(Arc::ptr_eq(&self.tables.0, &other.tables.0), "tallies that are put together count in the same tables");
         debug_assert!(other.waiting.iter().all(|waiting| waiting.len() == 0), "what waits is not counted");
         for (stored, count) in other.table.iter() {
             guard.spend(WORK_PER_TEXT + stored.len())?;
-            self.add(stored.text(&mut Room::default()), count, guard, held)?;
+            self.add(stored.text(&mut TextBuffer::default()), count, guard, held)?;
         }
         self.settle(guard, held)
     }
 
-    /// Lets all texts from here on wait for the common tables, unless there is no memory for it.
+    /// Queues all further texts for the shared tables, unless there is no memory for that.
     fn part(&mut self, held: &mut Held<'_>) {
         let bytes = (BINS * size_of::<Waiting>()) as u64;
         let made = self.tables.make(held).and_then(|()| held.take(bytes));
@@ -274,7 +275,7 @@ impl Tally {
         }
     }
 
-    /// What it takes, the common tables with it.
+    /// Its memory, including the shared tables.
     #[cfg(test)]
     pub(crate) fn bytes(&self) -> u64 {
         let tables: usize = self.tables.bins().iter().map(|bin| size_of::<Mutex<Table>>() + locked(bin).bytes()).sum();

@@ -5,8 +5,8 @@ mod page;
 
 use super::{Cell, PipelineAnswer, PipelineRequest, PipelineRows};
 use crate::limits::CONTEXT_HITS_MAX;
-use crate::tests::world::{
-    NOW, World, exact, guard_of, patient_guard, record, record_with, sealed_snapshot_of, snapshot_of, text, world,
+use crate::tests::fixture::{
+    Dataset, NOW, dataset, exact, guard_of, patient_guard, record, record_with, sealed_snapshot_of, snapshot_of, text,
 };
 use crate::{CutShort, QueryError, QueryGuard, pipeline};
 use evaluate::limits::SLICE_RECORDS;
@@ -46,9 +46,9 @@ fn records(answer: PipelineAnswer) -> Vec<Record> {
 }
 
 /// Newest first.
-pub(crate) fn matching(world: &World, filter: &Filter) -> Vec<Record> {
+pub(crate) fn matching(dataset: &Dataset, filter: &Filter) -> Vec<Record> {
     let mut found: Vec<Record> =
-        world.records.iter().filter(|record| naive::matches(filter, record)).cloned().collect();
+        dataset.records.iter().filter(|record| naive::matches(filter, record)).cloned().collect();
     found.sort_by_key(|record| Reverse(record.position));
     found
 }
@@ -134,7 +134,7 @@ proptest! {
 
     #[test]
     fn figures_over_groups_are_those_of_plain_maps(
-        world in world(), filter in generate::filter(), group in generate::field(), of in generate::field(),
+        dataset in dataset(), filter in generate::filter(), group in generate::field(), of in generate::field(),
         width in proptest::option::of(1..7u64), slice_records in 1..12usize,
     ) {
         prop_assume!(width.is_none() || group != Field::Time);
@@ -149,8 +149,8 @@ proptest! {
         ];
         let mut groups = vec![unnamed(StatGroup::Field(group.clone()))];
         groups.extend(width.map(|width| unnamed(StatGroup::TimeBucket(TimeStep::utc(Duration::from_nanos(width))))));
-        let answer = run(&world.snapshot, &request(filter.clone(), vec![Pipe::Stats { columns, groups }]), slice_records);
-        let found = matching(&world, &filter);
+        let answer = run(&dataset.snapshot, &request(filter.clone(), vec![Pipe::Stats { columns, groups }]), slice_records);
+        let found = matching(&dataset, &filter);
         prop_assert_eq!(answer.matched, found.len() as u64);
         let mut want: BTreeMap<Vec<String>, Vec<&Record>> = BTreeMap::new();
         for record in &found {
@@ -197,16 +197,16 @@ proptest! {
 
     #[test]
     fn counts_by_several_fields_are_those_of_a_plain_map(
-        world in world(), filter in prop_oneof![Just(Filter::All), generate::simple_filter()],
+        dataset in dataset(), filter in prop_oneof![Just(Filter::All), generate::simple_filter()],
         first in generate::field(), second in generate::field(), slice_records in 1..12usize,
     ) {
         prop_assume!(first.column_name() != second.column_name());
         let fields = [first, second];
         let groups = fields.iter().map(|field| unnamed(StatGroup::Field(field.clone()))).collect();
         let pipe = Pipe::Stats { columns: vec![column(StatFunction::Count(None), "n 1")], groups };
-        let answer = run(&world.snapshot, &request(filter.clone(), vec![pipe]), slice_records);
+        let answer = run(&dataset.snapshot, &request(filter.clone(), vec![pipe]), slice_records);
         let mut want: BTreeMap<Vec<String>, i64> = BTreeMap::new();
-        for record in matching(&world, &filter) {
+        for record in matching(&dataset, &filter) {
             *want.entry(fields.iter().map(|field| shown_value(value(&record, field))).collect()).or_default() += 1;
         }
         let (_, rows) = table(&answer);
@@ -218,12 +218,12 @@ proptest! {
 
     #[test]
     fn the_most_frequent_values_are_those_of_a_plain_map(
-        world in world(), field in generate::field(), count in 1..6u32, slice_records in 1..12usize,
+        dataset in dataset(), field in generate::field(), count in 1..6u32, slice_records in 1..12usize,
     ) {
         let pipe = Pipe::Top { count, field: field.clone() };
-        let answer = run(&world.snapshot, &request(Filter::All, vec![pipe]), slice_records);
+        let answer = run(&dataset.snapshot, &request(Filter::All, vec![pipe]), slice_records);
         let mut counts: BTreeMap<String, i64> = BTreeMap::new();
-        for value in world.records.iter().filter_map(|record| value(record, &field)) {
+        for value in dataset.records.iter().filter_map(|record| value(record, &field)) {
             *counts.entry(value.to_string()).or_default() += 1;
         }
         let (_, rows) = table(&answer);
@@ -240,7 +240,7 @@ proptest! {
 
     #[test]
     fn a_filter_on_rows_finds_what_it_finds_on_records(
-        world in world(), filter in generate::filter(), slice_records in 1..12usize, is_sorted in any::<bool>(),
+        dataset in dataset(), filter in generate::filter(), slice_records in 1..12usize, is_sorted in any::<bool>(),
     ) {
         let missing = model::ChosenField { field: Field::Attribute("no such".into()), name: None, is_left_out: true };
         let mut pipes = vec![Pipe::Fields(vec![missing]), Pipe::Where(filter.clone())];
@@ -248,18 +248,18 @@ proptest! {
             // Rows that were taken out of their columns.
             pipes.insert(0, Pipe::Sort(vec![SortKey { field: Field::Time, is_descending: true }]));
         }
-        let answer = run(&world.snapshot, &request(Filter::All, pipes), slice_records);
-        prop_assert_eq!(exact(&records(answer)), exact(&matching(&world, &filter)));
+        let answer = run(&dataset.snapshot, &request(Filter::All, pipes), slice_records);
+        prop_assert_eq!(exact(&records(answer)), exact(&matching(&dataset, &filter)));
     }
 
     #[test]
     fn sorted_records_are_those_of_a_plain_sort(
-        world in world(), field in generate::field(), is_descending in any::<bool>(),
+        dataset in dataset(), field in generate::field(), is_descending in any::<bool>(),
         limit in proptest::option::of(1..9u64), slice_records in 1..12usize,
     ) {
         let mut pipes = vec![Pipe::Sort(vec![SortKey { field: field.clone(), is_descending }])];
         pipes.extend(limit.map(Pipe::Limit));
-        let answer = run(&world.snapshot, &request(Filter::All, pipes), slice_records);
+        let answer = run(&dataset.snapshot, &request(Filter::All, pipes), slice_records);
         let rank = |record: &Record| {
             let level = record.severity.level().or_else(|| model::Level::parse(&record.severity_text));
             match (&field, value(record, &field), level) {
@@ -268,7 +268,7 @@ proptest! {
                 (_, value, _) => value.map_or(Cell::Missing, Cell::Value),
             }
         };
-        let mut want = matching(&world, &Filter::All);
+        let mut want = matching(&dataset, &Filter::All);
         want.sort_by(|left, right| {
             let (left, right) = (rank(left), rank(right));
             let is_last = |cell: &Cell| matches!(cell, Cell::Missing | Cell::Value(Value::Empty));
@@ -285,14 +285,14 @@ proptest! {
 
     #[test]
     fn the_context_of_records_is_that_of_their_streams(
-        world in world(), filter in generate::simple_filter(), before in 0..4usize, after in 0..4usize,
+        dataset in dataset(), filter in generate::simple_filter(), before in 0..4usize, after in 0..4usize,
         slice_records in 1..12usize,
     ) {
         let pipe = Pipe::Context { before: u32::try_from(before).unwrap(), after: u32::try_from(after).unwrap() };
         let request = request(filter.clone(), vec![pipe]);
-        let answer = pipeline(&world.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
-        let all = matching(&world, &Filter::All);
-        let hits = matching(&world, &filter);
+        let answer = pipeline(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let all = matching(&dataset, &Filter::All);
+        let hits = matching(&dataset, &filter);
         prop_assert_eq!((answer.cut_short, answer.has_more), (None, hits.len() > CONTEXT_HITS_MAX));
         let mut want = BTreeSet::new();
         for hit in hits.iter().take(CONTEXT_HITS_MAX) {
@@ -427,7 +427,7 @@ fn sums_do_not_depend_on_the_order_of_records() {
 }
 
 #[test]
-fn the_most_frequent_of_many_values_are_counted_by_several_hands() {
+fn the_most_frequent_of_many_values_are_counted_by_several_workers() {
     let values: Vec<String> = (0..9_000).map(|number| format!("value {}", number * 7 % 3_001)).collect();
     let records: Vec<Record> = values.iter().map(|value| record_with(&[("id", text(value))])).collect();
     let mut want: BTreeMap<String, i64> = BTreeMap::new();

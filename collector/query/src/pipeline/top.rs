@@ -1,11 +1,11 @@
-//! `| top 10 by user`: the most frequent values of a field, with their counts. Exact; of values that are equally frequent
-//! the one that comes first in the order of values is first.
+//! `| top 10 by user`: the most frequent values of a field, with their counts. Exact; ties are broken by the order of
+//! values.
 //!
-//! Strings, which most values are, have a table of their own ([`Tally`]), and where a column holds distinct strings they
-//! are counted by their numbers first, and each of them is looked up in the table once for a row group.
+//! Most values are strings, which have their own table ([`Tally`]). If a column holds distinct strings, they are
+//! counted by number first, so each is looked up in the table once per row group.
 
 use super::cell::Cell;
-use super::tally::{Room, Tables, Tally};
+use super::tally::{Tables, Tally, TextBuffer};
 use super::view::{Made as MadeField, Row, View};
 use crate::limits::ENTRY_BYTES;
 use crate::scan::Held;
@@ -25,14 +25,14 @@ pub(crate) struct Top {
     count: usize,
     columns: Vec<Arc<Field>>,
     strings: Tally,
-    /// Values that are no strings.
+    /// Values other than strings.
     places: HashMap<Box<str>, usize>,
     others: Vec<(Cell, u64)>,
     key: String,
-    /// What the table of places was charged.
+    /// The memory charged for `places`.
     places_bytes: u64,
     counting: Option<Counting>,
-    /// Room for the counts of the next column.
+    /// A buffer for the counts of the next column.
     spare: Vec<u32>,
 }
 
@@ -68,7 +68,7 @@ impl Top {
         })
     }
 
-    /// The same, counting strings in the tables of all workers.
+    /// Counts strings in tables that all workers share.
     pub(crate) fn counting_in(self, tables: Tables) -> Top {
         Top { strings: Tally::in_tables(tables), ..self }
     }
@@ -81,7 +81,7 @@ impl Top {
         &self.columns
     }
 
-    /// Counts a row that stands for so many.
+    /// Counts a row with its number of records.
     pub(crate) fn add(
         &mut self,
         view: &View<'_>,
@@ -117,7 +117,7 @@ impl Top {
         let mut of_key = columns.batch().attribute_columns(&key);
         let (Some(AttributeColumn::Str(strings)), None) = (of_key.next(), of_key.next()) else { return Ok(false) };
         drop(of_key);
-        // Who lacks the column's value may have one of another type, or its stream's.
+        // A record without a value in the column may have one of another type, or its stream's.
         if let Some(nulls) = strings.nulls().filter(|nulls| nulls.null_count() > 0)
             && records.rows().any(|row| nulls.is_null(first + row))
         {
@@ -142,7 +142,7 @@ impl Top {
         }
         match strings {
             Strings::Each(texts) => self.strings.add_rows(texts, first, records, guard, held)?,
-            // Of a batch without a number, which no later one could be told from.
+            // This batch has no number, so it could not be told from a later one.
             Strings::Distinct { .. } => {
                 for row in records.rows() {
                     self.strings.add(strings.value(first + row), 1, guard, held)?;
@@ -152,7 +152,7 @@ impl Top {
         Ok(true)
     }
 
-    /// Adds the rows of a rollup, each of which stands for so many records.
+    /// Adds the rows of a rollup, each with its number of records.
     pub(crate) fn add_counted(
         &mut self,
         columns: RecordColumns<'_>,
@@ -182,7 +182,7 @@ impl Top {
         Ok(())
     }
 
-    /// Brings what was counted by number into the table.
+    /// Moves the counts by number into the table.
     fn flush(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         let Some(Counting { values, mut counts, .. }) = self.counting.take() else { return Ok(()) };
         self.strings.add_all(&values, &counts, guard, held)?;
@@ -191,7 +191,7 @@ impl Top {
         Ok(())
     }
 
-    /// Counts what was only noted so far.
+    /// Counts the pending values.
     pub(crate) fn settle(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         let flushed = self.flush(guard, held);
         flushed.and(self.strings.settle(guard, held))
@@ -231,7 +231,7 @@ impl Top {
             // Most are too rare to be looked at.
             if best.may_take(count) {
                 held.take(2 * (size_of::<(Cell, u64)>() + stored.len()) as u64)?;
-                let text = stored.text(&mut Room::default()).into();
+                let text = stored.text(&mut TextBuffer::default()).into();
                 best.take(Cell::Value(Value::Str(text)), count);
             }
             Ok(best.least())
@@ -246,7 +246,7 @@ impl Top {
     }
 }
 
-/// The most frequent ones so far: after a cut in their order, what came since behind them.
+/// The most frequent values so far: sorted up to the last cut, followed by those added since.
 struct Best {
     count: usize,
     found: Vec<(Cell, u64)>,
@@ -254,7 +254,7 @@ struct Best {
     least: Option<u64>,
 }
 
-/// So many come before they are put in order again.
+/// How many values are added before they are sorted and cut again.
 const UNCUT_MAX: usize = 1_024;
 
 impl Best {
@@ -262,7 +262,7 @@ impl Best {
         self.count > 0 && count >= self.least()
     }
 
-    /// What is rarer comes behind those that are there.
+    /// A value with a lower count ranks after those already kept.
     fn least(&self) -> u64 {
         self.least.unwrap_or(0)
     }

@@ -1,6 +1,6 @@
-//! A row as pipes see it: a record where it lies, or one that was made, and the fields that pipes before made of it.
+//! A row as pipes see it: a stored or materialized record, and the fields that earlier pipes computed.
 //!
-//! What was made answers before what was sent, whatever its name.
+//! A computed field hides a sent field of the same name.
 
 use super::cell::Cell;
 use crate::answer;
@@ -18,14 +18,14 @@ use std::sync::Arc;
 /// A field that a pipe made, and its value.
 pub(crate) type Made = (Arc<Field>, Cell);
 
-/// Where the fields are that no pipe made.
+/// Where the fields that no pipe computed are.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Base<'a> {
-    /// Nowhere: the row is one of a table.
+    /// Nowhere: the row belongs to a table.
     Nothing,
     /// In columns.
     Stored(RecordColumns<'a>, usize),
-    /// In a record that was taken out.
+    /// In a materialized record.
     Record(&'a Record),
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct Row {
     pub(crate) bytes: u64,
 }
 
-/// What reading a value costs beside its text.
+/// The cost of reading a value, in addition to its text.
 const WORK_PER_VALUE: usize = 16;
 
 impl<'a> View<'a> {
@@ -57,7 +57,7 @@ impl<'a> View<'a> {
         View { base: Base::Stored(columns, row), position: None, made: Vec::new(), hidden: Vec::new() }
     }
 
-    /// Its place in the order of records. Of a record in columns it is read when it is asked for.
+    /// Its position in the order of records. For a record in columns it is read on demand.
     pub(crate) fn position(&self) -> Option<RecordPosition> {
         match self.base {
             Base::Stored(columns, row) => Some(columns.batch().position(row)),
@@ -105,7 +105,7 @@ impl<'a> View<'a> {
         self.made.iter().find(|(made, _)| **made == *field).map(|(_, cell)| cell)
     }
 
-    /// Makes a field, or makes it anew.
+    /// Sets or replaces a computed field.
     pub(crate) fn make(&mut self, field: Arc<Field>, cell: Cell) {
         match self.made.iter_mut().find(|(made, _)| **made == *field) {
             Some((_, old)) => *old = cell,
@@ -113,7 +113,7 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Takes the row out of its columns.
+    /// Copies the row out of its columns.
     pub(crate) fn keep(self, held: &mut Held<'_>) -> Result<Row, Stop> {
         let made: u64 = self.made.iter().map(bytes_of_made).sum();
         let most = match self.base {
@@ -133,7 +133,7 @@ impl<'a> View<'a> {
             self.hidden.iter().for_each(|field| super::fields::leave_out(record, field));
         }
         let record_bytes = record.as_ref().map_or(0, |record| {
-            // A stream that something was left out of is the record's own.
+            // A stream from which something was removed is the record's own copy.
             let stream = if self.hidden.is_empty() { 0 } else { answer::bytes_of_stream(&record.stream) };
             answer::bytes_of(record) + stream
         });
@@ -179,7 +179,7 @@ impl<'a> View<'a> {
     }
 }
 
-/// What a made field takes.
+/// The memory of a computed field.
 pub(crate) fn bytes_of_made((_, cell): &Made) -> u64 {
     size_of::<Made>() as u64 + cell.bytes()
 }
@@ -271,13 +271,13 @@ fn stored_values(columns: RecordColumns<'_>, row: usize, field: &Field) -> Vec<V
         Field::SpanId => columns.span_id(row).map(|id| text(&id.to_string())).into_iter().collect(),
         Field::EventName => nonempty(&[columns.event_name(row)]),
         Field::ScopeName => nonempty(&[&stream_of(columns, row).scope_name]),
-        // Read alone, since it is sorted and compared by more than all others.
+        // Read on its own, since it is sorted and compared by more often than any other field.
         Field::Record(RecordField::Duration) => {
             let duration = columns.spans().map(|spans| Amount::of_nanos(spans.durations()[row]).to_string());
             duration.iter().map(|duration| text(duration)).collect()
         }
         Field::Record(field) => own_value(*field, &Own::stored(columns, row)).into_iter().collect(),
-        // Read where the guard is at hand.
+        // Read by the caller that has the guard.
         Field::Attribute(_) => Vec::new(),
         Field::BodyPath(path) => {
             value_at_path(path, columns.body_kind(row), columns.body().value(row)).into_iter().collect()
@@ -335,7 +335,7 @@ fn record_attribute(record: &Record, key: &str) -> Vec<Value> {
     values
 }
 
-/// What a record also has.
+/// The remaining fields of a record.
 struct Own<'a> {
     severity: u8,
     severity_text: &'a str,
@@ -386,7 +386,7 @@ fn own_value(field: RecordField, own: &Own<'_>) -> Option<Value> {
         RecordField::DroppedAttributes => count(own.dropped_attributes),
         RecordField::ScopeVersion => sent_text(own.scope_version),
         RecordField::Sequence => sent_text(&own.sequence.to_string()),
-        // Read where bodies are.
+        // Read like a body.
         RecordField::Name => None,
         RecordField::Duration => own.span.and_then(|span| sent_text(&span.duration().to_string())),
         RecordField::Kind => own.span.and_then(|span| sent_text(span.kind.name())),
@@ -416,7 +416,7 @@ fn record_values(record: &Record, field: &Field) -> Vec<Value> {
     }
 }
 
-/// Reads the columns that a field's values may come from, so that damage is known before anything is made of them.
+/// Reads the columns that a field may come from, so that damage is known before its values are used.
 pub(crate) fn touch(columns: RecordColumns<'_>, field: &Field) {
     let batch = columns.batch();
     match field {
@@ -476,14 +476,14 @@ pub(crate) fn touch(columns: RecordColumns<'_>, field: &Field) {
             batch.attribute_columns(key).for_each(drop);
             batch.rest();
             batch.stream_indexes();
-            // A path needs the attributes around it, of which the first of a key may stand in a column.
+            // A path needs the enclosing attributes, and the first one with a key may be in a column.
             let begins = |first: &str| batch.attribute_columns(first).for_each(drop);
             path::halves(key).for_each(|(first, _)| begins(first));
         }
     }
 }
 
-/// Reads the columns that say where a record stands in the order.
+/// Reads the columns that give a record's position in the order.
 pub(crate) fn touch_position(columns: RecordColumns<'_>) {
     columns.batch().times();
     columns.batch().sequences();

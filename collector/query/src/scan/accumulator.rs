@@ -1,7 +1,7 @@
 //! The part of a scan that each question writes for itself: which columns it needs, and what it keeps of the matches.
 
 use super::{Held, Sources};
-use crate::newest::Found;
+use crate::newest::FoundRecord;
 use evaluate::{Mask, QueryGuard, Slice, Stop};
 use model::RecordPosition;
 use signals::RecordColumns;
@@ -80,8 +80,8 @@ impl<'a> Matches<'a> {
     }
 
     /// Where to find a row again. Reads the times and sequences.
-    pub(crate) fn found(&self, row: usize) -> Found {
-        Found { position: self.columns().batch().position(row), source: self.source, row }
+    pub(crate) fn found(&self, row: usize) -> FoundRecord {
+        FoundRecord { position: self.columns().batch().position(row), source: self.source, row }
     }
 
     /// True when a column read so far is damaged. The damage is then reported.

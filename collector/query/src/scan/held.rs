@@ -5,8 +5,8 @@ use crate::limits::HELD_STEP_BYTES;
 use basics::Reservation;
 use evaluate::{QueryGuard, Stop};
 
-/// What is held, reserved in steps from the memory of queries. Row groups that are open take of the same memory; they
-/// are closed where it is short.
+/// Held memory, reserved in steps from the memory of queries. Open row groups use the same memory, and are closed when
+/// it is short.
 #[derive(Debug)]
 pub struct Held<'s> {
     reservation: Reservation,
@@ -21,7 +21,7 @@ impl<'s> Held<'s> {
         Ok(Held { reservation: guard.reserve(0)?, used: 0, sources, reading: 0 })
     }
 
-    /// Goes on with what was settled.
+    /// Continues with a settled reservation.
     pub(crate) fn of(sources: &'s Sources, memory: Reservation) -> Held<'s> {
         Held { used: memory.bytes(), reservation: memory, sources, reading: 0 }
     }
@@ -45,7 +45,8 @@ impl<'s> Held<'s> {
         Ok(())
     }
 
-    /// The same, where it only makes things faster: nothing is closed for it, and false means that there is no room.
+    /// Like `take`, for memory that only makes things faster: nothing is closed for it, and false means that none is
+    /// free.
     pub(crate) fn take_if_free(&mut self, bytes: u64) -> bool {
         let used = self.used.saturating_add(bytes);
         let is_free = self.grow_to(used);
@@ -61,7 +62,7 @@ impl<'s> Held<'s> {
             || self.reservation.grow_if_free_to(used)
     }
 
-    /// Counts what was let go.
+    /// Counts memory that was freed.
     pub(crate) fn give_back(&mut self, bytes: u64) {
         self.used = self.used.saturating_sub(bytes);
         if self.reservation.bytes() > self.used.saturating_add(HELD_STEP_BYTES * 2) {
@@ -69,7 +70,7 @@ impl<'s> Held<'s> {
         }
     }
 
-    /// Parts off what was taken for a thing that may outlive this, and that others may hold.
+    /// Splits off a reservation for something that may outlive this, and that others may hold.
     pub(crate) fn split(&mut self, bytes: u64) -> Reservation {
         debug_assert!(bytes <= self.used, "it was taken before");
         self.used -= bytes;

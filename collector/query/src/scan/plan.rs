@@ -1,11 +1,11 @@
 //! What is read, and in which order: always the newest unread slice of any batch.
 //!
 //! Batches overlap in time, since senders are late and clocks differ. Reading whichever slice holds the newest unread
-//! record keeps one line between what is read and what is not ([`ReadPlan::frontier`]): everything newer has been seen.
-//! That line makes early stops exact, and makes what was found before an early end an answer without gaps.
+//! record keeps one line between read and unread ([`ReadPlan::frontier`]): everything newer has been seen. That line
+//! makes early stops exact, and lets a search that ends early return an answer without gaps.
 //!
-//! A row group of a part is not in order within itself. Until it is opened it counts as unread up to its newest moment;
-//! then each of its slices up to the newest record in it.
+//! A row group of a part is not sorted. Until it is opened it counts as unread up to its newest time; after that, each
+//! of its slices does up to its own newest record.
 
 use super::sources::Sources;
 use crate::limits::WORK_PER_GROUP;
@@ -36,16 +36,16 @@ pub(super) struct ReadPlan<'s> {
     slice_records: usize,
     unread: BinaryHeap<Unread>,
     has_passed_over: bool,
-    /// The line between read and unread is to be exact.
+    /// The frontier must be exact.
     is_ordered: bool,
-    /// What is asked about has words that few records have.
+    /// The filter requires words that few records have.
     is_rare: bool,
 }
 
 /// What is left to read of one source. Ordered by the newest record in it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Unread {
-    /// The newest record, or what is not older than it.
+    /// The newest record, or an upper bound for it.
     newest: RecordPosition,
     source: usize,
     start: usize,
@@ -112,7 +112,7 @@ impl Window {
     /// The records of a slice that are inside.
     fn candidates(&self, batch: &Batch, rows: Range<usize>) -> Mask {
         let mut candidates = Mask::first(rows.len());
-        // Columns of a row group are read from the disk when they are asked for: not without need.
+        // Columns of a row group are read from disk on first use, so avoid needless ones.
         if let Some(after) = self.after_sequence {
             let sequences = &batch.sequences()[rows.clone()];
             candidates = candidates.retain(|row| sequences[row] > after);
@@ -129,7 +129,7 @@ impl Window {
     }
 }
 
-/// The first record of a sorted batch that stands at the position or behind it.
+/// The first record of a sorted batch at or after the position.
 fn first_row_from(batch: &Batch, position: RecordPosition) -> usize {
     let (times, sequences) = (batch.times(), batch.sequences());
     let start = times.partition_point(|time| *time < position.time.0);
@@ -160,14 +160,14 @@ impl<'s> ReadPlan<'s> {
         ReadPlan { sources, question, window, slice_records, unread, has_passed_over: false, is_ordered: true, is_rare }
     }
 
-    /// The same for a question about all records, however they come: row groups need not be put in order.
+    /// Changes the plan for a query that takes records in any order: row groups need not be sorted.
     pub(crate) fn in_any_order(mut self) -> ReadPlan<'s> {
         self.is_ordered = false;
         self.sources.read_one_by_one();
         self
     }
 
-    /// The newest record that is not read, or what is not older than it; all newer ones are read.
+    /// The newest unread record, or an upper bound for it; all newer ones are read.
     pub(crate) fn frontier(&self) -> Option<RecordPosition> {
         self.unread.peek().map(|unread| unread.newest)
     }
@@ -177,8 +177,8 @@ impl<'s> ReadPlan<'s> {
         self.has_passed_over || !self.unread.is_empty()
     }
 
-    /// The slice with the newest unread record. What is not newer than `floor` is passed over; `None` when nothing is
-    /// left that is.
+    /// The slice with the newest unread record. Records not newer than `floor` are skipped; `None` when no others are
+    /// left.
     pub(crate) fn next_slice(
         &mut self,
         floor: Option<RecordPosition>,
@@ -226,8 +226,8 @@ impl<'s> ReadPlan<'s> {
         candidates.retain(|row| !hidden.hides(sequences[row]))
     }
 
-    /// True when some record of a row group matches, or nobody knows. Of what is asked about rare words most row groups that
-    /// are opened hold nothing: an index is wrong about one word in a hundred. Those need not be put in order.
+    /// True when some record of a row group matches, or may. In a search for rare words most opened row groups hold
+    /// nothing, because an index is wrong about one word in a hundred. Those need not be sorted.
     fn has_match(&self, batch: &Batch, guard: &QueryGuard) -> Result<bool, Stop> {
         for start in (0..batch.len()).step_by(self.slice_records) {
             let rows = start..batch.len().min(start + self.slice_records);
@@ -263,7 +263,7 @@ impl<'s> ReadPlan<'s> {
         }
     }
 
-    /// Goes on behind a slice that has been read.
+    /// Advances past a slice that has been read.
     pub(crate) fn pass(&mut self, slice: &NextSlice, floor: Option<RecordPosition>) {
         let Some(mut unread) = self.unread.pop() else { return };
         debug_assert_eq!(unread.source, slice.source, "slices are read one by one");
@@ -278,7 +278,7 @@ impl<'s> ReadPlan<'s> {
         }
     }
 
-    /// Gives up what is left of the source of a slice: it is damaged.
+    /// Abandons the rest of a slice's source, which is damaged.
     pub(crate) fn give_up(&mut self, slice: &NextSlice) {
         self.unread.retain(|unread| unread.source != slice.source);
     }

@@ -1,7 +1,7 @@
 //! Where a query's records come from: batches in memory, and row groups of parts, opened when their turn comes.
 //!
-//! A row group takes memory from the query's budget as long as it is open. A few are open at a time, since parts overlap in
-//! time; the one that was not asked for longest is closed for another one.
+//! A row group takes memory from the query's budget as long as it is open. A few are open at a time, since parts
+//! overlap in time; the least recently used is closed to open another.
 
 use super::plan::Window;
 use crate::limits::{GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, WORKERS_MAX};
@@ -24,7 +24,7 @@ pub(crate) struct Sources {
     /// This worker scans the sources whose number is `worker` modulo `worker_count`.
     worker: usize,
     worker_count: usize,
-    /// The row groups that are open, the one asked for last at the end.
+    /// The open row groups, the most recently used last.
     opened: RefCell<Vec<Opened>>,
     opened_max: Cell<usize>,
     work: Cell<Work>,
@@ -74,19 +74,19 @@ impl Default for Sources {
 /// Row groups of one part that are still to be read.
 #[derive(Debug)]
 pub(crate) struct ListedGroups<'a> {
-    /// Their numbers rise.
+    /// In ascending order of their numbers.
     groups: &'a [Stored],
     hidden: &'a HiddenSequences,
 }
 
 impl ListedGroups<'_> {
-    /// When the records of a piece were; `None` unless all of its row groups are here and counted, and none of their records was
-    /// deleted.
+    /// The times of a piece's records; `None` unless all of its row groups are here and counted, and none of their
+    /// records was deleted.
     pub(crate) fn times_of(&self, piece: &RollupPiece) -> Option<TimeRange> {
         piece.slots.as_ref()?;
         let first = self.groups.partition_point(|stored| stored.group.number() < piece.groups.start);
         let groups = self.groups.get(first..first + piece.groups.len())?;
-        // Numbers rise, so those between are the right ones where the ends are.
+        // Numbers ascend, so if both ends are right, so are those between.
         let are_all = groups.first()?.group.number() == piece.groups.start
             && groups.last()?.group.number() + 1 == piece.groups.end;
         if !are_all || groups.iter().any(|stored| self.hidden.meets(stored.group.sequence_range())) {
@@ -106,14 +106,15 @@ pub(crate) struct Picked {
 }
 
 impl Picked {
-    /// Where a record is in the batch: the one of this number in its source, which is the `place`th that was picked.
+    /// The index in the batch of the source's record `row`, which was picked as number `place`.
     pub(crate) fn row(&self, row: usize, place: usize) -> usize {
         if self.is_whole { row } else { place }
     }
 }
 
 impl Sources {
-    /// What may hold records of the window. A part that cannot be opened is left out, and its damage noted.
+    /// Lists the sources that may hold records of the window. A part that cannot be opened is left out, and its damage
+    /// noted.
     pub(crate) fn new(snapshot: &Snapshot, window: &Window) -> Sources {
         let is_missing = |part: &Arc<PartEntry>| {
             window.may_hold_times(part.time_range()) && window.may_hold_sequences(part.sequence_range())
@@ -160,7 +161,7 @@ impl Sources {
         self.read_before.set(BytesRead::of_this_thread());
     }
 
-    /// The records that were deleted: they belong into no answer.
+    /// The deleted records, which no answer may contain.
     pub(crate) fn hidden(&self) -> &HiddenSequences {
         &self.list.hidden
     }
@@ -210,8 +211,8 @@ impl Sources {
         Ok(batch)
     }
 
-    /// The batch that holds these records of a source, whose numbers rise, and where the first of them is in it: in memory
-    /// all of the batch, of a row group these records alone.
+    /// The batch that holds these records of a source, given in ascending order, and where the first of them is in it.
+    /// For a source in memory it is the whole batch, for a row group only these records.
     pub(crate) fn picked(&self, source: usize, rows: &[usize], guard: &QueryGuard) -> Result<Picked, Stop> {
         if let Some(batch) = self.list.in_memory.get(source) {
             return Ok(Picked { batch: batch.clone(), is_whole: true, _memory: None });
@@ -228,7 +229,7 @@ impl Sources {
         Ok(Picked { batch: Arc::new(group.clone().open_only(rows)), is_whole: false, _memory: Some(memory) })
     }
 
-    /// Shows the row groups of each part, and takes out those whose numbers come back, which rise.
+    /// Passes the row groups of each part to `choose`, and removes those whose numbers it returns, in ascending order.
     pub(crate) fn take_groups(&mut self, mut choose: impl FnMut(&Part, ListedGroups<'_>) -> Vec<usize>) {
         let list = Arc::get_mut(&mut self.list).expect("no worker is running");
         let mut is_taken = Vec::with_capacity(list.stored.len());
@@ -273,7 +274,7 @@ impl Sources {
         self.opened.borrow_mut().drain(..).for_each(|opened| self.close(opened));
     }
 
-    /// Closes the row groups that are open, but for this one.
+    /// Closes all open row groups except this one.
     pub(crate) fn close_all_but(&self, source: usize) {
         let mut opened = self.opened.borrow_mut();
         while let Some(place) = opened.iter().position(|opened| opened.source != source) {
@@ -294,13 +295,13 @@ impl Sources {
         }
     }
 
-    /// Counts a row group that is not read, since its index says that it would be in vain.
+    /// Counts a row group that its index ruled out.
     pub(crate) fn note_in_vain(&self) {
         let work = self.work.get();
         self.work.set(Work { groups_without_words: work.groups_without_words + 1, ..work });
     }
 
-    /// What the reading took so far.
+    /// The work so far.
     pub(crate) fn work(&self) -> Work {
         self.opened.borrow().iter().for_each(|opened| self.note_texts(opened));
         let count = |is_so: fn(&Stored) -> bool| self.list.stored.iter().filter(|stored| is_so(stored)).count() as u64;
@@ -317,7 +318,7 @@ impl Sources {
         self.work.get().and(Work { index_bytes_read: read.index, record_bytes_read: read.records, ..Work::default() })
     }
 
-    /// True when the source's batch has told of damage; it is noted then.
+    /// True when the source's batch has reported damage, which is then noted.
     pub(crate) fn is_damaged(&self, source: usize, batch: &Batch) -> bool {
         let Some(damage) = batch.damage() else { return false };
         if let Some(stored) =

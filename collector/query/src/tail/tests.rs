@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::world::{TENANT, World, exact, guard_of, new_logs, patient_guard, record, snapshot_of, world};
+use crate::tests::fixture::{Dataset, TENANT, dataset, exact, guard_of, new_logs, patient_guard, record, snapshot_of};
 use model::Signal;
 use proptest::prelude::*;
 use signals::RecordStore;
@@ -9,10 +9,15 @@ use testkit::faulty_disk::FaultyDisk;
 use testkit::generate;
 
 /// By rising sequence.
-fn arrived_since(world: &World, filter: &Filter, after: Option<u64>) -> Vec<Record> {
+fn arrived_since(dataset: &Dataset, filter: &Filter, after: Option<u64>) -> Vec<Record> {
     let is_new = |record: &&Record| after.is_none_or(|after| record.position.sequence > after);
-    let mut found: Vec<Record> =
-        world.records.iter().filter(is_new).filter(|record| testkit::naive::matches(filter, record)).cloned().collect();
+    let mut found: Vec<Record> = dataset
+        .records
+        .iter()
+        .filter(is_new)
+        .filter(|record| testkit::naive::matches(filter, record))
+        .cloned()
+        .collect();
     found.sort_by_key(|record| record.position.sequence);
     found
 }
@@ -22,14 +27,14 @@ proptest! {
 
     #[test]
     fn whoever_asks_on_is_given_every_record_once_in_the_order_of_arrival(
-        world in world(), filter in generate::filter(), after in proptest::option::of(0..9u64), records_max in 1..6usize,
+        dataset in dataset(), filter in generate::filter(), after in proptest::option::of(0..9u64), records_max in 1..6usize,
     ) {
         let mut request =
             TailRequest { filter: filter.clone(), after: after.map(|after| after << 20), records_max, backlog_max: 10_000 };
-        let want = arrived_since(&world, &filter, request.after);
+        let want = arrived_since(&dataset, &filter, request.after);
         let mut found = Vec::new();
         loop {
-            let answer = tail(&world.snapshot, &request, &patient_guard()).unwrap();
+            let answer = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
             prop_assert_eq!((answer.missed, answer.cut_short), (0, None));
             prop_assert!(answer.records.len() <= records_max && answer.next >= request.after);
             found.extend(answer.records);
@@ -39,24 +44,24 @@ proptest! {
             }
         }
         prop_assert_eq!(exact(&found), exact(&want));
-        let nothing = tail(&world.snapshot, &request, &patient_guard()).unwrap();
+        let nothing = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
         prop_assert_eq!((nothing.records.len(), nothing.next, nothing.has_more), (0, request.after, false));
     }
 
     #[test]
     fn what_is_too_much_is_counted_and_the_newest_are_given(
-        world in world(), filter in generate::filter(), backlog_max in 1..6usize, records_max in 1..6usize,
+        dataset in dataset(), filter in generate::filter(), backlog_max in 1..6usize, records_max in 1..6usize,
     ) {
         let mut request = TailRequest { filter: filter.clone(), after: None, records_max, backlog_max };
-        let want = arrived_since(&world, &filter, None);
-        let first = tail(&world.snapshot, &request, &patient_guard()).unwrap();
+        let want = arrived_since(&dataset, &filter, None);
+        let first = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
         let left_out = want.len().saturating_sub(backlog_max);
         prop_assert_eq!(first.missed, left_out as u64);
         let mut found = first.records;
         let mut has_more = first.has_more;
         request.after = first.next;
         while has_more {
-            let answer = tail(&world.snapshot, &request, &patient_guard()).unwrap();
+            let answer = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
             prop_assert_eq!(answer.missed, 0);
             found.extend(answer.records);
             request.after = answer.next;

@@ -1,4 +1,4 @@
-use super::world::{World, exact, guard_of, patient_guard, range, record, request_of, snapshot_of, world};
+use super::fixture::{Dataset, dataset, exact, guard_of, patient_guard, range, record, request_of, snapshot_of};
 use crate::{CutShort, QueryGuard, SearchAnswer, SearchRequest, search};
 use basics::Timestamp;
 use model::{Filter, Record, RecordPosition, Term, TextTarget, TimeRange};
@@ -8,11 +8,11 @@ use proptest::sample::Index;
 use testkit::generate;
 
 /// A place at a record or beside it: where the ends of what is asked are told apart.
-fn position_near(world: &World, (index, shift): (Index, u64)) -> RecordPosition {
-    let Some(last) = world.records.len().checked_sub(1) else {
+fn position_near(dataset: &Dataset, (index, shift): (Index, u64)) -> RecordPosition {
+    let Some(last) = dataset.records.len().checked_sub(1) else {
         return RecordPosition { time: Timestamp(5), sequence: 1 << 20, collector: model::CollectorId(0) };
     };
-    let position = world.records[index.index(last + 1)].position;
+    let position = dataset.records[index.index(last + 1)].position;
     // The last shift gives the same time and sequence at another collector.
     if shift == 3 {
         position.successor()
@@ -21,20 +21,20 @@ fn position_near(world: &World, (index, shift): (Index, u64)) -> RecordPosition 
     }
 }
 
-fn world_and_request() -> impl Strategy<Value = (World, SearchRequest)> {
+fn dataset_and_request() -> impl Strategy<Value = (Dataset, SearchRequest)> {
     let filter = prop_oneof![4 => generate::filter(), 1 => Just(Filter::All)];
     let before = proptest::option::weighted(0.3, (any::<Index>(), 0..4u64));
     let after = proptest::option::weighted(0.3, (any::<Index>(), 0..3u64));
-    (world(), filter, range(), 1..9usize, before, after).prop_map(|(world, filter, range, limit, before, after)| {
-        let before = before.map(|near| position_near(&world, near));
-        let after_sequence = after.map(|near| position_near(&world, near).sequence);
-        (world, SearchRequest { filter, range, limit, before, after_sequence })
+    (dataset(), filter, range(), 1..9usize, before, after).prop_map(|(dataset, filter, range, limit, before, after)| {
+        let before = before.map(|near| position_near(&dataset, near));
+        let after_sequence = after.map(|near| position_near(&dataset, near).sequence);
+        (dataset, SearchRequest { filter, range, limit, before, after_sequence })
     })
 }
 
 /// All pages of a search, each under a guard of its own.
 fn all_pages(
-    world: &World,
+    dataset: &Dataset,
     request: &SearchRequest,
     slice_records: usize,
     guard: impl Fn() -> QueryGuard,
@@ -43,7 +43,7 @@ fn all_pages(
     let mut request = request.clone();
     let mut found = Vec::new();
     for _ in 0..2_000 {
-        let answer = search(&world.snapshot, &request, &guard().in_slices_of(slice_records)).unwrap();
+        let answer = search(&dataset.snapshot, &request, &guard().in_slices_of(slice_records)).unwrap();
         look_at(&answer);
         found.extend(answer.records);
         match answer.next {
@@ -59,11 +59,11 @@ proptest! {
 
     #[test]
     fn every_record_that_matches_is_found_once_and_in_order(
-        (world, request) in world_and_request(), slice_records in 1..12usize,
+        (dataset, request) in dataset_and_request(), slice_records in 1..12usize,
     ) {
-        let want = world.answer(&request);
+        let want = dataset.answer(&request);
         let mut pages = Vec::new();
-        let found = all_pages(&world, &request, slice_records, patient_guard, |answer| {
+        let found = all_pages(&dataset, &request, slice_records, patient_guard, |answer| {
             assert_eq!(answer.cut_short, None);
             assert!(answer.scanned >= answer.matched && answer.matched >= answer.records.len() as u64, "{answer:?}");
             pages.push(answer.records.len());
@@ -75,14 +75,14 @@ proptest! {
 
     /// One store is asked many simple things, so that each operator meets each kind of value often.
     #[test]
-    fn every_operator_is_judged_like_the_reference(world in world(), filters in vec(generate::simple_filter(), 24)) {
+    fn every_operator_is_judged_like_the_reference(dataset in dataset(), filters in vec(generate::simple_filter(), 24)) {
         for filter in filters {
             let request = request_of(filter);
-            let answer = search(&world.snapshot, &request, &patient_guard()).unwrap();
-            prop_assert_eq!(exact(&answer.records), exact(&world.answer(&request)), "{:?}", request.filter);
+            let answer = search(&dataset.snapshot, &request, &patient_guard()).unwrap();
+            prop_assert_eq!(exact(&answer.records), exact(&dataset.answer(&request)), "{:?}", request.filter);
             prop_assert_eq!(answer.matched, answer.records.len() as u64);
             prop_assert_eq!(answer.next, None);
-            prop_assert!(answer.scanned <= world.records.len() as u64);
+            prop_assert!(answer.scanned <= dataset.records.len() as u64);
         }
     }
 
@@ -95,25 +95,25 @@ proptest! {
     /// The records of an answer that a deadline cut are a beginning without gaps, and the next one goes on there.
     #[test]
     fn pages_that_time_cuts_short_lose_and_double_nothing(
-        (world, request) in world_and_request(), slice_records in 1..4usize, looks in 2..6u64,
+        (dataset, request) in dataset_and_request(), slice_records in 1..4usize, looks in 2..6u64,
     ) {
-        let found = all_pages(&world, &request, slice_records, || guard_of(looks, 1 << 30), |answer| {
+        let found = all_pages(&dataset, &request, slice_records, || guard_of(looks, 1 << 30), |answer| {
             assert!(matches!(answer.cut_short, None | Some(CutShort::Deadline)));
             assert!(answer.cut_short.is_none() || answer.next.is_some(), "{answer:?}");
             assert!(answer.cut_short.is_some() || answer.next.is_none() || answer.records.len() == request.limit);
         });
-        prop_assert_eq!(exact(&found), exact(&world.answer(&request)), "{:?}", request);
+        prop_assert_eq!(exact(&found), exact(&dataset.answer(&request)), "{:?}", request);
     }
 
     #[test]
     fn pages_that_memory_cuts_short_lose_and_double_nothing(
-        (world, request) in world_and_request(), memory_bytes in 100_000..200_000u64,
+        (dataset, request) in dataset_and_request(), memory_bytes in 100_000..200_000u64,
     ) {
         let request = SearchRequest { limit: request.limit * 8, ..request };
-        let found = all_pages(&world, &request, 3, || guard_of(1 << 30, memory_bytes), |answer| {
+        let found = all_pages(&dataset, &request, 3, || guard_of(1 << 30, memory_bytes), |answer| {
             assert!(matches!(answer.cut_short, None | Some(CutShort::Memory)));
         });
-        prop_assert_eq!(exact(&found), exact(&world.answer(&request)), "{:?}", request);
+        prop_assert_eq!(exact(&found), exact(&dataset.answer(&request)), "{:?}", request);
     }
 }
 

@@ -1,7 +1,7 @@
 //! What a person has seen is found, though the text holds colour codes, or went through JSON or logfmt: in the head and in
 //! parts.
 
-use super::world::{NOW, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text};
+use super::fixture::{NOW, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text};
 use crate::search;
 use model::{Record, Value};
 use signals::Snapshot;

@@ -8,7 +8,7 @@ mod asked;
 
 use asked::{Answer, Asked, all_asked};
 
-use super::world::{NOW, TENANT};
+use super::fixture::{NOW, TENANT};
 use crate::CutShort;
 use basics::{Disk, Timestamp, error_chain};
 use model::{Record, Severity, SpanId, Stream, TraceId, Value};

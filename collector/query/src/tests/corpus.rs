@@ -1,7 +1,7 @@
 //! The seeds of tests/fuzz and their neighbours: parts of any bytes, and any text as a question.
 
 use super::sample_part;
-use crate::fuzz::{World, part};
+use crate::fuzz::{Dataset, part};
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
@@ -17,9 +17,9 @@ fn any_bytes_in_the_files_of_a_part_are_survived() {
 
 #[test]
 fn any_text_finds_what_the_reference_finds() {
-    let world = World::new(Arc::new(FaultyDisk::new(0)), &log_batch_of);
+    let dataset = Dataset::new(Arc::new(FaultyDisk::new(0)), &log_batch_of);
     for target in ["query", "search_lang"] {
-        replay(target, Effort::default(), |input| world.ask(&naive::matches, input));
+        replay(target, Effort::default(), |input| dataset.ask(&naive::matches, input));
     }
 }
 

@@ -1,4 +1,4 @@
-use super::world::{
+use super::fixture::{
     LookingClock, NOW, TENANT, exact, guard_of, new_logs, patient_guard, record, request_of, sealed_snapshot_of,
     snapshot_of, store_with_parts,
 };

@@ -1,4 +1,4 @@
-use super::world::{World, guard_of, patient_guard, range, record, snapshot_of, world};
+use super::fixture::{Dataset, dataset, guard_of, patient_guard, range, record, snapshot_of};
 use crate::{CutShort, HistogramAnswer, HistogramRequest, QueryError, histogram};
 use basics::Timestamp;
 use model::{Filter, Level, Severity, TimeRange};
@@ -9,9 +9,9 @@ use testkit::{generate, naive};
 
 type Counts = BTreeMap<(i64, Option<Level>), u64>;
 
-fn naive_counts(world: &World, request: &HistogramRequest, width: i64) -> Counts {
+fn naive_counts(dataset: &Dataset, request: &HistogramRequest, width: i64) -> Counts {
     let mut counts = Counts::new();
-    for record in &world.records {
+    for record in &dataset.records {
         let time = record.position.time;
         if request.range.contains(time) && naive::matches(&request.filter, record) {
             *counts.entry((time.0.div_euclid(width) * width, record.severity.level())).or_default() += 1;
@@ -33,13 +33,13 @@ proptest! {
 
     #[test]
     fn every_record_that_matches_is_counted_once_in_its_bucket(
-        world in world(), filter in generate::filter(), range in range(), width in 1..9i64, slice_records in 1..12usize,
+        dataset in dataset(), filter in generate::filter(), range in range(), width in 1..9i64, slice_records in 1..12usize,
     ) {
         // All time has more buckets than a histogram.
         let range = range.intersect(TimeRange { start: Timestamp(-3), end: Timestamp(40) });
         let request = HistogramRequest { filter, range, bucket: model::TimeStep::utc(Duration::from_nanos(width.unsigned_abs())) };
-        let answer = histogram(&world.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
-        let want = naive_counts(&world, &request, width);
+        let answer = histogram(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let want = naive_counts(&dataset, &request, width);
         prop_assert_eq!(counts(&answer), want.clone());
         prop_assert_eq!(answer.matched, want.values().sum::<u64>());
         prop_assert_eq!(answer.cut_short, None);
@@ -92,7 +92,7 @@ fn what_cannot_be_counted_is_refused() {
 #[test]
 fn a_histogram_that_is_cut_short_says_so() {
     let snapshot = snapshot_of(&[record("x")]);
-    let now = super::world::NOW.0;
+    let now = super::fixture::NOW.0;
     let ask = |guard| histogram(&snapshot, &request(now - 5, now + 5, 1), &guard).unwrap();
     let late = ask(guard_of(1, 1 << 30));
     assert_eq!((late.cut_short, late.matched, late.buckets.len()), (Some(CutShort::Deadline), 0, 10));

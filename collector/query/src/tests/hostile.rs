@@ -1,6 +1,6 @@
 //! Valid questions that want too much of long and varied records: each keeps to its memory, and looks often whether others wait.
 
-use super::world::{NOW, record_with, sealed_snapshot_of, snapshot_of, text};
+use super::fixture::{NOW, record_with, sealed_snapshot_of, snapshot_of, text};
 use crate::{ExportRequest, FieldsRequest, PipelineRequest, QueryGuard, export, fields, pipeline};
 use basics::{Clock, MemoryBudget, Timestamp};
 use model::{Filter, Record, TimeRange};

@@ -3,7 +3,7 @@
 //! In its blocks named `search` a line is a query; behind it, `+` is a record that it finds and `-` one that it does not:
 //! attributes where it begins with a brace, else a body; words `@name=value` before that are fields of the record. In blocks named `search mistakes` each line is refused.
 
-use super::world::{NOW, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of};
+use super::fixture::{NOW, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of};
 use crate::search;
 use model::{Level, Record, Severity, Value};
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! How soon a query notices that it must stop, whatever it is doing. Work is counted, not time.
 
-use super::world::{LookingClock, NOW, record, record_with, request_of, snapshot_of, text};
+use super::fixture::{LookingClock, NOW, record, record_with, request_of, snapshot_of, text};
 use crate::{QueryGuard, search};
 use basics::MemoryBudget;
 use model::{Record, Stream, Value};

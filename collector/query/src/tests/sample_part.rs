@@ -4,7 +4,7 @@
 //! `UPDATE_EXPECT=1` writes them when the directory is not there, which only a new version of a format is a reason for;
 //! that version then gets a directory of its own, and this one stays as it is.
 
-use super::world::{NOW, TENANT, patient_guard, request_of};
+use super::fixture::{NOW, TENANT, patient_guard, request_of};
 use crate::{Cell, PipelineRequest, PipelineRows, SearchRequest, pipeline, search};
 use basics::{Disk, TenantId, Timestamp};
 use model::{Record, RecordPosition, Severity, SpanId, Stream, TimeRange, TraceId, Value};

@@ -1,4 +1,4 @@
-//! Which traces are meant: the newest or the slowest that have a match.
+//! Chooses the newest or the slowest traces that have a match.
 
 use super::{Chosen, TracesRequest};
 use crate::limits::ENTRY_BYTES;
@@ -11,8 +11,8 @@ use signals::{RecordColumns, Snapshot};
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
-/// What was chosen, and what that took.
-pub(super) struct Found {
+/// The chosen traces, and the work that took.
+pub(super) struct ChosenTraces {
     pub(super) chosen: Vec<Chosen>,
     pub(super) scanned: u64,
     pub(super) cut_short: Option<CutShort>,
@@ -26,11 +26,15 @@ fn trace_id_of(columns: RecordColumns<'_>, row: usize) -> [u8; 16] {
 }
 
 /// The traces with the newest matches. Reading stops when no newer one can follow.
-pub(super) fn newest(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) -> Result<Found, QueryError> {
+pub(super) fn newest(
+    snapshot: &Snapshot,
+    request: &TracesRequest,
+    guard: &QueryGuard,
+) -> Result<ChosenTraces, QueryError> {
     let scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
     let mut newest = Newest { limit: request.limit, found: HashMap::new(), floor: None };
     let progress = scan.newest_first(&mut newest, guard);
-    Ok(Found {
+    Ok(ChosenTraces {
         chosen: newest.into_chosen(progress.stopped_at()),
         scanned: progress.scanned,
         cut_short: scan.cut_short(progress.stop)?,
@@ -98,7 +102,7 @@ impl Newest {
         }
     }
 
-    /// Newest first. Behind an early end, only what is newer than everything unread is certain.
+    /// Newest first. After an early end, only matches newer than everything unread are certain.
     fn into_chosen(mut self, frontier: Option<RecordPosition>) -> Vec<Chosen> {
         self.keep_newest();
         let mut found: Vec<([u8; 16], RecordPosition)> = self.found.into_iter().collect();
@@ -110,7 +114,11 @@ impl Newest {
 }
 
 /// The traces with the longest matches, of all in the range.
-pub(super) fn slowest(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) -> Result<Found, QueryError> {
+pub(super) fn slowest(
+    snapshot: &Snapshot,
+    request: &TracesRequest,
+    guard: &QueryGuard,
+) -> Result<ChosenTraces, QueryError> {
     let make = || Ok(Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN });
     let scan = scan_all(snapshot, &request.filter, request.range, guard, make)?;
     let mut all = Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN };
@@ -118,15 +126,15 @@ pub(super) fn slowest(snapshot: &Snapshot, request: &TracesRequest, guard: &Quer
         let known = all.found.entry(trace_id).or_insert(longest);
         *known = longest.max(*known);
     }
-    Ok(Found { chosen: all.into_chosen(), scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
+    Ok(ChosenTraces { chosen: all.into_chosen(), scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
 }
 
 /// How long a span took, and when it began: the later one first among equals.
 type Longest = (i64, i64);
-/// Where a trace stands among the slowest.
-type Place = (Reverse<Longest>, [u8; 16]);
+/// The rank of a trace among the slowest.
+type SlowestRank = (Reverse<Longest>, [u8; 16]);
 
-fn place_of(trace_id: [u8; 16], longest: Longest) -> Place {
+fn place_of(trace_id: [u8; 16], longest: Longest) -> SlowestRank {
     (Reverse(longest), trace_id)
 }
 
@@ -134,14 +142,15 @@ struct Slowest {
     limit: usize,
     /// Each with its longest match.
     found: HashMap<[u8; 16], Longest>,
-    /// So many traces have a longer match than this already.
+    /// Enough traces already have a longer match than this.
     floor: i64,
 }
 
 impl Slowest {
     /// Keeps exactly as many as are wanted: matches may be alike in length and time.
     fn keep_slowest(&mut self) {
-        let mut all: Vec<Place> = self.found.iter().map(|(trace_id, longest)| place_of(*trace_id, *longest)).collect();
+        let mut all: Vec<SlowestRank> =
+            self.found.iter().map(|(trace_id, longest)| place_of(*trace_id, *longest)).collect();
         all.sort_unstable();
         if let Some(last) = self.limit.checked_sub(1).and_then(|last| all.get(last).copied()) {
             self.found.retain(|trace_id, longest| place_of(*trace_id, *longest) <= last);

@@ -1,4 +1,4 @@
-//! What a trace is in one line: where it began, how long it took, who took part, and what failed.
+//! A one-line summary of a trace: where it began, how long it took, which services took part, and what failed.
 
 use crate::limits::ENTRY_BYTES;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
@@ -8,7 +8,7 @@ use model::{Filter, Record, SpanId, SpanStatus, TraceId};
 use signals::RecordColumns;
 use std::collections::HashMap;
 
-/// What a service is called that did not say its name, as OpenTelemetry's SDKs have it.
+/// The name of a service that sent none, as in OpenTelemetry's SDKs.
 pub const UNNAMED_SERVICE: &str = "unknown_service";
 
 /// A trace in one line.
@@ -28,7 +28,7 @@ pub struct TraceSummary {
     pub errors: u64,
     /// How many match what was asked.
     pub matched: u64,
-    /// Who took part, those with most spans first.
+    /// Its services, those with most spans first.
     pub services: Vec<ServiceShare>,
 }
 
@@ -98,7 +98,7 @@ impl Draft {
         }
     }
 
-    /// True when a beginning at this time comes before the one that is known.
+    /// True when a root that starts at this time would come before the known one.
     fn has_no_root_before(&self, start: i64) -> bool {
         self.root.as_ref().is_none_or(|root| start < root.start.0)
     }
@@ -139,7 +139,7 @@ impl Draft {
 }
 
 impl TraceSummary {
-    /// Of spans that are at hand; `None` when there is none.
+    /// Summarizes spans in memory; `None` when there are none.
     pub fn of(trace_id: TraceId, spans: &[Record]) -> Option<TraceSummary> {
         let mut draft = Draft::default();
         for record in spans {
@@ -168,11 +168,11 @@ pub(super) struct Summaries {
 /// By the ids of their traces.
 pub(super) type Drafts = HashMap<[u8; 16], Draft>;
 
-/// What all workers have.
+/// The drafts of all workers.
 #[derive(Debug, Default)]
 pub(super) struct Gathered(Drafts);
 
-/// What a trace takes while it is summed up and shown, its services and the texts of its root aside.
+/// The memory of a trace while it is summarized and shown, without its services and the texts of its root.
 const DRAFT_BYTES: u64 = ENTRY_BYTES + 1_024;
 
 impl Summaries {
@@ -234,7 +234,7 @@ impl Accumulator for Summaries {
             let draft = self.drafts.entry(trace_id).or_default();
             let stream = &batch.streams()[batch.stream_indexes()[row] as usize];
             let service = stream.service().unwrap_or(UNNAMED_SERVICE);
-            // Whoever sends may name a service anew in each span.
+            // A sender may name a different service in each span.
             guard.spend(draft.services.len())?;
             if draft.services.iter().all(|share| *share.service != *service) {
                 held.take((size_of::<ServiceShare>() + service.len()) as u64)?;

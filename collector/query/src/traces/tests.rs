@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::world::{TENANT, patient_guard};
+use crate::tests::fixture::{TENANT, patient_guard};
 use basics::{Clock, MemoryBudget, Timestamp};
 use model::Signal;
 use signals::{NewRecords, RecordStore};
@@ -28,7 +28,7 @@ fn ids(answer: &TracesAnswer) -> Vec<u8> {
 }
 
 /// Three traces: 1 is the oldest and slowest, 2 failed two services down, 3 is the newest.
-fn world() -> Snapshot {
+fn dataset() -> Snapshot {
     snapshot_of(&[
         vec![span("gateway", "GET /pay", (1, 1, 0), 100, 9_000), span("gateway", "GET /pay", (2, 1, 0), 200, 500)],
         vec![failed(span("bank", "charge", (2, 3, 2), 230, 50)), span("pay", "POST /pay", (2, 2, 1), 210, 400)],
@@ -38,7 +38,7 @@ fn world() -> Snapshot {
 
 #[test]
 fn a_trace_is_found_by_any_of_its_spans_and_summed_up_whole() {
-    let answer = traces(&world(), &request("status:error", TracesOrder::Newest, 10), &patient_guard()).unwrap();
+    let answer = traces(&dataset(), &request("status:error", TracesOrder::Newest, 10), &patient_guard()).unwrap();
     assert_eq!(ids(&answer), [2]);
     let found = &answer.traces[0];
     assert_eq!((found.spans, found.errors, found.matched), (3, 1, 1));
@@ -52,7 +52,7 @@ fn a_trace_is_found_by_any_of_its_spans_and_summed_up_whole() {
 #[test]
 fn the_newest_traces_are_those_whose_match_began_last() {
     let newest =
-        |query, limit| ids(&traces(&world(), &request(query, TracesOrder::Newest, limit), &patient_guard()).unwrap());
+        |query, limit| ids(&traces(&dataset(), &request(query, TracesOrder::Newest, limit), &patient_guard()).unwrap());
     assert_eq!(newest("", 10), [1, 3, 2], "a late span makes its trace the newest");
     assert_eq!(newest("", 2), [1, 3]);
     assert_eq!(newest("service:gateway", 10), [3, 2, 1]);
@@ -61,8 +61,9 @@ fn the_newest_traces_are_those_whose_match_began_last() {
 
 #[test]
 fn the_slowest_traces_are_exact_over_the_whole_range() {
-    let slowest =
-        |query, limit| ids(&traces(&world(), &request(query, TracesOrder::Slowest, limit), &patient_guard()).unwrap());
+    let slowest = |query, limit| {
+        ids(&traces(&dataset(), &request(query, TracesOrder::Slowest, limit), &patient_guard()).unwrap())
+    };
     assert_eq!(slowest("service:gateway", 2), [1, 2]);
     assert_eq!(slowest("", 3), [1, 2, 3]);
 }
@@ -99,7 +100,7 @@ fn traces_that_were_found_in_time_are_shown_when_it_is_up() {
     for late_from in 0..10 {
         let clock = Arc::new(SuddenlyLate { looks: AtomicU64::new(0), late_from });
         let guard = QueryGuard::new(clock.clone(), DEADLINE, Arc::default(), MemoryBudget::new(1 << 40));
-        let answer = traces(&world(), &request("", TracesOrder::Newest, 10), &guard).unwrap();
+        let answer = traces(&dataset(), &request("", TracesOrder::Newest, 10), &guard).unwrap();
         let is_whole = ids(&answer) == [1, 3, 2];
         assert!(is_whole || answer.cut_short == Some(CutShort::Deadline), "{late_from}");
         is_shown_late |= is_whole && clock.looks.load(Ordering::Relaxed) > late_from;
@@ -110,11 +111,11 @@ fn traces_that_were_found_in_time_are_shown_when_it_is_up() {
 #[test]
 fn one_trace_comes_with_all_its_spans_in_order() {
     let id = TraceId::new([2; 16]).unwrap();
-    let found = trace(&world(), id, 10, &patient_guard()).unwrap();
+    let found = trace(&dataset(), id, 10, &patient_guard()).unwrap();
     let starts: Vec<i64> = found.records.iter().map(|record| record.position.time.0).collect();
     assert_eq!((starts, found.has_more), (vec![200, 210, 230], false));
     assert_eq!(TraceSummary::of(id, &found.records).unwrap().errors, 1);
-    let cut = trace(&world(), id, 2, &patient_guard()).unwrap();
+    let cut = trace(&dataset(), id, 2, &patient_guard()).unwrap();
     assert_eq!((cut.records.len(), cut.has_more), (2, true));
-    assert!(trace(&world(), TraceId::new([9; 16]).unwrap(), 2, &patient_guard()).unwrap().records.is_empty());
+    assert!(trace(&dataset(), TraceId::new([9; 16]).unwrap(), 2, &patient_guard()).unwrap().records.is_empty());
 }

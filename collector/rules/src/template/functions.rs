@@ -40,7 +40,7 @@ pub(super) fn call(name: &str, arguments: &[Given]) -> Result<Given, String> {
     let compare = |is_so: fn(f64, f64) -> bool| Ok::<_, String>(Given::Truth(is_so(number(0)?, number(1)?)));
     let regex = |text: &str| {
         let compiled = RegexBuilder::new(text).size_limit(REGEX_PROGRAM_BYTES_MAX).build();
-        compiled.map_err(|_| format!("{text:?} is no regular expression, or too large a one"))
+        compiled.map_err(|_| format!("{text:?} is not a valid regular expression, or is too large"))
     };
     Ok(match name {
         "humanize" => Given::Text(scaled(number(0)?, 1_000.0, &["", "k", "M", "G", "T", "P", "E", "Z", "Y"])),
@@ -74,7 +74,7 @@ pub(super) fn call(name: &str, arguments: &[Given]) -> Result<Given, String> {
     })
 }
 
-/// Each match may be replaced by all of the text several times over, and what comes of it may be replaced again.
+/// Each match may be replaced by several copies of the whole text, and the result may be replaced again.
 fn replaced(regex: &Regex, text: &str, replacement: &str) -> Result<String, String> {
     let mut out = String::new();
     let mut behind = 0;
@@ -108,7 +108,7 @@ pub(super) fn plain(number: f64) -> String {
     number.to_string()
 }
 
-/// Four digits that count.
+/// Four significant digits.
 fn figures(number: f64) -> String {
     if !number.is_finite() || number == 0.0 {
         return plain(number);
@@ -181,7 +181,7 @@ fn title(text: &str) -> String {
 
 fn strip_port(text: &str) -> &str {
     match text.rsplit_once(':') {
-        // Colons of an IPv6 address stand in brackets when a port follows.
+        // An IPv6 address is in brackets when a port follows.
         Some((host, port))
             if port.bytes().all(|byte| byte.is_ascii_digit()) && (!host.contains(':') || host.ends_with(']')) =>
         {
@@ -222,7 +222,7 @@ fn printf(format: &str, values: &[Given]) -> Result<String, String> {
             out.push('%');
             continue;
         }
-        let value = values.next().ok_or_else(|| format!("{format:?} has more places than values"))?;
+        let value = values.next().ok_or_else(|| format!("{format:?} has more placeholders than values"))?;
         let decimals = options.split_once('.').map(|(_, decimals)| decimals.parse().unwrap_or(0).min(100));
         let text = match verb {
             's' | 'v' => value.text(),

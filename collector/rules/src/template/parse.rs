@@ -1,12 +1,12 @@
-//! From text to pieces.
+//! Parses a template into pieces.
 
 use super::functions::ARGUMENTS;
-use super::{Expression, Piece, TemplateError};
+use super::{Expression, TemplateError, TemplatePiece};
 
 /// Deepest nesting of `if` and of parentheses.
 const DEPTH_MAX: usize = 16;
 
-pub(super) fn pieces(text: &str) -> Result<Vec<Piece>, TemplateError> {
+pub(super) fn pieces(text: &str) -> Result<Vec<TemplatePiece>, TemplateError> {
     let mut rest = text;
     let (pieces, end) = until(&mut rest, 0)?;
     match end {
@@ -27,9 +27,9 @@ enum End {
     Block,
 }
 
-fn until(rest: &mut &str, depth: usize) -> Result<(Vec<Piece>, End), TemplateError> {
+fn until(rest: &mut &str, depth: usize) -> Result<(Vec<TemplatePiece>, End), TemplateError> {
     if depth > DEPTH_MAX {
-        return Err(wrong("too many ifs in each other"));
+        return Err(wrong("ifs are nested too deeply"));
     }
     let mut pieces = Vec::new();
     loop {
@@ -62,20 +62,20 @@ fn until(rest: &mut &str, depth: usize) -> Result<(Vec<Piece>, End), TemplateErr
                 if end != End::Block {
                     return Err(wrong("an if without its end"));
                 }
-                pieces.push(Piece::If { condition, then, otherwise });
+                pieces.push(TemplatePiece::If { condition, then, otherwise });
             }
             "else" | "range" | "with" | "define" | "template" | "block" => {
                 return Err(wrong(format!("{word:?} is not understood here; there are if, else and end")));
             }
             _ if action.starts_with("/*") => {}
-            _ => pieces.push(Piece::Value(expression(action)?)),
+            _ => pieces.push(TemplatePiece::Value(expression(action)?)),
         }
     }
 }
 
-fn push_text(pieces: &mut Vec<Piece>, text: &str) {
+fn push_text(pieces: &mut Vec<TemplatePiece>, text: &str) {
     if !text.is_empty() {
-        pieces.push(Piece::Text(text.to_owned()));
+        pieces.push(TemplatePiece::Text(text.to_owned()));
     }
 }
 
@@ -142,7 +142,7 @@ fn expression(text: &str) -> Result<Expression, TemplateError> {
 /// Commands with pipes between them: each gets what came before it as its last argument.
 fn pipeline(left: &mut &[Token], depth: usize) -> Result<Expression, TemplateError> {
     if depth > DEPTH_MAX {
-        return Err(wrong("too many parentheses in each other"));
+        return Err(wrong("parentheses are nested too deeply"));
     }
     let mut before = None;
     loop {
@@ -190,8 +190,8 @@ fn command(left: &mut &[Token], before: Option<Expression>, depth: usize) -> Res
     let Some(name) = function else {
         return match (parts.len(), before) {
             (1, None) => Ok(parts.remove(0)),
-            (0, _) => Err(wrong("nothing stands between the braces")),
-            _ => Err(wrong("values stand side by side without a function before them")),
+            (0, _) => Err(wrong("the braces are empty")),
+            _ => Err(wrong("values are written side by side without a function before them")),
         };
     };
     parts.extend(before);
@@ -208,7 +208,7 @@ fn command(left: &mut &[Token], before: Option<Expression>, depth: usize) -> Res
 fn value(word: &str) -> Option<Expression> {
     match word {
         "$value" | ".Value" => Some(Expression::Value),
-        // There are none: they belong to servers that send on to others.
+        // Always empty: these belong to servers that forward to others.
         "$externalURL" | ".ExternalURL" => Some(Expression::Text(String::new())),
         _ => {
             let label = ["$labels.", ".Labels."].iter().find_map(|front| word.strip_prefix(front));

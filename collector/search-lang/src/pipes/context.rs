@@ -1,4 +1,4 @@
-//! `| context 5`, `| context before 2 after 10`: what stands around each record.
+//! `| context 5`, `| context before 2 after 10`: the records around each record.
 
 use super::words;
 use crate::error::SearchLangError;

@@ -1,4 +1,4 @@
-//! `| limit 100`: no more than so many.
+//! `| limit 100`: the maximum number of rows.
 
 use super::words;
 use crate::error::SearchLangError;

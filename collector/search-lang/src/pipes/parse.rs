@@ -36,7 +36,7 @@ fn regex_with_names(scanner: &mut Scanner<'_>) -> Result<ParseSyntax, SearchLang
     let Some(slashed) = scanner.slashed_anywhere() else {
         return Err(words::missing(
             scanner,
-            r"a regular expression stands between slashes, as in /user=(?P<user>\w+)/",
+            r"a regular expression is written between slashes, as in /user=(?P<user>\w+)/",
         ));
     };
     if regex::check(&slashed, &mut scanner.regex_cost)?.is_empty() {

@@ -1,4 +1,4 @@
-//! `| sort by count desc, user`: in which order.
+//! `| sort by count desc, user`: the order of rows.
 
 use super::words;
 use crate::error::SearchLangError;

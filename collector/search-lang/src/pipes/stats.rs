@@ -52,7 +52,7 @@ fn column(scanner: &mut Scanner<'_>) -> Result<StatColumn, SearchLangError> {
     Ok(StatColumn { function, name })
 }
 
-/// Reads what stands between the parentheses, and the closing one.
+/// Reads the arguments and the closing parenthesis.
 fn arguments(scanner: &mut Scanner<'_>, name: &str) -> Result<StatFunction, SearchLangError> {
     let function = function(scanner, name)?;
     if !words::take(scanner, ")") {
@@ -136,7 +136,7 @@ fn group(scanner: &mut Scanner<'_>, has_step: &mut bool, zone: Zone) -> Result<S
     }
     let span = words::span_of_next(scanner);
     if std::mem::replace(has_step, true) {
-        return Err(SearchLangError::new(span, "time is parted in steps of one width only"));
+        return Err(SearchLangError::new(span, "time can only be grouped in steps of one width"));
     }
     match duration(scanner.rest().get(..span.len()).unwrap_or_default()).filter(|step| *step > Duration::ZERO) {
         Some(step) => {

@@ -8,7 +8,7 @@ use crate::scanner::{Scanner, quote};
 use model::Field;
 use std::ops::Range;
 
-/// Reads a run of ASCII letters, digits and `_`; empty where none stands.
+/// Reads a run of ASCII letters, digits and `_`; empty if there is none.
 pub(super) fn word<'a>(scanner: &mut Scanner<'a>) -> &'a str {
     let word = peek_word(scanner);
     scanner.advance(word.len());
@@ -21,7 +21,7 @@ fn peek_word<'a>(scanner: &Scanner<'a>) -> &'a str {
     &rest[..length]
 }
 
-/// Reads past white space, and past a keyword where it stands behind it by itself.
+/// Skips white space, and then the keyword if it follows as a whole word.
 pub(super) fn take_keyword(scanner: &mut Scanner<'_>, keyword: &str) -> bool {
     scanner.skip_white_space();
     let is_there = begins_with_keyword(scanner.rest(), keyword);
@@ -31,7 +31,7 @@ pub(super) fn take_keyword(scanner: &mut Scanner<'_>, keyword: &str) -> bool {
     is_there
 }
 
-/// True where a keyword stands at the beginning of a text by itself.
+/// True if a text begins with the keyword as a whole word.
 pub(super) fn begins_with_keyword(text: &str, keyword: &str) -> bool {
     text.strip_prefix(keyword).is_some_and(|behind| behind.is_empty() || behind.starts_with(is_behind_keyword))
 }
@@ -41,13 +41,13 @@ fn is_behind_keyword(next: char) -> bool {
     next.is_whitespace() || matches!(next, ',' | '|' | '(' | ')' | '"' | '/')
 }
 
-/// Reads past white space, and past a character where it stands behind it.
+/// Skips white space, and then the character if it follows.
 pub(super) fn take(scanner: &mut Scanner<'_>, mark: &str) -> bool {
     scanner.skip_white_space();
     scanner.take(mark)
 }
 
-/// Reads `as` and a column's name, where they stand. What is a field's name is also one of these.
+/// Reads `as` and a column's name, if they follow. Any field name is also a valid column name.
 pub(super) fn column_name(scanner: &mut Scanner<'_>) -> Result<Option<Box<str>>, SearchLangError> {
     if !take_keyword(scanner, "as") {
         return Ok(None);
@@ -79,7 +79,7 @@ pub(super) fn name(scanner: &mut Scanner<'_>, what: &str) -> Result<Field, Searc
     }
 }
 
-/// Reads a whole number up to `most`; `None` where no digit stands.
+/// Reads a whole number up to `most`; `None` if no digit follows.
 pub(super) fn count(scanner: &mut Scanner<'_>, most: u32, what: &str) -> Result<Option<u32>, SearchLangError> {
     scanner.skip_white_space();
     let start = scanner.at();
@@ -117,12 +117,12 @@ pub(super) fn list<T>(
     }
 }
 
-/// A mistake about what stands here instead of what should.
+/// The mistake of finding something else here than `what`.
 pub(super) fn missing(scanner: &Scanner<'_>, what: &str) -> SearchLangError {
     SearchLangError::new(span_of_next(scanner), what)
 }
 
-/// What stands here up to the next white space; the last character at the end.
+/// The span up to the next white space; the last character at the end.
 pub(super) fn span_of_next(scanner: &Scanner<'_>) -> Range<usize> {
     let here = scanner.span_here();
     let length = scanner.rest().find(|next: char| next.is_whitespace() || matches!(next, ',' | '|' | '(' | ')'));

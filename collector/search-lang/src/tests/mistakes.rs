@@ -30,21 +30,21 @@ fn what_is_opened_must_be_closed() {
     check("a «(»", "never closed", Some("\"(\""));
     check("«(a (b OR c)»", "never closed", Some("(a (b OR c))"));
     check("a b«)»", "closes nothing", Some("\")\""));
-    check("main«()»", "nothing stands between the parentheses", Some("\"()\""));
+    check("main«()»", "the parentheses are empty", Some("\"()\""));
     check("code:«[400 TO 499»", "a range reads", Some("\"[400 TO 499\""));
     check("tag:«[error]»", "a range reads", Some("\"[error\""));
 }
 
 #[test]
 fn an_operator_needs_something_on_both_sides() {
-    check("a «OR»", "nothing stands behind OR", Some("\"OR\""));
-    check("a «AND» OR b", "nothing stands behind AND", Some("\"AND\""));
-    check("«OR» a", "nothing stands before OR", Some("\"OR\""));
-    check("a («AND» b)", "nothing stands before AND", Some("\"AND\""));
-    check("«NOT»", "nothing stands behind NOT", Some("\"NOT\""));
-    check("a «NOT» OR b", "nothing stands behind NOT", Some("\"NOT\""));
+    check("a «OR»", "nothing follows OR", Some("\"OR\""));
+    check("a «AND» OR b", "nothing follows AND", Some("\"AND\""));
+    check("«OR» a", "nothing comes before OR", Some("\"OR\""));
+    check("a («AND» b)", "nothing comes before AND", Some("\"AND\""));
+    check("«NOT»", "nothing follows NOT", Some("\"NOT\""));
+    check("a «NOT» OR b", "nothing follows NOT", Some("\"NOT\""));
     check("«>=» b", ">= has no field to its left", Some("\">=\""));
-    check("«||» b", "nothing stands before ||", Some("\"||\""));
+    check("«||» b", "nothing comes before ||", Some("\"||\""));
 }
 
 #[test]
@@ -53,8 +53,8 @@ fn a_field_needs_a_value() {
     check("(«error:»)", "a value is missing", Some("\"error:\""));
     check("«code>=»", "a value is missing", Some("\"code>=\""));
     check("«abc==»", "a value is missing", Some("\"abc==\""));
-    check("user:«\"\"»", "nothing stands between the quotes", None);
-    check("«\"\"»", "nothing stands between the quotes", None);
+    check("user:«\"\"»", "the quotes are empty", None);
+    check("«\"\"»", "the quotes are empty", None);
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn stars_are_no_whole_values() {
     check("code>«5*»", "a comparison has no stars", Some("\"5*\""));
     check("size>«2.5M»", "this unit is not known", Some("2.5MB"));
     check("took>«1sec»", "this unit is not known", Some("1s"));
-    check("time:«2026*»", "this is no time", None);
+    check("time:«2026*»", "this is not a time", None);
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn a_regular_expression_says_where_it_is_mistaken() {
 #[test]
 fn single_quotes_are_closed() {
     check("a «'Timeout»", "never closed", Some("\"'Timeout\""));
-    check("user:«''»", "nothing stands between the quotes", None);
+    check("user:«''»", "the quotes are empty", None);
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn a_path_has_not_too_many_names() {
 
 #[test]
 fn times_and_ids_are_checked() {
-    check("time>=«tomorrow»", "this is no time", None);
+    check("time>=«tomorrow»", "this is not a time", None);
     check("time:«-1h»", "time>=-1h", None);
     check("trace_id:«4bf9»", "32 hexadecimal digits", Some("4bf9*"));
     check("span_id=«xyz»", "16 hexadecimal digits", None);
@@ -201,7 +201,7 @@ fn long_chains_are_answered_at_once() {
 #[test]
 fn a_mistake_reads_as_one_sentence() {
     let mistake = crate::parse("level>=wran", NOW).expect_err("no such level");
-    let want = "no level is called so; the levels are trace, debug, info, warn, error, fatal; did you mean `warn`?";
+    let want = "unknown level; the levels are trace, debug, info, warn, error, fatal; did you mean `warn`?";
     assert_eq!(mistake.to_string(), want);
 }
 

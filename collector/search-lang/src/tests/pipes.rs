@@ -72,7 +72,7 @@ fn the_other_pipes_have_short_forms() {
     refuse("a | parse regex «x»", "between slashes", None);
     refuse("a | parse regex «/x/»", "no group", None);
     refuse("a | parse regex /x«(»?P<y>a/", "unclosed group", Some("\"/x(?P<y>a/\""));
-    refuse("a | «stat» count()", "no pipe is called so", Some("stats"));
+    refuse("a | «stat» count()", "unknown pipe", Some("stats"));
     refuse("a «|»", "a pipe begins with one of", None);
     refuse("a | wher«e»", "where is followed by a filter", None);
 }
@@ -81,7 +81,7 @@ fn the_other_pipes_have_short_forms() {
 fn a_bar_within_a_word_or_quotes_is_text_and_one_at_its_beginning_is_a_pipe() {
     check("a|b \"|\" /a|b/ x || y", r#"("a|b" "|" /a|b/ x) OR y"#);
     refuse("(a «|» limit 5)", "outside of parentheses", Some("\"|\""));
-    refuse("a «OR» | limit 5", "nothing stands behind OR", Some("\"OR\""));
+    refuse("a «OR» | limit 5", "nothing follows OR", Some("\"OR\""));
     refuse("a -(«|» x)", "missing before this pipe", Some("\"|\""));
     refuse("a | limit 5«)»", "the pipe limit ends before this", None);
     refuse("a | where b«)»", "closes nothing", Some("\")\""));

@@ -11,7 +11,7 @@ const STRANGER: (&str, &str) = ("origin", "https://evil.example");
 /// A collector that lets pages of one origin call.
 async fn started_for_pages(dir: &Path) -> Collector {
     let guard = Guard::new(&[], &[LISTED.1.to_owned()]);
-    Collector::start(&config(), Environment { guard, ..surroundings(dir) }).await.unwrap()
+    Collector::start(&config(), Environment { guard, ..environment(dir) }).await.unwrap()
 }
 
 async fn call(
@@ -91,8 +91,8 @@ async fn a_permission_to_ask_is_none_to_pass() {
     let dir = tempfile::tempdir().unwrap();
     let (auth, [token]) = quotas::credentials(dir.path(), ["shop"]);
     let guard = Guard::new(&[], &[LISTED.1.to_owned()]);
-    let surroundings = Environment { guard, auth, ..surroundings(dir.path()) };
-    let collector = Collector::start(&config(), surroundings).await.unwrap();
+    let environment = Environment { guard, auth, ..environment(dir.path()) };
+    let collector = Collector::start(&config(), environment).await.unwrap();
     let web = collector.addresses().web;
     let question = [LISTED, ("access-control-request-method", "GET")];
     let permission = call(web, "OPTIONS", "/api/v1/logs/search", &question, "").await;

@@ -111,8 +111,8 @@ async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_told_and_others
     let (auth, [shop, bank]) = credentials(dir.path(), ["shop", "bank"]);
     let mut config = config();
     config.quotas.each_tenant = quota(1_000, 1_000);
-    let surroundings = Environment { clock: clock.clone(), auth, ..surroundings(dir.path()) };
-    let collector = Collector::start(&config, surroundings).await.unwrap();
+    let environment = Environment { clock: clock.clone(), auth, ..environment(dir.path()) };
+    let collector = Collector::start(&config, environment).await.unwrap();
     let post = |token: &str| {
         let address = collector.addresses().otlp_http;
         let token = token.to_owned();
@@ -146,8 +146,8 @@ async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_told_and_others
     // A restart reads back what was acknowledged, whatever the quota is by then.
     config.quotas.each_tenant = quota(1, 1);
     let (auth, [shop]) = credentials(dir.path(), ["shop"]);
-    let surroundings = Environment { auth, ..super::surroundings(dir.path()) };
-    let collector = Collector::start(&config, surroundings).await.unwrap();
+    let environment = Environment { auth, ..super::environment(dir.path()) };
+    let collector = Collector::start(&config, environment).await.unwrap();
     let give_up = Instant::now() + PATIENCE;
     while collector.components.logs.ingest.ledger().view().values().map(|account| account.stored).sum::<u64>() < 4 {
         assert!(Instant::now() < give_up);
@@ -172,8 +172,8 @@ async fn over_grpc_each_tenant_hears_resource_exhausted_with_its_own_retry_info(
     let mut config = config();
     config.quotas.each_tenant = quota(100, 400);
     config.quotas.tenants = [("bank".to_owned(), quota(10, 400)), ("vip".to_owned(), QuotaConfig::default())].into();
-    let surroundings = Environment { clock: clock.clone(), auth, ..surroundings(dir.path()) };
-    let collector = Collector::start(&config, surroundings).await.unwrap();
+    let environment = Environment { clock: clock.clone(), auth, ..environment(dir.path()) };
+    let collector = Collector::start(&config, environment).await.unwrap();
     let frame = harness::grpc_frame(&protobuf_of_length(400), false).to_vec();
     // The face asks for no version of HTTP, and a refusal is nothing but headers: the small client can read it.
     let export = |token: &str| {
@@ -222,9 +222,9 @@ async fn a_real_grpc_client_hears_when_to_come_back_and_our_own_telemetry_is_tak
     let length = message.encoded_len();
     let mut config = config();
     config.quotas.tenants = [("default".to_owned(), quota(length, 2 * length))].into();
-    let surroundings = Environment { clock: clock.clone(), ..surroundings(dir.path()) };
-    let own = format!("Bearer {}", surroundings.auth.own_token().expose());
-    let collector = Collector::start(&config, surroundings).await.unwrap();
+    let environment = Environment { clock: clock.clone(), ..environment(dir.path()) };
+    let own = format!("Bearer {}", environment.auth.own_token().expose());
+    let collector = Collector::start(&config, environment).await.unwrap();
     let Addresses { otlp_grpc, otlp_http, .. } = collector.addresses();
     let mut client = LogsServiceClient::connect(format!("http://{otlp_grpc}")).await.unwrap();
     for _ in 0..2 {

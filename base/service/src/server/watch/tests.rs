@@ -1,13 +1,13 @@
 //! When a connection must go, decided on notes alone.
 
 use super::*;
-use crate::connections::{Connections, Place};
+use crate::connections::{ConnectionSlot, Connections};
 
 fn watch() -> Watch {
-    Watch::new(place().notes(), false)
+    Watch::new(slot().notes(), false)
 }
 
-fn place() -> Place {
+fn slot() -> ConnectionSlot {
     Connections::new(2, 1).take(([192, 0, 2, 1], 9).into()).unwrap()
 }
 
@@ -124,27 +124,27 @@ fn a_caller_that_shows_no_known_credential_goes_after_ten_seconds() {
 
 #[test]
 fn requests_without_a_known_credential_hold_no_place() {
-    let place = place();
-    let watch = Watch::new(place.notes(), true);
+    let slot = slot();
+    let watch = Watch::new(slot.notes(), true);
     watch.note_request();
-    assert_eq!(place.activity(), Activity::Resting);
+    assert_eq!(slot.activity(), Activity::Resting);
     watch.note_logged_in();
-    assert_eq!(place.activity(), Activity::Working);
+    assert_eq!(slot.activity(), Activity::Working);
 }
 
 #[test]
 fn a_connection_works_only_while_no_peer_is_waited_for() {
-    let place = place();
-    let watch = Watch::new(place.notes(), false);
-    assert_eq!(place.activity(), Activity::Resting);
+    let slot = slot();
+    let watch = Watch::new(slot.notes(), false);
+    assert_eq!(slot.activity(), Activity::Resting);
     let (first, second) = (watch.note_request(), watch.note_request());
     watch.note_body_awaited();
-    assert_eq!(place.activity(), Activity::Working, "for the second");
+    assert_eq!(slot.activity(), Activity::Working, "for the second");
     watch.note_answer_waits(second);
-    assert_eq!(place.activity(), Activity::Stalled, "one body and one answer are waited for");
+    assert_eq!(slot.activity(), Activity::Stalled, "one body and one answer are waited for");
     watch.note_body_came();
-    assert_eq!(place.activity(), Activity::Working);
+    assert_eq!(slot.activity(), Activity::Working);
     watch.note_request_over(first);
     watch.note_request_over(second);
-    assert_eq!(place.activity(), Activity::Resting);
+    assert_eq!(slot.activity(), Activity::Resting);
 }

@@ -50,7 +50,7 @@ fn every_key_can_be_set() {
 fn mistakes_say_where_they_are_and_what_is_allowed() {
     check(
         "telemetry:\n  log: {level: verbose}\n",
-        "o.yaml:2:16: telemetry.log.level: \"verbose\" is none of the allowed values; allowed: error, warn, info, debug, trace",
+        "o.yaml:2:16: telemetry.log.level: \"verbose\" is not one of the allowed values; allowed: error, warn, info, debug, trace",
     );
     for endpoint in
         ["localhost:4317", "http://host", "http://host:4318/v1/logs", "grpc://host:4317", "http://user@host:1"]
@@ -58,7 +58,7 @@ fn mistakes_say_where_they_are_and_what_is_allowed() {
         check(
             &format!("telemetry:\n  otlp:\n    endpoint: {endpoint}\n"),
             &format!(
-                "o.yaml:3:5: telemetry.otlp.endpoint: {:?} is no OTLP gRPC endpoint; allowed: {ENDPOINT_ALLOWED}",
+                "o.yaml:3:5: telemetry.otlp.endpoint: {:?} is not an OTLP gRPC endpoint; allowed: {ENDPOINT_ALLOWED}",
                 crate::secret::shown(endpoint)
             ),
         );

@@ -1,4 +1,4 @@
-//! The fields of a log record, cut to a bearable length.
+//! The fields of a log record, truncated to a maximum length.
 
 use std::error::Error;
 use std::fmt::{self, Write};
@@ -7,7 +7,7 @@ use tracing::field::{Field, Visit};
 
 use crate::limits::CONSOLE_FIELD_BYTES_MAX;
 
-/// What stands where a text was cut.
+/// Marks where a text was truncated.
 const CUT: &str = "…(cut)";
 
 /// A value as it is shown.
@@ -15,7 +15,7 @@ const CUT: &str = "…(cut)";
 pub(crate) enum Shown {
     /// A text.
     Text(String),
-    /// A number or a truth, written as JSON would.
+    /// A number or a boolean, written as in JSON.
     Bare(String),
 }
 

@@ -4,7 +4,8 @@ use super::Record;
 use super::fields::Shown;
 use crate::escape::is_dangerous;
 
-/// The line, with its end. The order of keys is fixed; fields lie below `fields`, so that none hides another.
+/// The line, with its newline. The order of keys is fixed; fields are nested under `fields`, so that none hides
+/// another.
 pub(super) fn line(record: &Record) -> String {
     let mut out = String::with_capacity(192);
     out.push_str("{\"time\":");

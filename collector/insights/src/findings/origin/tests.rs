@@ -2,14 +2,14 @@ use super::*;
 use model::SpanKind;
 use testkit::spans::{failed, of_kind, span, with};
 
-fn steps(records: &[Record]) -> Steps {
-    let mut steps = Steps::default();
-    records.iter().filter_map(Step::of).for_each(|step| steps.add(step));
+fn steps(records: &[Record]) -> TraceSpans {
+    let mut steps = TraceSpans::default();
+    records.iter().filter_map(TraceSpan::of).for_each(|step| steps.add(step));
     steps
 }
 
 /// Follows trouble where nothing is usual.
-fn traced(steps: &Steps, operation: &Operation, trouble: Trouble) -> Option<Origin> {
+fn traced(steps: &TraceSpans, operation: &Operation, trouble: Trouble) -> Option<Origin> {
     origin(steps, operation, trouble, |_| true)
 }
 
@@ -18,7 +18,7 @@ fn operation(service: &str, kind: SpanKind, name: &str) -> Operation {
 }
 
 /// A gateway asks `pay`, which asks a bank twice: the first time in vain, or both times.
-fn asked_twice(second_fails: bool) -> Steps {
+fn asked_twice(second_fails: bool) -> TraceSpans {
     let call = |record| of_kind(SpanKind::Client, record);
     let outcome = |record| if second_fails { failed(record) } else { record };
     steps(&[
@@ -75,7 +75,7 @@ fn a_call_that_is_refused_on_its_way_was_meant_for_somebody() {
         let record = failed(of_kind(SpanKind::Client, span("pay", "POST", (1, 2, 1), 0, 5)));
         with(with(record, "server.address", "bank"), "http.response.status_code", status)
     };
-    let meant = |steps: &Steps| steps.unanswered(0).map(|(peer, _)| peer.name.clone());
+    let meant = |steps: &TraceSpans| steps.unanswered(0).map(|(peer, _)| peer.name.clone());
     let refused = steps(&[call("503")]);
     assert_eq!((meant(&refused).as_deref(), refused[0].is_refused), (Some("bank"), true));
     assert_eq!(meant(&steps(&[call("422")])), None, "the caller has made a mistake");

@@ -13,7 +13,7 @@ fn what_nearly_all_share_and_others_do_not_is_named_and_nothing_else() {
         (0..40).map(|number| record(number, "2", if number % 2 == 0 { "a" } else { "b" })).collect();
     let others: Vec<Record> = (0..40).map(|number| record(100 + number, "1", "a")).collect();
     let found = shared(&those, &others, "charge 1 failed");
-    let wanted = Shared { field: "service.version".into(), value: "2".into(), records: 40, of: 40 };
+    let wanted = SharedValue { field: "service.version".into(), value: "2".into(), records: 40, of: 40 };
     assert_eq!(found, [wanted]);
     assert_eq!(shared(&those, &others, "2 failed"), [], "the message says it");
     assert_eq!(shared(&those, &those, ""), [], "others have the same");

@@ -2,7 +2,7 @@
 //!
 //! Inside a bucket observations are taken to lie evenly. The first one begins at 0 if its bound is more than that.
 
-/// Observations of at most `bound`, those of all buckets before it among them.
+/// Observations of at most `bound`, including those of all lower buckets.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Bucket {
     pub(super) bound: f64,
@@ -106,7 +106,7 @@ fn rank_of(value: f64, buckets: &[Bucket], all: f64) -> f64 {
     if value <= before.bound {
         return before.count.min(all);
     }
-    // A bucket without a begin cannot be divided: it counts whole. One without an end counts for nothing.
+    // A bucket without a lower bound cannot be divided, so it counts whole. One without an upper bound does not count.
     let rank = if before.bound == f64::NEG_INFINITY {
         bucket.count
     } else {

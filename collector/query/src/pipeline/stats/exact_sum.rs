@@ -16,11 +16,11 @@ pub(super) struct ExactSum {
     doubles: Expansion,
     /// Divided by [`SCALE`].
     huge: Expansion,
-    /// The sum of what is infinite: an infinity, or NaN of both.
+    /// The sum of the infinite values: an infinity, or NaN if both signs occur.
     infinite: Option<f64>,
 }
 
-/// Doubles from here on are summed apart.
+/// Doubles of at least this size are summed separately.
 const HUGE: f64 = 1e250;
 /// 2^300: dividing by a power of two is exact.
 const SCALE: f64 = 2.037035976334486e90;
@@ -118,11 +118,11 @@ impl Expansion {
     fn add(&mut self, number: f64, held: &mut Held<'_>) -> Result<(), Stop> {
         let before = self.0.capacity();
         self.grow(number);
-        // A list has at most some forty parts, so it may be charged behind.
+        // A list has at most about forty parts, so it may be charged afterwards.
         held.take(((self.0.capacity() - before) * size_of::<f64>() * 2) as u64)
     }
 
-    /// Adds a number: what each sum of two loses to rounding is a part of its own.
+    /// Adds a number: the rounding error of each addition becomes a part of its own.
     fn grow(&mut self, number: f64) {
         let mut sum = number;
         let mut kept = 0;
@@ -156,7 +156,7 @@ impl Expansion {
                 break;
             }
         }
-        // Half way between two doubles, what is left decides.
+        // Half way between two doubles, the remainder decides.
         if let Some(next) = parts.next()
             && (lost < 0.0 && *next < 0.0 || lost > 0.0 && *next > 0.0)
         {

@@ -36,14 +36,14 @@ impl Figure {
         }
     }
 
-    /// Counts so many rows.
+    /// Counts `rows` rows.
     pub(super) fn count(&mut self, rows: u64) {
         if let Figure::Count(count) | Figure::Rate(count) = self {
             *count += rows;
         }
     }
 
-    /// Takes the value of so many rows: more than one only where rows are counted.
+    /// Adds the value of `rows` rows, which exceeds one only for figures that count rows.
     pub(super) fn add(&mut self, cell: &Cell, rows: u64, held: &mut Held<'_>) -> Result<(), Stop> {
         if *cell == Cell::Missing {
             return Ok(());
@@ -154,7 +154,7 @@ impl Figure {
     }
 }
 
-/// The least of the numbers that at least this share of them is not above.
+/// The smallest number that at least this share of the numbers does not exceed.
 fn quantile(mut numbers: Vec<Number>, share: f64) -> Option<Number> {
     let last = numbers.len().checked_sub(1)?;
     #[expect(
@@ -168,7 +168,7 @@ fn quantile(mut numbers: Vec<Number>, share: f64) -> Option<Number> {
     Some(*found)
 }
 
-/// By value; of equal ones the integer first, then minus zero. Total, since NaN is none of them.
+/// By value; among equal ones the integer first, then minus zero. The order is total, since NaN never occurs.
 fn order(left: Number, right: Number) -> Ordering {
     let by_value = left.compare(right).unwrap_or(Ordering::Equal);
     by_value.then_with(|| match (left, right) {

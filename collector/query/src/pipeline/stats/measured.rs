@@ -1,7 +1,7 @@
 //! A figure over values that may be numbers, durations or sizes: `max(took)` of `12.5s` and `900ms` is `12.5s`.
 //!
-//! The three are never mixed: each has a figure of its own, and the one that most values belong to answers; of equally many
-//! the numbers do, then the durations. Figures that count take whatever is there.
+//! The three kinds are never mixed: each has its own figure, and the kind with the most values is the answer. Ties go
+//! to numbers, then to durations. Figures that count take every value.
 
 use super::super::cell::Cell;
 use super::figure::Figure;
@@ -32,12 +32,12 @@ impl Measured {
         Measured { plain: Figure::new(function), numbers: 0, amounts: None }
     }
 
-    /// Counts so many rows.
+    /// Counts `rows` rows.
     pub(super) fn count(&mut self, rows: u64) {
         self.plain.count(rows);
     }
 
-    /// Takes the value of so many rows: more than one only where rows are counted.
+    /// Adds the value of `rows` rows, which exceeds one only for figures that count rows.
     pub(super) fn add(
         &mut self,
         cell: &Cell,

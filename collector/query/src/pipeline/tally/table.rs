@@ -1,14 +1,14 @@
 //! A hash table of texts and their counts.
 //!
-//! Most texts are short, and a short one is its own [`Key`], which lies in the table: to find it, one place in memory is
-//! looked at and two words are compared. Of a longer one the key has the hash and where it begins.
+//! Most texts are short, and a short one is its own [`Key`], stored in the table: finding it takes one memory access
+//! and a comparison of two words. The key of a longer text holds its hash and its offset.
 
 use crate::scan::Held;
 use basics::{Reservation, TextHash};
 use evaluate::Stop;
 use std::hint::black_box;
 
-/// Texts, each with its count. Whatever is done with one must be done with the same [`Hash`].
+/// Texts, each with its count. All operations on one table must use the same [`Hash`].
 #[derive(Debug, Default)]
 pub(super) struct Table {
     /// A table with open addressing. Its length is a power of two, and at least a quarter of it is free.
@@ -16,14 +16,14 @@ pub(super) struct Table {
     used: usize,
     /// The highest count.
     most: u64,
-    /// The long texts, one behind the other.
+    /// The long texts, concatenated.
     texts: String,
-    /// What all of it takes.
+    /// The memory of all of it.
     memory: Option<Reservation>,
 }
 
-/// A key and its count, zeros where nothing is. A struct would have to be written into a new table; of numbers the
-/// allocator knows that fresh memory holds them.
+/// A key and its count; zeros in a free slot. A new table of structs would have to be initialized, whereas the
+/// allocator knows that fresh memory is zero.
 type Slot = [u64; 3];
 const LOW: usize = 0;
 const HIGH: usize = 1;
@@ -31,8 +31,8 @@ const COUNT: usize = 2;
 
 /// A text in two words.
 ///
-/// A short one has its bytes in them, then zeros, then its length and one. A long one has its hash in `low`, and in `high`
-/// where it begins among other texts (32 bits), its length (24 bits) and [`LONG`].
+/// A short one holds its bytes, then zeros, then its length plus one. A long one has its hash in `low`; `high` has its
+/// offset among other texts (32 bits), its length (24 bits) and [`LONG`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Key {
     low: u64,
@@ -54,10 +54,10 @@ pub(super) struct Hash {
     seeds: [u64; 3],
 }
 
-/// A key, and what chooses its table and its place there.
+/// A key, and the hash that chooses its table and its slot there.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Hashed<'a> {
-    /// A long one begins nowhere yet.
+    /// A long text has no offset yet.
     key: Key,
     hash: u64,
     text: &'a str,
@@ -65,20 +65,20 @@ pub(super) struct Hashed<'a> {
 
 const SLOTS_MIN: usize = 64;
 const TEXT_BYTES_MIN: usize = 1_024;
-/// So many places in memory are asked for at a time.
+/// How many memory locations are prefetched at a time.
 const REACH: usize = 128;
 
 impl Default for Hash {
     fn default() -> Self {
         let long = TextHash::default();
-        // Nobody knows them who does not know how texts are hashed.
+        // The seeds are as unpredictable as the hash of texts.
         let seeds = ["low", "high", "both"].map(|name| long.of(name));
         Hash { long, seeds }
     }
 }
 
 impl Hash {
-    /// Makes a text ready to be counted; `None` for one that is too long for that.
+    /// Hashes a text for counting; `None` if it is too long.
     #[inline]
     pub(super) fn of<'a>(&self, text: &'a str) -> Option<Hashed<'a>> {
         if let Some(key) = Key::of_short(text.as_bytes()) {
@@ -141,7 +141,7 @@ impl Key {
         self.high >> KIND_SHIFT == LONG
     }
 
-    /// The same where the text begins elsewhere; `None` where that is too far.
+    /// The key with another offset; `None` if that is too large.
     fn beginning_at(self, start: usize) -> Option<Key> {
         let start = u64::from(u32::try_from(start).ok()?);
         Some(Key { low: self.low, high: self.high & LONG_MASK | start })
@@ -153,7 +153,7 @@ impl Key {
         usize::try_from(length).expect("it is in memory")
     }
 
-    /// A long text among those that it begins in.
+    /// The long text at its offset in `texts`.
     fn long_text(self, texts: &str) -> &str {
         let start = usize::try_from(self.high & !LONG_MASK).expect("it is in memory");
         &texts[start..start + self.length()]
@@ -161,7 +161,7 @@ impl Key {
 }
 
 impl Hashed<'_> {
-    /// The first bits of the hash, which choose nothing in a table.
+    /// The first bits of the hash, which are not used within a table.
     pub(super) fn bin(&self) -> usize {
         bin(self.hash)
     }
@@ -174,8 +174,7 @@ impl Hashed<'_> {
         self.key.is_long()
     }
 
-    /// The key by which it is counted when it is not here any more; a long text is put behind `texts`, within the room
-    /// that is there.
+    /// A key that outlives the borrowed text; a long text is appended to `texts`, within its capacity.
     #[inline]
     pub(super) fn note(&self, texts: &mut String) -> Option<Key> {
         if !self.key.is_long() {
@@ -188,15 +187,15 @@ impl Hashed<'_> {
     }
 }
 
-/// A text as it lies in a table.
+/// A text as it is stored in a table.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Stored<'a> {
     key: Key,
     texts: &'a str,
 }
 
-/// Room for a text that lies in a slot.
-pub(crate) type Room = [u8; 16];
+/// A buffer for a text that is stored in a slot.
+pub(crate) type TextBuffer = [u8; 16];
 
 impl<'a> Stored<'a> {
     /// Its length in bytes.
@@ -204,14 +203,14 @@ impl<'a> Stored<'a> {
         self.key.length()
     }
 
-    /// The text, put together in `room` if it must be.
-    pub(crate) fn text(self, room: &'a mut Room) -> &'a str {
+    /// The text, assembled in `buffer` if necessary.
+    pub(crate) fn text(self, buffer: &'a mut TextBuffer) -> &'a str {
         if self.key.is_long() {
             return self.key.long_text(self.texts);
         }
-        room[..8].copy_from_slice(&self.key.low.to_le_bytes());
-        room[8..].copy_from_slice(&self.key.high.to_le_bytes());
-        std::str::from_utf8(&room[..self.len()]).expect("it was a text")
+        buffer[..8].copy_from_slice(&self.key.low.to_le_bytes());
+        buffer[8..].copy_from_slice(&self.key.high.to_le_bytes());
+        std::str::from_utf8(&buffer[..self.len()]).expect("it was a text")
     }
 }
 
@@ -227,19 +226,19 @@ impl Table {
         taken.map(|slot| (Stored { key: Key { low: slot[LOW], high: slot[HIGH] }, texts: &self.texts }, slot[COUNT]))
     }
 
-    /// What it takes.
+    /// Its memory.
     pub(super) fn bytes(&self) -> usize {
         self.slots.len() * size_of::<Slot>() + self.texts.capacity()
     }
 
-    /// What it would take with one text more.
+    /// Its memory with one more text.
     pub(super) fn bytes_with(&self, hashed: Hashed<'_>) -> usize {
         let slots = if self.is_full() { self.slots.len() * 2 } else { self.slots.len() };
         let text_bytes = if hashed.is_long() { hashed.len() } else { 0 };
         slots * size_of::<Slot>() + self.texts.len() + text_bytes
     }
 
-    /// Counts a text. What fails has counted nothing.
+    /// Counts a text. On failure nothing is counted.
     #[inline]
     pub(super) fn add(&mut self, hashed: Hashed<'_>, count: u64, hash: &Hash, held: &mut Held<'_>) -> Result<(), Stop> {
         if hashed.is_long() {
@@ -249,8 +248,7 @@ impl Table {
         }
     }
 
-    /// Counts texts that were noted, once each; `texts` are those that they were noted with. What fails has counted as
-    /// many as it says.
+    /// Counts queued texts, once each; `texts` holds the long ones. A failure reports how many were counted.
     pub(super) fn add_noted(
         &mut self,
         noted: &[Key],
@@ -259,7 +257,7 @@ impl Table {
         held: &mut Held<'_>,
     ) -> Result<(), (usize, Stop)> {
         if noted.len() * 4 >= self.slots.len() {
-            // Most of it will be needed; it comes fastest in order. Two slots are less than a line of the cache.
+            // Most of the table will be needed, and it loads fastest in order. Two slots are smaller than a cache line.
             black_box(self.slots.iter().step_by(2).fold(0, |seen, slot| seen ^ slot[HIGH]));
         }
         let mut hashes = [0; REACH];
@@ -277,7 +275,7 @@ impl Table {
         Ok(())
     }
 
-    /// Reads the places where texts will be looked for, one independent of the other, so that the waits for them overlap.
+    /// Reads the slots where texts will be looked up, independently of each other, so that the cache misses overlap.
     fn reach_for(&self, noted: &[Key], hash: &Hash, hashes: &mut [u64; REACH]) {
         let mask = self.slots.len().saturating_sub(1);
         let mut seen = 0;
@@ -375,7 +373,7 @@ impl Table {
         Ok(())
     }
 
-    /// Takes what is about to be allocated, beside what there is.
+    /// Reserves memory that is about to be allocated, on top of the current amount.
     fn charge(&mut self, bytes: usize, held: &mut Held<'_>) -> Result<(), Stop> {
         held.take(bytes as u64)?;
         let taken = held.split(bytes as u64);
@@ -386,7 +384,7 @@ impl Table {
         Ok(())
     }
 
-    /// Gives back what was let go.
+    /// Releases the reservation for freed memory.
     fn settle_charge(&mut self) {
         let bytes = self.bytes() as u64;
         if let Some(memory) = &mut self.memory {
@@ -401,7 +399,7 @@ fn bin(hash: u64) -> usize {
     usize::from(hash.to_be_bytes()[0])
 }
 
-/// The first place to look at, under a mask.
+/// The first slot to probe, under a mask.
 #[inline]
 #[expect(clippy::cast_possible_truncation, reason = "the first bits choose the table")]
 fn place(hash: u64, mask: usize) -> usize {

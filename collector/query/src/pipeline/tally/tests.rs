@@ -1,6 +1,6 @@
 use super::table::{Hash, Table};
 use super::waiting::Waiting;
-use super::{BINS, Room, Tables, Tally};
+use super::{BINS, Tables, Tally, TextBuffer};
 use crate::scan::{Held, Sources};
 use arrow_array::StringArray;
 use basics::{Clock, MemoryBudget, Reservation, Timestamp};
@@ -73,7 +73,7 @@ fn counted(tally: &Tally) -> HashMap<String, u64> {
     let mut counted = HashMap::new();
     tally
         .show_all(|stored, count| {
-            let known = counted.insert(stored.text(&mut Room::default()).to_owned(), count);
+            let known = counted.insert(stored.text(&mut TextBuffer::default()).to_owned(), count);
             assert_eq!(known, None, "each text once");
             Ok(0)
         })
@@ -104,23 +104,23 @@ proptest! {
     }
 
     #[test]
-    fn tallies_are_put_together_whatever_their_sizes(hands in prop::collection::vec(numbers(3_000), 1..4)) {
+    fn tallies_are_put_together_whatever_their_sizes(workers in prop::collection::vec(numbers(3_000), 1..4)) {
         with_memory(1 << 30, |held, guard, memory| {
             let tables = Tables::default();
             let mut known: HashMap<String, u64> = HashMap::new();
             let mut all = Tally::in_tables(tables.clone());
-            for (number, numbers) in hands.iter().enumerate() {
-                let mut hand = Tally::in_tables(tables.clone());
+            for (number, numbers) in workers.iter().enumerate() {
+                let mut worker = Tally::in_tables(tables.clone());
                 for text in numbers.iter().map(|number| text_of(*number)) {
-                    hand.add(&text, 3, guard, held).unwrap();
+                    worker.add(&text, 3, guard, held).unwrap();
                     *known.entry(text).or_default() += 3;
                 }
                 // The first one may have some that wait.
                 if number == 0 {
-                    all = hand;
+                    all = worker;
                 } else {
-                    hand.settle(guard, held).unwrap();
-                    all.absorb(hand, guard, held).unwrap();
+                    worker.settle(guard, held).unwrap();
+                    all.absorb(worker, guard, held).unwrap();
                 }
             }
             all.settle(guard, held).unwrap();
@@ -196,7 +196,7 @@ fn what_was_counted_before_the_memory_ended_is_not_counted_again() {
             waiting.count(&mut table, &hash, held).unwrap();
             let mut counted: Vec<(String, u64)> = Vec::new();
             table.iter().for_each(|(stored, count)| {
-                counted.push((stored.text(&mut Room::default()).to_owned(), count));
+                counted.push((stored.text(&mut TextBuffer::default()).to_owned(), count));
             });
             counted.sort_unstable();
             let mut want: Vec<(String, u64)> = texts.into_iter().take(40 + noted).map(|text| (text, 1)).collect();
@@ -297,16 +297,16 @@ fn tables_of_rare_texts_are_not_shown() {
 }
 
 #[test]
-fn hands_count_side_by_side() {
+fn workers_count_side_by_side() {
     let memory = MemoryBudget::new(1 << 26);
     let tables = Tables::default();
-    let count = |hand: usize| {
+    let count = |worker: usize| {
         let guard = QueryGuard::new(Arc::new(StandingClock), Duration::MAX, Arc::default(), memory.clone());
         let sources = Sources::default();
         let mut held = Held::new(&sources, &guard).unwrap();
         let mut tally = Tally::in_tables(tables.clone());
         // The last one has few, which stay in a table of its own.
-        for number in 0..if hand == 3 { 10 } else { 20_000 } {
+        for number in 0..if worker == 3 { 10 } else { 20_000 } {
             tally.add(&text_of(number % 5_000), 1, &guard, &mut held).unwrap();
         }
         tally.settle(&guard, &mut held).unwrap();
@@ -314,8 +314,8 @@ fn hands_count_side_by_side() {
     };
     let count = &count;
     let tallies: Vec<(Tally, Reservation)> = std::thread::scope(|scope| {
-        let hands: Vec<_> = (0..4).map(|hand| scope.spawn(move || count(hand))).collect();
-        hands.into_iter().map(|hand| hand.join().unwrap()).collect()
+        let workers: Vec<_> = (0..4).map(|worker| scope.spawn(move || count(worker))).collect();
+        workers.into_iter().map(|worker| worker.join().unwrap()).collect()
     });
     let guard = QueryGuard::new(Arc::new(StandingClock), Duration::MAX, Arc::default(), memory.clone());
     let sources = Sources::default();

@@ -1,4 +1,4 @@
-//! The texts of one worker whose hashes begin alike, and that wait to be counted.
+//! One worker's queue of texts whose hashes begin alike, waiting to be counted.
 
 use super::BINS;
 use super::table::{Hash, Hashed, Key, Table};
@@ -14,18 +14,18 @@ pub(super) struct Waiting {
     texts: String,
 }
 
-/// So many texts may wait for a table at first, and so many in the end. The more there are, the rarer a table comes into the
-/// caches of the processor: of a million texts, a table is as large as this many, and each look at it is one in the cache.
+/// The initial and the final capacity of a queue. The longer it is, the less often a table is loaded into the
+/// processor's caches: with a million texts, a table is as large as a full queue, and each look-up hits the cache.
 const NOTES_MIN: usize = if cfg!(test) { 4 } else { 128 };
 const NOTES_MAX: usize = if cfg!(test) { 32 } else { 8_192 };
 /// Bytes of the long ones among them.
 const TEXT_BYTES_MIN: usize = if cfg!(test) { 256 } else { 4 * 1_024 };
 const TEXT_BYTES_MAX: usize = 16 * TEXT_BYTES_MIN;
-/// A text that is to be counted more often at a time does not wait.
+/// A text with a higher count is counted at once instead of being queued.
 const TIMES_MAX: u64 = 4;
 
 impl Waiting {
-    /// Notes a short text once if there is room for it.
+    /// Queues a short text once, if it fits.
     #[inline]
     pub(super) fn note_key(&mut self, key: Key) -> bool {
         let has_room = self.notes.len() < self.notes.capacity();
@@ -35,7 +35,7 @@ impl Waiting {
         has_room
     }
 
-    /// Notes a text so many times if that can be.
+    /// Queues a text `count` times, if it fits.
     pub(super) fn note(&mut self, hashed: Hashed<'_>, count: u64) -> bool {
         let room = (self.notes.capacity() - self.notes.len()) as u64;
         if count > room.min(TIMES_MAX) {
@@ -48,7 +48,7 @@ impl Waiting {
         true
     }
 
-    /// Counts what waits, and then this one or lets it wait. What fails has not taken it in.
+    /// Counts the queued texts, and then counts or queues this one. On failure it is not added.
     pub(super) fn count_and_put(
         &mut self,
         hashed: Hashed<'_>,
@@ -65,7 +65,7 @@ impl Waiting {
         if self.note(hashed, count) { Ok(()) } else { table.add(hashed, count, hash, held) }
     }
 
-    /// Counts what waits. What fails has counted the first of it, and the rest still waits.
+    /// Counts the queued texts. On failure the first ones are counted, and the rest stays queued.
     pub(super) fn count(&mut self, table: &mut Table, hash: &Hash, held: &mut Held<'_>) -> Result<(), Stop> {
         if let Err((counted, stop)) = table.add_noted(&self.notes, &self.texts, hash, held) {
             self.notes.drain(..counted);
@@ -76,27 +76,27 @@ impl Waiting {
         Ok(())
     }
 
-    /// How many wait.
+    /// How many texts are queued.
     pub(super) fn len(&self) -> usize {
         self.notes.len()
     }
 
-    /// What it takes.
+    /// Its memory.
     pub(super) fn bytes(&self) -> usize {
         self.notes.capacity() * size_of::<Key>() + self.texts.capacity()
     }
 
-    /// Lets go of what waits, and of its memory.
+    /// Discards the queued texts and releases their memory.
     pub(super) fn release(&mut self, held: &mut Held<'_>) {
         held.give_back(self.bytes() as u64);
         *self = Waiting::default();
     }
 
-    /// Makes room where none waits, if memory is free: about as much as their table takes.
+    /// Grows an empty queue to about the size of its table, if memory is free.
     fn make_room(&mut self, hashed: Hashed<'_>, table_bytes: usize, held: &mut Held<'_>) {
         let wanted = (table_bytes / size_of::<Key>()).clamp(NOTES_MIN, NOTES_MAX);
-        // The ends of all that wait are written to in turn. Were all of one length, they would lie in the same sets of the
-        // first cache, which holds few of them.
+        // The ends of all queues are written to in turn. If all had the same length, they would map to the same sets of
+        // the L1 cache, which hold few lines each.
         let wanted = wanted - wanted * hashed.bin() / (2 * BINS);
         let old = self.notes.capacity();
         if wanted >= 2 * old && held.take_if_free((wanted * size_of::<Key>()) as u64) {

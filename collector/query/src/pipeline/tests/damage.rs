@@ -1,7 +1,7 @@
 //! A part whose bytes have changed never makes a figure: what is missing is told.
 
 use super::{PipelineRows, records, request, shown};
-use crate::tests::world::{NOW, TENANT, patient_guard, record_with, text};
+use crate::tests::fixture::{NOW, TENANT, patient_guard, record_with, text};
 use crate::{CutShort, pipeline};
 use model::{Record, Value};
 use signals::{NewRecords, PartSettings, RecordStore};

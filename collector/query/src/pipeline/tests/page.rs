@@ -6,7 +6,7 @@
 
 use super::{PipelineRows, request, run, shown};
 use crate::pipeline::Cell;
-use crate::tests::world::{NOW, patient_guard, record, sealed_snapshot_of, snapshot_of};
+use crate::tests::fixture::{NOW, patient_guard, record, sealed_snapshot_of, snapshot_of};
 use basics::Timestamp;
 use model::{Record, Stream, Value};
 use std::sync::Arc;

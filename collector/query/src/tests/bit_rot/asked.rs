@@ -1,6 +1,6 @@
 //! What is asked of a damaged store, and when an answer that lacks something is still right.
 
-use crate::tests::world::{NOW, TENANT, exact, patient_guard, request_of};
+use crate::tests::fixture::{NOW, TENANT, exact, patient_guard, request_of};
 use crate::{CutShort, HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, histogram, pipeline, search};
 use basics::Timestamp;
 use model::{Record, TimeRange};

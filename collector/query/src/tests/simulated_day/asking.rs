@@ -2,7 +2,7 @@
 
 use super::tenants::{Page, Tenant};
 use super::{KEEP, STEP};
-use crate::tests::world::{NOW, patient_guard};
+use crate::tests::fixture::{NOW, patient_guard};
 use crate::{
     Cell, HistogramRequest, PipelineRequest, PipelineRows, SearchAnswer, SearchRequest, histogram, pipeline, search,
 };

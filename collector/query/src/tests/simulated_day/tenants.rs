@@ -1,7 +1,7 @@
 //! A tenant: what it sent, which of that each of its questions finds, and how far it has read.
 
 use super::{BEGIN, LATE_MAX, STEP};
-use crate::tests::world::{NOW, record};
+use crate::tests::fixture::{NOW, record};
 use basics::{TenantId, Timestamp};
 use model::{Filter, Record, RecordPosition, Severity, Stream, TimeRange, Value};
 use signals::NewRecords;

@@ -1,7 +1,7 @@
-//! Threads that a query may share its work with: whoever runs queries lends them.
+//! Threads that a query may share its work with, provided by the caller.
 
 /// Threads that are free for a moment.
-pub trait Hands: Sync {
+pub trait WorkerThreads: Sync {
     /// Calls `work` on as many threads as are free, the caller's own among them and at most `most`, and returns when all calls have.
     /// Each call takes pieces of work until none is left, so one call alone does everything too.
     fn together(&self, most: usize, work: &(dyn Fn() + Sync));
@@ -11,7 +11,7 @@ pub trait Hands: Sync {
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Alone;
 
-impl Hands for Alone {
+impl WorkerThreads for Alone {
     fn together(&self, _most: usize, work: &(dyn Fn() + Sync)) {
         work();
     }

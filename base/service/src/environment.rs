@@ -1,4 +1,4 @@
-//! What the process hands to each of its houses.
+//! What the process provides to each of its services.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -9,12 +9,12 @@ use crate::auth::Auth;
 use crate::tls::Tls;
 use crate::{Connections, Guard, Health, Registry, Server};
 
-/// What the process hands to each of its houses: storage, time, memory, and what they share.
+/// What the process provides to each of its services: storage, time, memory and shared state.
 #[derive(Clone)]
-pub struct Surroundings {
+pub struct Environment {
     /// Where files are kept.
     pub disk: Arc<dyn Disk>,
-    /// What time it is.
+    /// The clock.
     pub clock: Arc<dyn Clock>,
     /// The memory of the process.
     pub budget: MemoryBudget,
@@ -22,18 +22,18 @@ pub struct Surroundings {
     pub salt_seed: u64,
     /// The data directory, which this process has locked.
     pub data_dir: PathBuf,
-    /// The credentials that callers may show.
+    /// The credentials that callers may present.
     pub auth: Arc<Auth>,
-    /// The names and pages that callers may come by.
+    /// The allowed host names and origins.
     pub guard: Guard,
     /// TLS of all listeners, when it is configured.
     pub tls: Option<Arc<Tls>>,
-    /// What the process waits for.
+    /// Why the process is not ready.
     pub health: Health,
     /// The metrics of the process.
     pub registry: Registry,
     /// Deadlines, caps and counts of all connections. See [`Server::within`].
     pub server: Arc<Server>,
-    /// Places of clients that speak the protocol of Redis. See [`ConnectionPlan`](crate::ConnectionPlan).
+    /// Connection slots for clients of the Redis protocol. See [`ConnectionPlan`](crate::ConnectionPlan).
     pub cache_clients: Arc<Connections>,
 }

@@ -25,40 +25,40 @@ fn access(_: &Method, path: &str) -> Access {
     }
 }
 
-fn front(tokens: Option<Arc<TokenFile>>) -> Front {
-    Front::new(Guard::default(), Arc::new(Auth::new(tokens, Vec::new())), Arc::new(access))
+fn access_control(tokens: Option<Arc<TokenFile>>) -> AccessControl {
+    AccessControl::new(Guard::default(), Arc::new(Auth::new(tokens, Vec::new())), Arc::new(access))
 }
 
 /// A front that knows one token with the scope `query`, and that token.
-fn guarded() -> (Front, String) {
+fn guarded() -> (AccessControl, String) {
     let new =
         new_token(&TokenRequest { name: "reader".into(), scopes: vec![Scope::Query], tenants: vec!["acme".into()] });
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("tokens.yaml");
     std::fs::write(&path, format!("tokens:\n{}", new.entry)).unwrap();
-    (front(Some(Arc::new(TokenFile::open(&path).unwrap()))), new.token.expose().clone())
+    (access_control(Some(Arc::new(TokenFile::open(&path).unwrap()))), new.token.expose().clone())
 }
 
 /// What comes of `GET path` with these header lines: the caller's name and tenant, or the refusal.
-async fn admitted(front: &Front, path: &str, headers: &[(&str, &str)]) -> Result<String, Refusal> {
+async fn admitted(access_control: &AccessControl, path: &str, headers: &[(&str, &str)]) -> Result<String, Refusal> {
     let mut request = Request::get(path);
     for (name, value) in headers {
         request = request.header(*name, *value);
     }
     let (mut parts, ()) = request.body(()).unwrap().into_parts();
-    let caller = front.admit(&mut parts, &connection()).await?;
-    assert!(!parts.headers.contains_key(header::AUTHORIZATION), "no credential goes further than the front");
+    let caller = access_control.admit(&mut parts, &connection()).await?;
+    assert!(!parts.headers.contains_key(header::AUTHORIZATION), "no credential goes further than access control");
     Ok(format!("{}@{}", caller.name, caller.tenant))
 }
 
 #[tokio::test]
 async fn without_credentials_the_local_caller_may_do_what_routes_declare() {
-    let front = front(None);
+    let access_control = access_control(None);
     let host = [("host", "localhost:7070")];
-    assert_eq!(admitted(&front, "/search", &host).await.unwrap(), "anonymous@default");
-    assert_eq!(admitted(&front, "/v1/logs", &host).await.unwrap(), "anonymous@default");
-    assert_eq!(admitted(&front, "/healthz", &host).await.unwrap(), "anonymous@default");
-    assert_eq!(admitted(&front, "/undeclared", &host).await, Err(Refusal::Closed));
+    assert_eq!(admitted(&access_control, "/search", &host).await.unwrap(), "anonymous@default");
+    assert_eq!(admitted(&access_control, "/v1/logs", &host).await.unwrap(), "anonymous@default");
+    assert_eq!(admitted(&access_control, "/healthz", &host).await.unwrap(), "anonymous@default");
+    assert_eq!(admitted(&access_control, "/undeclared", &host).await, Err(Refusal::Closed));
 }
 
 #[tokio::test]
@@ -67,7 +67,7 @@ async fn a_name_that_was_rebound_to_loopback_is_refused_unless_a_token_proves_wh
     let bearer = format!("Bearer {token}");
     for path in ["/search", "/healthz"] {
         let rebound = [("host", "evil.example:7070")];
-        assert_eq!(admitted(&front(None), path, &rebound).await, Err(Refusal::Host), "{path}");
+        assert_eq!(admitted(&access_control(None), path, &rebound).await, Err(Refusal::Host), "{path}");
         let with_token = [("host", "evil.example:7070"), ("authorization", bearer.as_str())];
         assert_eq!(admitted(&guarded, path, &with_token).await.unwrap(), "reader@acme", "{path}");
     }
@@ -75,24 +75,27 @@ async fn a_name_that_was_rebound_to_loopback_is_refused_unless_a_token_proves_wh
 
 #[tokio::test]
 async fn with_a_token_file_a_token_is_owed_but_not_for_health() {
-    let (front, token) = guarded();
+    let (access_control, token) = guarded();
     let bearer = format!("Bearer {token}");
-    assert_eq!(admitted(&front, "/search", &[("host", "localhost")]).await, Err(Refusal::NoCredential));
+    assert_eq!(admitted(&access_control, "/search", &[("host", "localhost")]).await, Err(Refusal::NoCredential));
     let wrong = [("host", "localhost"), ("authorization", "Bearer otr_wrong")];
-    assert_eq!(admitted(&front, "/search", &wrong).await, Err(Refusal::UnknownCredential));
-    assert_eq!(admitted(&front, "/healthz", &[("host", "localhost")]).await.unwrap(), "anonymous@default");
-    assert!(admitted(&front, "/healthz", &wrong).await.is_ok(), "a load balancer with an old token still sees health");
+    assert_eq!(admitted(&access_control, "/search", &wrong).await, Err(Refusal::UnknownCredential));
+    assert_eq!(admitted(&access_control, "/healthz", &[("host", "localhost")]).await.unwrap(), "anonymous@default");
+    assert!(
+        admitted(&access_control, "/healthz", &wrong).await.is_ok(),
+        "a load balancer with an old token still sees health"
+    );
     let right = [("host", "localhost"), ("authorization", bearer.as_str())];
-    assert_eq!(admitted(&front, "/search", &right).await.unwrap(), "reader@acme");
-    assert_eq!(admitted(&front, "/v1/logs", &right).await, Err(Refusal::Scope(Scope::Ingest)));
-    assert_eq!(admitted(&front, "/undeclared", &right).await, Err(Refusal::Closed));
+    assert_eq!(admitted(&access_control, "/search", &right).await.unwrap(), "reader@acme");
+    assert_eq!(admitted(&access_control, "/v1/logs", &right).await, Err(Refusal::Scope(Scope::Ingest)));
+    assert_eq!(admitted(&access_control, "/undeclared", &right).await, Err(Refusal::Closed));
 }
 
 #[tokio::test]
 async fn an_unproven_caller_of_an_open_route_may_do_nothing_else() {
-    let (front, _) = guarded();
+    let (access_control, _) = guarded();
     let (mut parts, ()) = Request::get("/healthz").header("host", "localhost").body(()).unwrap().into_parts();
-    let caller = front.admit(&mut parts, &connection()).await.unwrap();
+    let caller = access_control.admit(&mut parts, &connection()).await.unwrap();
     for scope in Scope::ALL {
         assert_eq!(caller.require(scope), Err(Refusal::Scope(scope)));
     }
@@ -106,20 +109,20 @@ async fn paths_that_can_be_read_in_two_ways_are_refused_before_any_route_is_look
         seen.store(true, std::sync::atomic::Ordering::Relaxed);
         Access::Open
     });
-    let front = Front::new(Guard::default(), Arc::new(Auth::new(None, Vec::new())), table);
+    let access_control = AccessControl::new(Guard::default(), Arc::new(Auth::new(None, Vec::new())), table);
     for path in ["//healthz", "/./healthz", "/x/../healthz", "/%2e%2e/healthz", "/x%2Fhealthz", "/healthz%00"] {
-        assert_eq!(admitted(&front, path, &[("host", "localhost")]).await, Err(Refusal::Path), "{path}");
+        assert_eq!(admitted(&access_control, path, &[("host", "localhost")]).await, Err(Refusal::Path), "{path}");
     }
     assert!(!asked.load(std::sync::atomic::Ordering::Relaxed));
 }
 
 #[test]
 fn every_answer_forbids_guessing_and_every_page_carries_its_policy() {
-    let front = front(None);
+    let access_control = access_control(None);
     let finished = |content_type: &str| {
         let mut response = Response::new(full("x"));
         response.headers_mut().insert(header::CONTENT_TYPE, content_type.parse().unwrap());
-        front.finish(response, None)
+        access_control.finish(response, None)
     };
     let json = finished("application/json");
     assert_eq!(json.headers()[header::X_CONTENT_TYPE_OPTIONS], "nosniff");
@@ -135,12 +138,12 @@ fn every_answer_forbids_guessing_and_every_page_carries_its_policy() {
 
 #[test]
 fn a_refusal_says_why_in_json_and_asks_for_a_token_where_one_would_help() {
-    let front = front(None);
+    let access_control = access_control(None);
     let (parts, ()) = Request::get("/search").body(()).unwrap().into_parts();
-    let refused = front.refuse(&Refusal::NoCredential, &parts);
+    let refused = access_control.refuse(&Refusal::NoCredential, &parts);
     assert_eq!(refused.status(), StatusCode::UNAUTHORIZED);
     assert_eq!(refused.headers()[header::WWW_AUTHENTICATE], "Bearer");
-    let refused = front.refuse(&Refusal::Scope(Scope::Ingest), &parts);
+    let refused = access_control.refuse(&Refusal::Scope(Scope::Ingest), &parts);
     assert_eq!(refused.status(), StatusCode::FORBIDDEN);
     assert!(!refused.headers().contains_key(header::WWW_AUTHENTICATE));
 }
@@ -149,7 +152,7 @@ fn a_refusal_says_why_in_json_and_asks_for_a_token_where_one_would_help() {
 async fn is_admitted(version: Version, is_tls: bool, host: &str) -> bool {
     let request = Request::post("/v1/logs").version(version).header("host", host).body(()).unwrap();
     let (mut parts, ()) = request.into_parts();
-    front(None).admit(&mut parts, &ConnectionInfo { is_tls, ..connection() }).await.is_ok()
+    access_control(None).admit(&mut parts, &ConnectionInfo { is_tls, ..connection() }).await.is_ok()
 }
 
 #[tokio::test]
@@ -163,6 +166,6 @@ async fn a_gateway_that_speaks_http_2_without_tls_may_call_us_what_it_likes() {
 async fn a_page_is_known_by_its_origin_whatever_it_speaks() {
     let request = Request::get("/search").version(Version::HTTP_2).header("origin", "http://evil.example");
     let (mut parts, ()) = request.body(()).unwrap().into_parts();
-    let admitted = front(None).admit(&mut parts, &connection()).await;
+    let admitted = access_control(None).admit(&mut parts, &connection()).await;
     assert_eq!(admitted.map(|caller| caller.name), Err(Refusal::Origin));
 }

@@ -1,4 +1,4 @@
-//! Who writes down what was appended and what was answered, and compares it with what is found.
+//! The oracle: records what was appended and what was answered, and compares it with what is found.
 
 use super::bodies::{body, kind, number_of};
 use crate::{Position, ReadEntry, Recovery, WalError};
@@ -45,7 +45,7 @@ pub(super) struct Excuse {
 }
 
 #[derive(Default)]
-pub(super) struct Witness {
+pub(super) struct Oracle {
     sent: Vec<Sent>,
     /// A trim up to here was answered with yes, or a start has said that the log begins here.
     forgotten: u64,
@@ -86,7 +86,7 @@ impl Findings {
     }
 }
 
-impl Witness {
+impl Oracle {
     /// Books an entry that is about to be appended; its number.
     pub(super) fn sends(&mut self, length: usize) -> usize {
         self.sent.push(Sent { length, told: Told::Nothing, commit: 0 });

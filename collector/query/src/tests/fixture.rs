@@ -5,7 +5,7 @@ use basics::{Clock, MemoryBudget, TenantId, Timestamp};
 use model::{Filter, Record, RecordPosition, Severity, Stream, TimeRange, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use query::{Crew, Piece, QueryGuard, SearchRequest, search};
+use query::{Job, QueryGuard, SearchRequest, WorkerPool, search};
 use signals::{NewRecords, PartSettings, RecordStore, Snapshot};
 use std::path::Path;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ pub(crate) fn guard_of(looks: u64, memory_bytes: u64) -> QueryGuard {
 
 /// A guard that stops nothing, and whose query is shared among three workers wherever it can be.
 pub(crate) fn patient_guard() -> QueryGuard {
-    guard_of(u64::from(u32::MAX), 1 << 40).with_crew(Arc::new(ThreeWorkers)).with_worker_per_group()
+    guard_of(u64::from(u32::MAX), 1 << 40).with_worker_pool(Arc::new(ThreeWorkers)).with_worker_per_group()
 }
 
 /// A clock that does not move.
@@ -66,21 +66,21 @@ impl Clock for Standing {
 pub(crate) fn standing_guard() -> QueryGuard {
     let memory = MemoryBudget::new(1 << 40);
     QueryGuard::new(Arc::new(Standing), Duration::MAX, Arc::default(), memory)
-        .with_crew(Arc::new(ThreeWorkers))
+        .with_worker_pool(Arc::new(ThreeWorkers))
         .with_worker_per_group()
 }
 
 #[derive(Debug)]
 struct ThreeWorkers;
 
-impl Crew for ThreeWorkers {
+impl WorkerPool for ThreeWorkers {
     fn free(&self, most: usize) -> usize {
         most.min(3)
     }
 
     fn pause(&self, _now: Duration) {}
 
-    fn run<'a>(&self, pieces: Vec<Piece<'a>>) {
+    fn run<'a>(&self, pieces: Vec<Job<'a>>) {
         std::thread::scope(|scope| pieces.into_iter().for_each(|piece| drop(scope.spawn(piece))));
     }
 }
@@ -170,13 +170,13 @@ pub(crate) fn exact<T: std::fmt::Debug>(value: &T) -> String {
 }
 
 /// Requests of several tenants as they were sent, and what is stored of them.
-pub(crate) struct World {
+pub(crate) struct Dataset {
     pub(crate) snapshot: Snapshot,
     /// The records of [`TENANT`], in no order.
     pub(crate) records: Vec<Record>,
 }
 
-impl std::fmt::Debug for World {
+impl std::fmt::Debug for Dataset {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(out, "{} batches, {:#?}", self.snapshot.batches().len(), self.records)
     }
@@ -184,7 +184,7 @@ impl std::fmt::Debug for World {
 
 /// Some requests: each of one tenant, its records out of order and with rejected ones among them, cut into batches and
 /// merged as the store likes; and behind some of them everything is moved into parts of small row groups.
-pub(crate) fn world() -> impl Strategy<Value = World> {
+pub(crate) fn dataset() -> impl Strategy<Value = Dataset> {
     let record = (generate::log_record(), prop_oneof![4 => Just(0u32), 1 => 1..3u32]);
     let request = (0..3u64, vec(record, 0..24), prop_oneof![3 => Just(false), 1 => Just(true)]);
     vec(request, 0..8).prop_map(|requests| {
@@ -212,7 +212,7 @@ pub(crate) fn world() -> impl Strategy<Value = World> {
                 store.seal().unwrap();
             }
         }
-        World { snapshot: store.snapshot(TENANT), records }
+        Dataset { snapshot: store.snapshot(TENANT), records }
     })
 }
 
@@ -224,7 +224,7 @@ pub(crate) fn range() -> impl Strategy<Value = TimeRange> {
     ]
 }
 
-impl World {
+impl Dataset {
     /// What a search must find, over all pages.
     pub(crate) fn answer(&self, request: &SearchRequest) -> Vec<Record> {
         let is_asked = |record: &&Record| {

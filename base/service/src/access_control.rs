@@ -1,4 +1,4 @@
-//! What stands before every face: the guard, authentication, and the access that a route declares.
+//! The checks before every handler: the guard, authentication, and the access that a route declares.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,9 +14,9 @@ use crate::refusal::{Refusal, refuse_in_json};
 use crate::secret::Secret;
 use crate::server::{ConnectionInfo, ResponseBody};
 
-/// The `authorization` that a request came with, in its extensions: nothing that writes down headers meets it there.
+/// The request's `authorization` header, moved to its extensions so that code that logs headers cannot see it.
 ///
-/// It may be shown only to a process that the configuration names, which judges the caller again.
+/// It may only be sent to a process named in the configuration, which authenticates the caller again.
 #[derive(Debug, Clone)]
 pub struct ShownCredential(Secret<HeaderValue>);
 
@@ -32,35 +32,35 @@ impl ShownCredential {
     }
 }
 
-/// Renders a refusal in the protocol of a face.
+/// Renders a refusal in the listener's protocol.
 pub type RefusalRenderer = Arc<dyn Fn(&Refusal, &Parts) -> Response<ResponseBody> + Send + Sync>;
 
-/// Says what a route asks of its caller, by method and path.
+/// Returns the access that a route requires, by method and path.
 pub type AccessTable = Arc<dyn Fn(&Method, &str) -> Access + Send + Sync>;
 
 /// The guard, the credentials and the access table of one listener.
 #[derive(Clone)]
-pub struct Front {
+pub struct AccessControl {
     guard: Guard,
     auth: Arc<Auth>,
     access: AccessTable,
     refuse: RefusalRenderer,
 }
 
-impl Front {
-    /// A front that refuses in JSON.
-    pub fn new(guard: Guard, auth: Arc<Auth>, access: AccessTable) -> Front {
-        Front { guard, auth, access, refuse: Arc::new(refuse_in_json) }
+impl AccessControl {
+    /// Creates an access control that renders refusals as JSON.
+    pub fn new(guard: Guard, auth: Arc<Auth>, access: AccessTable) -> AccessControl {
+        AccessControl { guard, auth, access, refuse: Arc::new(refuse_in_json) }
     }
 
-    /// Refuses in the protocol of the face.
+    /// Renders refusals in the listener's own protocol instead.
     #[must_use]
-    pub fn refusing_with(mut self, refuse: RefusalRenderer) -> Front {
+    pub fn refusing_with(mut self, refuse: RefusalRenderer) -> AccessControl {
         self.refuse = refuse;
         self
     }
 
-    /// Lets a request in and says who sends it.
+    /// Admits a request and identifies its sender.
     ///
     /// # Errors
     /// The [`Refusal`] to answer with.
@@ -69,18 +69,18 @@ impl Front {
         let access = (self.access)(&request.method, request.uri.path());
         let caller = match self.auth.authenticate(&request.headers, connection) {
             Ok(caller) => caller,
-            Err(_) if access == Access::Open => Caller::nobody(connection.peer),
+            Err(_) if access == Access::Open => Caller::unauthenticated(connection.peer),
             Err(refusal) => {
                 self.auth.punish(connection.peer.ip(), &refusal).await;
                 return Err(refusal);
             }
         };
-        // No browser speaks HTTP/2 without TLS, so no page can have sent that; and a gateway calls us what it likes.
+        // No browser uses HTTP/2 without TLS, so no page sent this request; and a gateway may use any host name for us.
         let is_beyond_pages = request.version == Version::HTTP_2 && !connection.is_tls;
         if caller.proof == Proof::None && !is_beyond_pages {
             self.guard.check_host(request)?;
         }
-        // The credential has done its work. Only what asks another process for the same caller has a use for it.
+        // From here on, only code that calls another process on the caller's behalf needs the credential.
         if let Some(credential) = request.headers.remove(header::AUTHORIZATION) {
             request.extensions.insert(ShownCredential::new(credential));
         }
@@ -91,7 +91,7 @@ impl Front {
         }
     }
 
-    /// Tells whether callers have to show a credential.
+    /// Tells whether callers need a credential.
     pub(crate) fn wants_credentials(&self) -> bool {
         self.auth.is_configured()
     }
@@ -101,13 +101,12 @@ impl Front {
         self.guard.listed_origin(request)
     }
 
-    /// Renders a refusal as this face speaks.
+    /// Renders a refusal in the listener's protocol.
     pub fn refuse(&self, refusal: &Refusal, request: &Parts) -> Response<ResponseBody> {
         (self.refuse)(refusal, request)
     }
 
-    /// Adds what every answer carries, what a page of `listed_origin` needs to read it, and what every page of ours
-    /// carries.
+    /// Adds the headers of every answer, the CORS headers for `listed_origin`, and the security headers of our pages.
     pub fn finish(
         &self,
         mut response: Response<ResponseBody>,
@@ -130,14 +129,14 @@ impl Front {
     }
 }
 
-impl fmt::Debug for Front {
+impl fmt::Debug for AccessControl {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Front").field("guard", &self.guard).finish_non_exhaustive()
+        out.debug_struct("AccessControl").field("guard", &self.guard).finish_non_exhaustive()
     }
 }
 
-/// A page of ours runs its own scripts and nothing else, in no frame, and tells nobody where it is. A face that
-/// needs a nonce brings its own policy.
+/// Our pages run only their own scripts, cannot be framed, and send no referrer. A handler that needs a nonce sets its
+/// own policy.
 const PAGE_HEADERS: [(HeaderName, &str); 4] = [
     (
         header::CONTENT_SECURITY_POLICY,

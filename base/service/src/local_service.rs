@@ -1,0 +1,14 @@
+//! How one service calls another in the same process: with a request, but without a socket.
+
+use crate::server::{Body, ResponseBody};
+use http::{Request, Response};
+use std::future::Future;
+use std::pin::Pin;
+use std::sync::Arc;
+
+/// Answers requests from another service of this process. That service has authenticated the caller, and the
+/// [`crate::Caller`] is in the request's extensions, as it is behind every listener.
+pub type LocalService = Arc<dyn Fn(Request<Body>) -> LocalAnswer + Send + Sync>;
+
+/// A pending answer.
+pub type LocalAnswer = Pin<Box<dyn Future<Output = Response<ResponseBody>> + Send>>;
