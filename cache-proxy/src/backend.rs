@@ -46,11 +46,11 @@ pub(crate) const TOO_MANY_REDIRECTS: &str = "the cluster sends this command from
 pub(crate) struct BackendUrl {
     /// Host and port.
     pub(crate) address: String,
-    /// The host alone: before Sentinels it is the name that they know.
+    /// The host alone. With Sentinels it is the name of the primary that they monitor.
     host: String,
     user: String,
     password: Option<Secret<String>>,
-    /// Where clients begin.
+    /// The database that clients start in.
     pub(crate) database: usize,
     /// It is reached by TLS.
     pub(crate) is_encrypted: bool,
@@ -65,7 +65,7 @@ impl BackendUrl {
         let (login, place) = rest.rsplit_once('@').map_or((None, rest), |(login, place)| (Some(login), place));
         let (address, database) = place.split_once('/').unwrap_or((place, ""));
         let database = if database.is_empty() { Ok(0) } else { database.parse() };
-        let database = database.map_err(|_| "behind the / of a backend stands the number of a database")?;
+        let database = database.map_err(|_| "the path of a backend URL must be a database number")?;
         if address.is_empty() || address.starts_with(':') {
             return Err("a backend has a host: redis://HOST:PORT");
         }

@@ -18,18 +18,18 @@ pub struct CacheProxyConfig {
     pub backend: BackendConfig,
     /// HTTP: the API, health and metrics.
     pub http: HttpConfig,
-    /// What keys may take of the machine's memory. It is part of memory.budget, at most half of it, and taken as keys come.
+    /// Memory limit for keys. It is part of memory.budget, at most half of it, and is used only as keys are added.
     pub memory: MemorySize,
-    /// Groups of keys: those that begin with a name and a colon. Metrics tell them apart.
+    /// Groups of keys that begin with a name and a colon. Metrics report each group separately.
     #[schemars(length(max = 16))]
     pub namespaces: Vec<NamespaceConfig>,
-    /// The protocol of Redis.
+    /// The Redis protocol.
     pub resp: RespConfig,
-    /// What single services may do. Those that are not named may do everything.
+    /// Restrictions for individual services. Services that are not listed may do everything.
     #[schemars(length(max = 256))]
     pub services: Vec<ServiceConfig>,
-    /// What happens when keys have taken their memory: evict removes those that are seldom used, refuse answers new data with
-    /// an error.
+    /// What happens when keys reach their memory limit: evict removes rarely used keys, refuse answers new data with an
+    /// error.
     pub when_full: WhenFull,
 }
 
@@ -37,14 +37,15 @@ pub struct CacheProxyConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct BackendConfig {
-    /// The authorities to trust for rediss://, in PEM; without it those of the system.
+    /// The certificate authorities to trust for rediss://, in PEM; by default those of the system.
     pub ca_file: Option<PathBuf>,
-    /// Sentinels that know where the primary is, each host:port. The host of the URL is then the name that they know.
+    /// Sentinels to ask for the primary, each host:port. The host of the URL is then the name of the primary that they
+    /// monitor.
     #[schemars(length(max = 16))]
     pub sentinels: Vec<String>,
-    /// Where it is: redis://[user[:password]@]host[:port][/database], or rediss:// for TLS
+    /// The server's URL: redis://[user[:password]@]host[:port][/database], or rediss:// for TLS
     pub url: Option<String>,
-    /// How long a reply may take; commands that wait for data have a time of their own.
+    /// How long a reply may take; blocking commands have their own timeout.
     pub timeout: ConfigDuration,
 }
 
@@ -79,15 +80,15 @@ pub struct RespConfig {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NamespaceConfig {
-    /// What stands before the colon: `session` for `session:7`.
+    /// The prefix before the colon: `session` for `session:7`.
     pub name: String,
-    /// Whether its keys outlive the process. A change is on disk before it is answered, and such keys are never evicted.
+    /// Whether its keys survive a restart. A change is on disk before it is answered, and such keys are never evicted.
     #[serde(default)]
     pub durable: bool,
-    /// Whether values of a backend are kept here too, until it says that they have changed.
+    /// Whether a backend's values are also cached in this process, until the backend invalidates them.
     #[serde(default)]
     pub near: bool,
-    /// For how long such values may be given out while the backend is down.
+    /// How long such cached values may be served while the backend is down.
     #[serde(default)]
     pub old_values_while_down: Option<ConfigDuration>,
 }
@@ -98,13 +99,13 @@ pub struct NamespaceConfig {
 pub struct ServiceConfig {
     /// The name of its token, or the subject of its certificate as security.client_certificates has it.
     pub name: String,
-    /// What is put before its keys and channels, and taken off in replies, such as `shop:`. It sees no others.
+    /// A prefix such as `shop:` that is added to its keys and channels and removed in replies. It sees no other keys.
     #[serde(default)]
     pub prefix: Option<String>,
-    /// How the keys and channels begin that it may use, such as `shop:`. Without any: all.
+    /// Prefixes of the keys and channels that it may use, such as `shop:`. Empty allows all.
     #[serde(default)]
     pub keys: Vec<String>,
-    /// Commands that it may run, by name, and `read` and `write` for all of a kind. Without any: all.
+    /// Commands that it may run, by name, or `read` and `write` for all of that kind. Empty allows all.
     #[serde(default)]
     pub commands: Vec<String>,
     /// Commands that it may send in a second, over all its connections.
@@ -118,18 +119,18 @@ pub struct ServiceConfig {
     pub timeout: Option<ConfigDuration>,
 }
 
-/// What happens when keys have taken their memory.
+/// What happens when keys reach their memory limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum WhenFull {
-    /// Seldom used keys go.
+    /// Rarely used keys are evicted.
     Evict,
     /// New data is refused.
     Refuse,
 }
 
 impl CacheProxyConfig {
-    /// What keys may take in a process with this memory budget. A cache fills all it is given, so it gets at most half.
+    /// The memory limit for keys under this budget. A cache fills all it is given, so it gets at most half.
     pub fn keys_bytes_max(&self, budget_bytes: u64) -> u64 {
         self.memory.bytes(service::machine::memory_bytes()).min(budget_bytes / 2)
     }
@@ -162,7 +163,7 @@ impl Default for RespConfig {
 }
 
 impl CacheProxyConfig {
-    /// Notes values that do not go together.
+    /// Reports values that conflict.
     pub fn check(&self, check: &mut Check<'_>) {
         self.check_services(check);
         if let Some(Err(mistake)) = self.backend.url.as_deref().map(BackendUrl::parse) {
@@ -174,12 +175,12 @@ impl CacheProxyConfig {
         }
         for (index, sentinel) in self.backend.sentinels.iter().enumerate() {
             if sentinel.parse::<ListenAddress>().is_err() {
-                check.refuse(&[&format!("cache.backend.sentinels[{index}]")], "this is no address", "host:port");
+                check.refuse(&[&format!("cache.backend.sentinels[{index}]")], "this is not an address", "host:port");
             }
         }
         if !self.backend.sentinels.is_empty() && self.backend.url.is_none() {
             let allowed = "together with cache.backend.url, whose host is the name of the primary";
-            check.refuse(&["cache.backend.sentinels"], "nobody knows which primary is meant", allowed);
+            check.refuse(&["cache.backend.sentinels"], "the name of the primary is missing", allowed);
         }
         for (index, NamespaceConfig { name, near, old_values_while_down, durable }) in
             self.namespaces.iter().enumerate()
@@ -199,7 +200,11 @@ impl CacheProxyConfig {
             let is_plain = |sign: char| sign.is_ascii_alphanumeric() || matches!(sign, '-' | '_' | '.');
             if name.is_empty() || name.len() > 64 || !name.chars().all(is_plain) {
                 let key = format!("cache.namespaces[{index}].name");
-                check.refuse(&[&key], format!("{name:?} is no namespace"), "1 to 64 letters, digits, -, _ and .");
+                check.refuse(
+                    &[&key],
+                    format!("{name:?} is not a valid namespace"),
+                    "1 to 64 letters, digits, -, _ and .",
+                );
             }
         }
     }
@@ -210,15 +215,23 @@ impl CacheProxyConfig {
                 check.refuse(&[&format!("cache.services[{index}].{field}")], mistake, allowed);
             };
             if self.services.iter().take(index).any(|other| other.name == service.name) {
-                refuse("name", format!("{:?} stands here twice", service.name), "one entry for each service");
+                refuse("name", format!("{:?} is listed twice", service.name), "one entry for each service");
             }
             if service.keys.iter().any(|key| key.is_empty() || key.contains('*')) {
-                refuse("keys", "this is no beginning of a key".to_owned(), "how keys begin, without a star: shop:");
+                refuse(
+                    "keys",
+                    "this is not a valid key prefix".to_owned(),
+                    "a key prefix without a star, such as shop:",
+                );
             }
             let is_plain = |sign: char| sign.is_ascii_alphanumeric() || "-_.:/".contains(sign);
             let is_prefix = |prefix: &String| (1..=64).contains(&prefix.len()) && prefix.chars().all(is_plain);
             if let Some(prefix) = service.prefix.as_ref().filter(|prefix| !is_prefix(prefix)) {
-                refuse("prefix", format!("{prefix:?} is no prefix"), "1 to 64 letters, digits, -, _, ., : and /");
+                refuse(
+                    "prefix",
+                    format!("{prefix:?} is not a valid prefix"),
+                    "1 to 64 letters, digits, -, _, ., : and /",
+                );
             }
             for (field, value) in
                 [("commands_per_second", service.commands_per_second), ("connections", service.connections)]
@@ -232,12 +245,16 @@ impl CacheProxyConfig {
                 }
             }
             if service.timeout.is_some_and(|timeout| timeout.0.is_zero() || timeout.0 > self.backend.timeout.0) {
-                refuse("timeout", "this timeout never counts".to_owned(), "above 0, and at most cache.backend.timeout");
+                refuse(
+                    "timeout",
+                    "this timeout would never apply".to_owned(),
+                    "above 0, and at most cache.backend.timeout",
+                );
             }
         }
     }
 
-    /// Where it listens, with the key that says so.
+    /// The listen addresses, each with its configuration key.
     pub fn listeners(&self) -> Vec<(&'static str, &ListenAddress)> {
         vec![(RESP_KEY, &self.resp.listen), (HTTP_KEY, &self.http.listen)]
     }

@@ -1,4 +1,4 @@
-//! One connection over RESP: reads requests, has them answered in turns, and sends the replies of a turn in one piece.
+//! One RESP connection: reads requests, answers them in turns, and sends each turn's replies in one write.
 //!
 //! Always true: a client that does not read is disconnected, and memory is bounded until then.
 //!
@@ -81,7 +81,7 @@ impl Connection {
                     responder = returned;
                     after
                 }
-                _ if responder.session.trust() == Trust::Stranger => responder.answer_stranger(),
+                _ if responder.session.trust() == Trust::Anonymous => responder.answer_anonymous(),
                 _ => {
                     let tenant = Arc::clone(responder.session.tenant());
                     let mut turn = tenant.turn().await;
@@ -120,7 +120,7 @@ impl Connection {
         turn.await
     }
 
-    /// Reads more of the requests, or returns when somebody else has something for this client. `false` at the end.
+    /// Reads more requests, or returns when a message arrives for this client. `false` at the end of the connection.
     async fn read(&mut self, responder: &mut Responder, at_least: usize) -> bool {
         if !responder.make_room(at_least) {
             responder.out.reply(responder.session.protocol()).error(NO_MEMORY_FOR_REQUEST);
@@ -131,7 +131,7 @@ impl Connection {
             // The socket of a fast sender is always ready, so a long request would be parsed without a pause.
             tokio::task::yield_now().await;
         }
-        // Whoever listens to channels has asked for what is to come.
+        // A subscriber is waiting for messages, so it is not idle.
         let is_listening = responder.session.is_listening();
         self.client.note(if is_listening { Activity::Working } else { Activity::Resting });
         matches!(self.next_event(responder.reader.buffer(), None).await, Event::Mail | Event::Read(Ok(1..)))
@@ -153,7 +153,8 @@ impl Connection {
         }
     }
 
-    /// Waits until another client brings what this one asked for, or its time is over. `false` when the connection has ended.
+    /// Waits until another client supplies the data that this one is blocked on, or until the timeout. `false` when the
+    /// connection has ended.
     async fn wait_for_reply(&mut self, responder: &mut Responder, time: Option<Duration>) -> bool {
         let deadline = time.and_then(|time| Instant::now().checked_add(time));
         loop {

@@ -1,7 +1,7 @@
-//! A password of Redis for what it is here: a token of the process with the scope `cache`. A certificate does as well, and
-//! needs no password.
+//! Treats a Redis password as a token of the process with the scope `cache`. A certificate also works, and needs no
+//! password.
 //!
-//! The user is the tenant to act for, or the name of the token or certificate, or `default`.
+//! The user name is the tenant to act for, the name of the token or certificate, or `default`.
 
 use crate::cache::Cache;
 use crate::clients::Client;
@@ -31,7 +31,7 @@ pub(crate) struct Identity {
 impl Identity {
     /// Returns the identity of a client that has just connected.
     pub(crate) fn new(auth: &Auth) -> Identity {
-        let trust = if auth.is_configured() { Trust::Stranger } else { Trust::Known };
+        let trust = if auth.is_configured() { Trust::Anonymous } else { Trust::Known };
         Identity { trust, no_entry: NO_AUTH, rules: None }
     }
 
@@ -61,7 +61,7 @@ impl Identity {
     /// # Errors
     /// The refusal, as Redis clients know it.
     pub(crate) fn admit(&self, command: Option<Command>, request: &Request<'_>) -> Result<(), String> {
-        if self.trust == Trust::Stranger && !command.is_some_and(|command| command.flags().is_for_strangers()) {
+        if self.trust == Trust::Anonymous && !command.is_some_and(|command| command.flags().is_allowed_before_login()) {
             return Err(self.no_entry.to_owned());
         }
         self.rules.as_ref().map_or(Ok(()), |rules| rules.admit(command, request, Instant::now()))
@@ -77,10 +77,10 @@ impl Identity {
     }
 }
 
-/// Who a user with a password is.
+/// Authenticates a user and a password.
 ///
 /// # Errors
-/// The refusal, as clients know it.
+/// The refusal, as Redis clients know it.
 pub(crate) fn identify(auth: &Auth, client: &Client, user: &[u8], password: &[u8]) -> Result<Caller, &'static str> {
     let info = client.connection();
     let mut headers = HeaderMap::new();
@@ -98,15 +98,15 @@ pub(crate) fn identify(auth: &Auth, client: &Client, user: &[u8], password: &[u8
     Ok(caller)
 }
 
-/// Logs a wrong password, and waits before it is answered when its sender has sent many.
+/// Logs a wrong password, and delays the reply if its sender has sent many.
 pub(crate) async fn punish(auth: &Auth, client: &Client, refusal: &str) {
     if refusal == WRONG_PASSWORD {
-        tracing::warn!(peer = %client.peer, "a login to the cache failed: its password is no token of this process");
+        tracing::warn!(peer = %client.peer, "a login to the cache failed: its password is not a token of this process");
         auth.punish(client.peer.ip(), &Refusal::UnknownCredential).await;
     }
 }
 
-/// Who a client is by its certificate. `None` without one that the configuration names: then it has to log in.
+/// Authenticates a client by its certificate. `None` unless the configuration names it; the client must then log in.
 pub(crate) fn by_certificate(auth: &Auth, client: &Client) -> Option<Result<Caller, &'static str>> {
     client.connection().client_certificate.filter(|_| auth.is_configured())?;
     Some(identify(auth, client, b"default", b"")).filter(|outcome| !matches!(outcome, Err(WRONG_PASSWORD)))

@@ -6,16 +6,16 @@ use std::io;
 /// Why the cache-proxy does not start, or had to stop.
 #[derive(Debug, thiserror::Error)]
 pub enum CacheProxyError {
-    /// A listener cannot be had.
+    /// A listener cannot be bound.
     #[error(transparent)]
     Listen(#[from] service::BindError),
-    /// There are rules for services, and nobody would have to say which one they are.
+    /// There are rules for services, but clients are not required to authenticate.
     #[error(
         "cache.services has rules for services, which are known by their tokens or certificates, and neither are configured; set \
          security.token_file or security.client_certificates, or remove cache.services"
     )]
     NoTokens,
-    /// The backend is to be reached by TLS, and nobody says whom to trust.
+    /// The backend needs TLS, but the certificate authorities cannot be loaded.
     #[error("cannot use TLS for cache.backend.url")]
     Tls(#[from] service::tls::TlsError),
     /// Another process uses its directory.
@@ -24,7 +24,7 @@ pub enum CacheProxyError {
     /// The log of durable namespaces cannot be used.
     #[error("cannot use the log of durable cache namespaces")]
     Log(#[from] wal::WalError),
-    /// The system has no thread to give.
+    /// A thread cannot be started.
     #[error("cannot start the threads of the cache")]
     Thread(#[source] io::Error),
 }

@@ -10,7 +10,6 @@
 mod app;
 mod backend;
 mod cache;
-mod caretaker;
 mod charge;
 mod clients;
 mod config;
@@ -18,9 +17,10 @@ mod connection;
 mod credentials;
 mod durable;
 mod error;
-mod front_door;
 mod http_api;
+mod lifecycle;
 mod limits;
+mod maintenance;
 mod metrics;
 mod near;
 mod observed;
@@ -39,6 +39,6 @@ mod workers;
 
 pub use config::{CacheProxyConfig, WhenFull};
 pub use error::CacheProxyError;
-pub use front_door::{Addresses, CacheProxy, Prepared};
 pub use http_api::document as openapi_document;
+pub use lifecycle::{Addresses, CacheProxy, Prepared};
 pub use metrics::Metric;

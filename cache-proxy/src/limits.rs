@@ -1,12 +1,12 @@
-//! Ceilings of the faces of the cache, with what happens there.
+//! Limits of the cache's listeners, and what happens at each.
 
 use std::time::Duration;
 
-/// How long a client may stay without a login where one is asked for. Then its connection ends.
+/// How long a client may stay unauthenticated when a login is required. Then its connection is closed.
 pub(crate) const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Threads that serve clients over RESP. Those of one tenant take turns, so more would mostly wait for each other.
 pub(crate) const WORKERS_MAX: usize = 8;
-/// Connections that wait for their worker to begin with them. At the ceiling the next ones wait in the kernel.
+/// Connections that wait for their worker to pick them up. At the limit the next ones wait in the kernel.
 pub(crate) const ARRIVALS_MAX: usize = 256;
 /// What is read at once; also what an idle connection holds.
 pub(crate) const READ_BYTES: usize = 16 * 1024;
@@ -25,13 +25,13 @@ pub(crate) const COMMANDS_PER_CLOCK_CHECK: usize = 32;
 pub(crate) const CONTROL_ARGUMENTS_MAX: usize = 1_024;
 /// See [`CONTROL_ARGUMENTS_MAX`].
 pub(crate) const CONTROL_BYTES_MAX: usize = 64 * 1024;
-/// A longer request is carried out by another thread: to copy it, and to make room for it, takes a millisecond or more.
+/// A longer request runs on another thread: copying it and evicting for it takes a millisecond or more.
 pub(crate) const LONG_REQUEST_BYTES: usize = 256 * 1024;
 /// Messages that wait for a client which does not read them. At the ceiling it is disconnected, as by Redis.
 pub(crate) const MAIL_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// What commands between `MULTI` and `EXEC` may take. At the ceiling the transaction is refused.
 pub(crate) const TRANSACTION_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// How long a client may take no byte of a reply. Then it is disconnected.
+/// How long a client may go without reading any byte of a reply. Then it is disconnected.
 pub(crate) const WRITE_STALLED: Duration = Duration::from_secs(30);
 /// How often a long turn checks that its client is still there. A client that has closed only its sending side cannot be told
 /// from one that has left, so it gets this long for the reads of a transaction.
@@ -40,13 +40,13 @@ pub(crate) const PEER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) const STANDING_INTERVAL: Duration = Duration::from_secs(2);
 /// Longest name that a client gives itself.
 pub(crate) const NAME_BYTES_MAX: usize = 256;
-/// Largest body over HTTP. Larger values come over the protocol of Redis.
+/// Largest body over HTTP. Larger values need the Redis protocol.
 pub(crate) const BODY_BYTES_MAX: u64 = 16 * basics::MIB;
 /// Keys of one batch over HTTP: they are read and written in one step, while others wait.
 pub(crate) const BATCH_KEYS_MAX: usize = 10_000;
 /// Values that one batch gets, together. With more it is refused, and nothing of it is carried out.
 pub(crate) const BATCH_ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Longest wait for a value that another caller makes. Whoever wants to wait longer asks again.
+/// Longest wait for a value that another caller computes. A caller that wants to wait longer asks again.
 pub(crate) const LEASE_WAIT_MAX: Duration = Duration::from_secs(30);
 /// How often a waiting caller polls for that value.
 pub(crate) const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -81,22 +81,22 @@ pub(crate) const ASKED_BYTES_MAX: usize = 8 * 1024 * 1024;
 pub(crate) const ASKED_BYTES_PER_SENT_BYTE: usize = 64;
 /// While this much waits for a client, its dedicated connection is not read. One more read then needs no reservation.
 pub(crate) const DEDICATED_UNSENT_BYTES: usize = UNCHARGED_BYTES - READ_BYTES;
-/// What may wait in each direction between a client and a backend before its source is read on.
+/// Bytes that may be buffered in each direction between a client and a backend before reading pauses.
 pub(crate) const RELAYED_BYTES: usize = 256 * 1024;
 /// How long connecting to a backend may take, login included.
 pub(crate) const BACKEND_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// For how long everybody hears at once that a backend is away, after it could not be reached.
+/// How long all requests fail immediately after a backend could not be reached.
 pub(crate) const BACKEND_PAUSE: Duration = Duration::from_millis(200);
 /// How long one Sentinel may take to say where the primary is. Two can be silent before connecting takes too long.
 pub(crate) const SENTINEL_TIMEOUT: Duration = Duration::from_millis(300);
 const _: () = assert!(SENTINEL_TIMEOUT.as_millis() * 3 < BACKEND_CONNECT_TIMEOUT.as_millis());
-/// The longest such pause, when it cannot be reached again and again.
+/// The longest such pause, after repeated failures.
 pub(crate) const BACKEND_PAUSE_MAX: Duration = Duration::from_secs(2);
-/// Replies to questions of our own, such as where the slots of a cluster are. A longer one is none.
+/// Longest reply to the proxy's own commands, such as the one for a cluster's slots. A longer one is invalid.
 pub(crate) const CONTROL_REPLY_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// How often a cluster is asked for its slots although nobody has seen that they moved.
+/// How often a cluster is asked for its slots even if no move was noticed.
 pub(crate) const LAYOUT_INTERVAL: Duration = Duration::from_secs(10);
-/// The same where values are kept near. Reads of them reach no server, so only this question reveals that their slot has moved.
+/// That interval with a near cache. Near reads reach no server, so only this query reveals that their slot has moved.
 pub(crate) const NEAR_LAYOUT_INTERVAL: Duration = Duration::from_millis(100);
 /// Retries that are allowed in each window although little was answered.
 pub(crate) const RETRIES_ALWAYS: u64 = 100;
@@ -105,7 +105,8 @@ pub(crate) const RETRY_WINDOW: Duration = Duration::from_secs(10);
 /// Requests that one client may have in flight on multiplexed connections, where replies of unknown length delay others. A deeper
 /// pipeline gets a dedicated connection, which is read no faster than the client reads.
 pub(crate) const MULTIPLEXED_PIPELINE_MAX: usize = 16;
-/// The same in a cluster, where one connection does not reach all keys. At the ceiling the next requests wait in the kernel.
+/// That limit in a cluster, where one connection does not reach all keys. At the limit the next requests wait in the
+/// kernel.
 pub(crate) const CLUSTER_PIPELINE_MAX: usize = 64;
 /// Reads that a new client may have in flight on multiplexed connections. Each reply allows one more, up to the ceilings above.
 pub(crate) const FIRST_READS_MAX: u64 = 2;
@@ -125,31 +126,31 @@ pub(crate) const NEAR_SHARDS: usize = 16;
 pub(crate) const NEAR_REPLIES_MAX: usize = 16;
 /// Longest reply that is kept. Longer ones are fetched each time.
 pub(crate) const NEAR_VALUE_BYTES_MAX: usize = 1024 * 1024;
-/// How much longer than others a client waits for a value that may be kept: then the old one is there instead of an error.
+/// Extra wait for a value that the near cache may hold, so that the client gets the stale value instead of an error.
 pub(crate) const NEAR_GRACE: Duration = Duration::from_millis(200);
-/// Commands of a connection for each that gets a span.
+/// One in this many commands of a connection gets a span.
 pub(crate) const COMMANDS_PER_SPAN: u64 = 1_000;
-/// From when on a command counts as slow, and has a span of its own.
+/// A command that takes this long counts as slow, and gets its own span.
 pub(crate) const SLOW_COMMAND: Duration = Duration::from_millis(100);
 /// Spans in a second for commands that failed or were slow. Further ones have none.
 pub(crate) const NOTABLE_SPANS_PER_SECOND: u32 = 20;
 /// What is shown of a key. Longer ones are cut.
 pub(crate) const SHOWN_KEY_BYTES: usize = 93;
-/// Who may look at commands as they come, at once. One more is refused.
+/// Concurrent viewers of the command tail. One more is refused.
 pub(crate) const TAILS_MAX: usize = 16;
-/// Commands that one of them is shown in a second. The others are counted.
+/// Commands shown to one viewer per second. The others are counted.
 pub(crate) const TAIL_LINES_PER_SECOND: u32 = 1_000;
-/// Lines that wait for one of them to read. At the ceiling the next ones are counted.
+/// Lines that may wait for one viewer. At the limit the next ones are counted.
 pub(crate) const TAIL_LINES_WAITING: usize = 2_000;
-/// Keys of a backend that are counted. One more costs each of them a count.
+/// Keys of a backend that are counted. Adding one more decrements all counts.
 pub(crate) const HOT_KEYS_MAX: usize = 1_000;
 /// Longer keys are not counted.
 pub(crate) const HOT_KEY_BYTES_MAX: usize = 512;
-/// Requests for each that is counted.
+/// One in this many requests is counted.
 pub(crate) const HOT_KEYS_SAMPLED: u64 = 16;
-/// After this time a count is worth half.
+/// The half-life of a count.
 pub(crate) const HOT_KEYS_FADE: Duration = Duration::from_secs(60);
-/// How long a client may take to agree on TLS.
+/// How long a client may take for the TLS handshake.
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the end of a TLS connection may wait for the other side.
 pub(crate) const CLOSE_PATIENCE: Duration = Duration::from_secs(1);

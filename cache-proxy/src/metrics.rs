@@ -12,7 +12,7 @@ use std::sync::{Arc, Weak};
 /// Every metric of the cache-proxy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Metric {
-    /// Commands by what came of them.
+    /// Commands by outcome.
     Commands,
     /// Time that the requests of one read take.
     TurnSeconds,
@@ -26,7 +26,7 @@ pub enum Metric {
     Keys,
     /// Reads by what they found.
     Reads,
-    /// Keys that are gone.
+    /// Keys that were removed.
     RemovedKeys,
     /// Memory of keys.
     Bytes,
@@ -40,11 +40,11 @@ pub enum Metric {
     NearKeys,
     /// Their memory.
     NearBytes,
-    /// News of changes.
+    /// Invalidations.
     Invalidations,
     /// Commands of services with rules.
     ServiceCommands,
-    /// What came of them.
+    /// Their outcomes.
     ServiceOutcomes,
     /// How long they took.
     ServiceSeconds,
@@ -83,7 +83,7 @@ impl Metric {
             ),
             Metric::TurnSeconds => MetricDef::histogram(
                 "outrigger_cache_turn_seconds",
-                "From requests that were read together to the last of their replies.",
+                "Time from reading a batch of requests to the last of their replies.",
                 &[],
                 SECONDS_BOUNDS,
             ),
@@ -109,7 +109,7 @@ impl Metric {
             ),
             Metric::RemovedKeys => MetricDef::counter(
                 "outrigger_cache_removed_keys_total",
-                "Keys that went by themselves: expired, or evicted for want of memory.",
+                "Keys removed automatically: expired, or evicted for lack of memory.",
                 &["reason"],
             ),
             Metric::Bytes => MetricDef::gauge(
@@ -124,7 +124,7 @@ impl Metric {
             ),
             Metric::BackendUp => MetricDef::gauge(
                 "outrigger_cache_backend_up",
-                "1 while the server of cache.backend.url can be reached, as far as anybody tried.",
+                "1 if the server of cache.backend.url answered when it was last tried.",
                 &[],
             ),
             Metric::NearKeys => MetricDef::gauge(
@@ -137,7 +137,7 @@ impl Metric {
             }
             Metric::Invalidations => MetricDef::counter(
                 "outrigger_cache_invalidations_total",
-                "Messages of the backend that such values have changed.",
+                "Invalidations of such values that the backend sent.",
                 &[],
             ),
             Metric::ServiceCommands => MetricDef::counter(
@@ -147,12 +147,12 @@ impl Metric {
             ),
             Metric::ServiceOutcomes => MetricDef::counter(
                 "outrigger_cache_service_outcomes_total",
-                "What came of the commands of these services: ok, hit, miss, near_hit or error.",
+                "Outcomes of the commands of these services: ok, hit, miss, near_hit or error.",
                 &["service", "outcome"],
             ),
             Metric::ServiceSeconds => MetricDef::histogram(
                 "outrigger_cache_service_seconds",
-                "From requests of these services that were read together to the last of their replies.",
+                "Time from reading a batch of these services' requests to the last of their replies.",
                 &["service"],
                 SECONDS_BOUNDS,
             ),
@@ -163,7 +163,7 @@ impl Metric {
     }
 }
 
-/// Commands by what came of them. Counted while the engine is locked, so without further cost.
+/// Commands by outcome. They are counted while the engine is locked, so at no extra cost.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Tally {
     pub(crate) reads: u64,
@@ -185,7 +185,7 @@ impl Tally {
     }
 }
 
-/// What has happened to the keys of a tenant, or of several.
+/// Key counters of one tenant, or of several.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Figures {
     pub(crate) tally: Tally,
@@ -200,7 +200,7 @@ pub(crate) struct Figures {
 }
 
 impl Figures {
-    /// Nothing has happened yet.
+    /// Creates counters that are all zero.
     pub(crate) fn new(namespaces: &[NamespaceSettings]) -> Figures {
         let named = |settings: &NamespaceSettings| Namespace {
             name: settings.name.clone(),

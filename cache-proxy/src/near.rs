@@ -1,14 +1,14 @@
-//! Values of a backend that are kept here, and kept right by the backend itself: it says when one has changed.
+//! The near cache: a backend's values cached in this process, and invalidated by the backend when they change.
 //!
-//! A value is read over a connection that tracks what it reads. Its reply and the news that it is old come over that one
-//! connection, in order, and are dealt with in order. Of many clients that miss a value at once, one fetches it for all.
+//! A value is read over a connection with tracking enabled. Its reply and its invalidation arrive on that connection in
+//! order, and are handled in order. When many clients miss a value at once, one fetches it for all.
 //!
 //! Always true:
-//! - after a write was answered through this process, nobody is given what was there before: the key is forgotten before the
-//!   answer leaves, and what is still being fetched is not kept;
-//! - a value never outlives the time that its key has, nor the connection that would tell of its change, unless its namespace
-//!   allows old values while the backend is down;
-//! - a value is not given out once its slot is known to have moved: the new server does not know that it is kept;
+//! - after a write through this process was answered, no client gets the previous value: the key is invalidated before
+//!   the reply leaves, and fetches still in flight are not cached;
+//! - a value never outlives its key's expiry, nor the connection that would invalidate it, unless its namespace allows
+//!   stale values while the backend is down;
+//! - a value is not served once its slot is known to have moved: the new server does not know that it is cached;
 //! - memory is bounded by `cache.memory`.
 //!
 //! Start at [`Near::get`].
@@ -26,7 +26,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Whoever waits for a value.
+/// A client that waits for a value.
 #[derive(Debug)]
 pub(crate) struct Waiter {
     pub(crate) replies: Arc<ReplyQueue>,
@@ -39,12 +39,12 @@ pub(crate) struct Waiter {
 pub(crate) struct Fetch {
     key: Arc<[u8]>,
     id: u64,
-    /// This is the reply that says how long the key has yet to live.
+    /// This is the reply with the key's remaining time to live.
     is_time: bool,
 }
 
 impl Fetch {
-    /// The same for the reply that says how long the key has yet to live, which is to come behind the value.
+    /// The fetch for the key's remaining time to live, whose reply follows the value.
     pub(crate) fn time(&self) -> Fetch {
         Fetch { is_time: true, ..self.clone() }
     }
@@ -53,7 +53,7 @@ impl Fetch {
 #[derive(Debug)]
 struct Kept {
     request: Box<[u8]>,
-    /// As RESP3 says it, and as RESP2 does when that differs.
+    /// The reply in RESP3, and in RESP2 if that differs.
     reply: Arc<[u8]>,
     lowered: Option<Arc<[u8]>>,
     until: Option<Instant>,
@@ -90,7 +90,7 @@ struct Flight {
     waiters: Vec<Waiter>,
     since: Instant,
     slot: SlotEpoch,
-    /// The key was changed after this was asked for: whoever asks from then on asks anew, and nothing is kept.
+    /// The key changed after this fetch began: later readers start a new one, and this result is not cached.
     is_outdated: bool,
     /// The reply, with the generation in which it came, until the time of the key is known.
     reply: Option<(Vec<u8>, u64)>,
@@ -122,7 +122,7 @@ struct NearNamespace {
     found: [AtomicU64; Found::NAMES.len()],
 }
 
-/// What came of a read.
+/// The outcome of a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Found {
     Hit,
@@ -145,7 +145,7 @@ pub(crate) struct Near {
     shards: Vec<Mutex<Shard>>,
     shard_bytes_max: usize,
     budget: MemoryBudget,
-    /// Counts connections that were lost, and with them the news of changes.
+    /// Counts lost connections, each of which may have lost invalidations.
     generation: AtomicU64,
     /// How often each slot of a cluster has changed its server.
     moves: Vec<AtomicU64>,
@@ -198,7 +198,7 @@ impl Near {
         self.namespaces.iter().map(|namespace| (namespace.name.as_str(), counts(namespace))).collect()
     }
 
-    /// The same over all namespaces.
+    /// Those counts summed over all namespaces.
     pub(crate) fn found_in_all(&self) -> [u64; Found::NAMES.len()] {
         self.found().iter().fold([0; Found::NAMES.len()], |mut all, (_, counts)| {
             all.iter_mut().zip(counts).for_each(|(all, count)| *all += count);
@@ -225,7 +225,7 @@ impl Near {
         Some(reply)
     }
 
-    /// Waits for such a reply. Whoever is the first is to fetch it, for all that ask meanwhile.
+    /// Waits for such a reply. The first caller must fetch it, for all that ask meanwhile.
     pub(crate) fn wait(&self, key: &[u8], request: &[u8], now: Instant, waiter: Waiter) -> Option<Fetch> {
         let mut shard = self.shard(key);
         let (key, id): (Arc<[u8]>, u64) = (key.into(), self.last_id.fetch_add(1, Ordering::Relaxed));
@@ -252,7 +252,7 @@ impl Near {
         Some(Fetch { key, id, is_time: false })
     }
 
-    /// Takes a reply of the backend: first the value, then how long its key has yet to live.
+    /// Handles a reply of the backend: first the value, then its key's remaining time to live.
     pub(crate) fn deliver(&self, fetch: &Fetch, reply: &[u8]) {
         self.note_answered();
         let generation = self.generation.load(Ordering::Acquire);
@@ -261,7 +261,7 @@ impl Near {
         let Some(place) = entry.flights.iter().position(|flight| flight.id == fetch.id) else { return };
         if !fetch.is_time {
             let Some(flight) = entry.flights.get_mut(place) else { return };
-            // Whoever asks from here on has either the kept value or a fetch of its own.
+            // Later readers get either the cached value or a fetch of their own.
             let waiters = std::mem::take(&mut flight.waiters);
             flight.reply = Some((reply.to_vec(), generation));
             drop(shard);
@@ -275,7 +275,7 @@ impl Near {
             drop(shard);
             return late.iter().for_each(|waiter| waiter.fail(NO_VALUE));
         };
-        // -1: it lives for ever. -2: there is no such key, which is worth keeping too.
+        // -1: the key does not expire. -2: there is no such key, which is worth caching too.
         let until = match time {
             Some(-1 | -2) => Some(None),
             Some(millis) => u64::try_from(millis).ok().map(|millis| Some(flight.since + Duration::from_millis(millis))),
@@ -318,7 +318,7 @@ impl Near {
         let bytes = entry.kept.iter().map(Kept::bytes).sum::<usize>() + key.len() + size_of::<Entry>();
         shard.bytes = shard.bytes - std::mem::replace(&mut entry.bytes, bytes) + bytes;
         if shard.order.len() > shard.entries.len() * 2 + 64 {
-            // Keys that were forgotten have left their places behind.
+            // Invalidated keys have left stale entries in the order.
             let Shard { entries, order, .. } = shard;
             let mut seen = std::collections::HashSet::new();
             order.retain(|key| {
@@ -356,7 +356,7 @@ impl Near {
         entry.kept.clear();
         *bytes -= std::mem::take(&mut entry.bytes);
         entry.flights.iter_mut().for_each(|flight| flight.is_outdated = true);
-        // Its place in the order stays, and is passed over when its turn comes.
+        // Its entry in the order stays, and is skipped when it is reached.
         forget_if_empty(&mut shard, key);
     }
 
@@ -390,7 +390,7 @@ impl Near {
         }
     }
 
-    /// Takes a message of the backend: these keys have changed, or everything has.
+    /// Handles an invalidation from the backend, for some keys or for all.
     pub(crate) fn hear(&self, message: &[u8]) {
         let Ok(Value::Push { kind: PushKind::Invalidate, data }) = parse_redis_value(message) else { return };
         self.invalidations.fetch_add(1, Ordering::Relaxed);
@@ -402,7 +402,7 @@ impl Near {
         }
     }
 
-    /// A connection that would have told of changes is gone: what is kept may be old from now on.
+    /// A connection that carried invalidations was lost, so cached values may be stale from now on.
     pub(crate) fn note_lost(&self, now: Instant) {
         self.generation.fetch_add(1, Ordering::AcqRel);
         self.lost.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(now);
@@ -416,7 +416,7 @@ impl Near {
         }
     }
 
-    /// The backend cannot be asked: whoever waits gets the old value, where that is allowed, or hears why not.
+    /// The backend is unavailable: waiters get the stale value where that is allowed, or else the error.
     pub(crate) fn fail(&self, fetch: &Fetch, error: &str, now: Instant) {
         let mut shard = self.shard(&fetch.key);
         let Some(entry) = shard.entries.get_mut(&fetch.key) else { return };
@@ -454,12 +454,12 @@ impl Near {
 
 const NO_VALUE: &str = "the backend of the cache answered out of turn; try again";
 
-/// What tells the requests for one key apart: nothing for `GET`, which most are, and else all of it, as it came.
+/// Distinguishes the requests for one key: empty for `GET`, the most common one, and otherwise the whole raw request.
 pub(crate) fn asked(command: Option<Command>, request: &[u8]) -> &[u8] {
     if command == Some(Command::Get) { &[] } else { request }
 }
 
-/// Whether replies to this command can be kept: it reads one key, and says the same until that key changes.
+/// Whether replies to this command can be cached: it reads one key, and its reply changes only when that key does.
 pub(crate) fn is_kept(command: Command) -> bool {
     matches!(
         command,
@@ -486,11 +486,11 @@ pub(crate) fn is_kept(command: Command) -> bool {
     )
 }
 
-/// Keys that a request may change, to be forgotten before its client hears that it has.
+/// Keys that a request may change, to be invalidated before its client gets the reply.
 #[derive(Debug)]
 pub(crate) struct Forget {
     near: Arc<Near>,
-    /// Without any it is all of them.
+    /// `None` means all keys.
     keys: Option<Vec<Box<[u8]>>>,
 }
 

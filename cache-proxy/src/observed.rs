@@ -1,9 +1,9 @@
-//! What operators see of single commands: those of this moment, the keys that are asked for most, and spans.
+//! What operators see of individual commands: the live tail, the most requested keys, and spans.
 //!
-//! Whoever answers a client tells its [`Sampler`] of each command. While nobody looks, that costs a glance at the reply: was it an
-//! error, did it take long?
+//! The code that answers a client reports each command to its [`Sampler`]. Without viewers this costs only a check of
+//! whether the reply was an error or slow.
 //!
-//! Always true: the texts that clients send, other than names of keys, are shown nowhere.
+//! Always true: of the data that clients send, only key names are ever shown.
 //!
 //! Start at [`Sampler::note`].
 
@@ -56,7 +56,7 @@ impl Asked {
         self.command
     }
 
-    /// Names that nobody knows are without number, so they have one together.
+    /// Unknown command names are unbounded, so they share one name.
     fn name(&self) -> &'static str {
         self.command.map_or("other", Command::name)
     }
@@ -66,14 +66,14 @@ impl Asked {
         self.key.get(..usize::from(self.length)).unwrap_or_default()
     }
 
-    /// What stands before the first colon of the key, when it can be the name of a group and not of a single thing.
+    /// The key's prefix before its first colon, if it can name a group instead of a single item.
     fn namespace(&self) -> Option<&str> {
         let (name, _) = std::str::from_utf8(self.key()).ok()?.split_once(':')?;
         let is_plain = |sign: char| sign.is_ascii_alphabetic() || matches!(sign, '-' | '_');
         (!name.is_empty() && name.len() <= 32 && name.chars().all(is_plain)).then_some(name)
     }
 
-    /// How long it takes is up to others.
+    /// Whether it may block, so that its duration depends on other clients.
     fn may_wait(&self) -> bool {
         self.command.is_some_and(|command| command.flags().blocks() || command == Command::Wait)
     }
@@ -89,7 +89,7 @@ pub(crate) fn first_key<'r>(command: Option<Command>, request: &Request<'r>) -> 
     }
 }
 
-/// What came of a command.
+/// The outcome of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome<'a> {
     Done,
@@ -105,7 +105,7 @@ impl<'a> Outcome<'a> {
     /// As metrics name them, which know all errors together.
     pub(crate) const COUNTED: [&'static str; 5] = ["ok", "hit", "miss", "near_hit", "error"];
 
-    /// The place of its name among them.
+    /// The index of its name in that list.
     pub(crate) fn place(self) -> usize {
         match self {
             Outcome::Done => 0,
@@ -154,7 +154,7 @@ pub(crate) struct Seen<'a> {
     pub(crate) took: Duration,
 }
 
-/// What all samplers tell to.
+/// The shared target of all samplers.
 pub(crate) struct Observed {
     pub(crate) tail: Tail,
     pub(crate) hot: HotKeys,
@@ -162,14 +162,14 @@ pub(crate) struct Observed {
 }
 
 impl Observed {
-    /// `server` is who answers, for spans.
+    /// `server` names the answering server in spans.
     pub(crate) fn new(server: String, clock: Arc<dyn Clock>) -> Observed {
         let spans = Spans::new(server, Arc::clone(&clock));
         Observed { tail: Tail::new(clock), hot: HotKeys::default(), spans }
     }
 
-    /// Shows a command to those who look, and reports its span when it is to have one: in the trace of the request at hand, or
-    /// one of its own.
+    /// Shows a command to the tail's viewers, and reports its span if it gets one: in the current request's trace, or
+    /// in a new one.
     pub(crate) fn show(&self, seen: &Seen<'_>, is_sampled: bool) {
         self.tail.show(seen);
         let is_notable = matches!(seen.outcome, Outcome::Error(_)) || is_slow(seen.asked, seen.took);
@@ -185,8 +185,8 @@ fn is_slow(asked: &Asked, took: Duration) -> bool {
     took >= SLOW_COMMAND && !asked.may_wait()
 }
 
-/// How many are passed over until one in `mean` is picked again; `picked` is how many were. It differs each time, since clients repeat
-/// the same commands in the same order.
+/// How many to skip until one in `mean` is sampled again; `picked` is how many were sampled so far. It varies, because
+/// clients repeat the same commands in the same order.
 pub(crate) fn pause(picked: u64, mean: u64) -> u64 {
     (picked.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) % (mean * 2 - 1)
 }
@@ -208,7 +208,7 @@ impl std::fmt::Debug for Sampler {
 
 impl Sampler {
     pub(crate) fn new(observed: &Arc<Observed>, client: &Arc<Client>) -> Sampler {
-        // Connections begin at different places, so that short ones are seen too.
+        // Connections start at different offsets, so that short ones are sampled too.
         let until_next = AtomicU64::new(client.id.wrapping_mul(0x9e37_79b9) % COMMANDS_PER_SPAN);
         Sampler {
             observed: Arc::clone(observed),
@@ -218,12 +218,12 @@ impl Sampler {
         }
     }
 
-    /// Whether somebody wants to see every command.
+    /// Whether a viewer wants to see every command.
     pub(crate) fn is_asked(&self) -> bool {
         self.observed.tail.is_on()
     }
 
-    /// Picks one command in many, for a span. To be asked once of each.
+    /// Samples one command in many, for a span. Call it once per command.
     pub(crate) fn picks(&self) -> bool {
         let left = self.until_next.load(Ordering::Relaxed);
         // Two at once may pick both or none, which is as good.

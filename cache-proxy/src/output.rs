@@ -1,4 +1,4 @@
-//! What is on its way to a client, and the memory that it takes.
+//! Output that waits to be sent to a client, and its memory.
 
 use crate::clients::{Mail, Mailbox};
 use basics::{MemoryBudget, Reservation};
@@ -17,7 +17,11 @@ pub(crate) struct Output {
 
 impl Output {
     pub(crate) fn new(budget: &MemoryBudget) -> Output {
-        Output { bytes: Vec::new(), mail: None, memory: budget.try_reserve(0).expect("nothing can always be reserved") }
+        Output {
+            bytes: Vec::new(),
+            mail: None,
+            memory: budget.try_reserve(0).expect("an empty reservation always succeeds"),
+        }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -41,7 +45,7 @@ impl Output {
         self.memory = Output::new(budget).memory;
     }
 
-    /// Charges what no single reply made long. `false` when there is no memory for it.
+    /// Charges a buffer that many short replies have made long. `false` when there is no memory for it.
     pub(crate) fn charge(&mut self) -> bool {
         let bytes = u64::try_from(self.bytes.len()).unwrap_or(u64::MAX);
         let bytes = bytes.saturating_sub(self.mail.as_ref().map_or(0, Reservation::bytes));

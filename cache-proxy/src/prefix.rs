@@ -1,17 +1,18 @@
-//! The prefix of a service: it is put before the keys and channels that the service names, and taken off where it hears of them.
-//! So services that know nothing of each other do not meet under one name.
+//! A service's prefix: it is added to the keys and channels that the service names, and removed from replies, so that
+//! independent services do not collide on a name.
 //!
 //! Always true:
-//! - a request that [`Prefix::check`] lets in names all keys that it can reach, but for commands that `commands` allows by name;
+//! - a request that [`Prefix::check`] admits names all keys that it can reach, except for commands that `commands`
+//!   allows by name;
 //! - each of these keys has the prefix when the engine or a server sees it.
 //!
-//! Start at [`Prefix::put_on`]; `replies` takes it off.
+//! Start at [`Prefix::put_on`]; `replies` removes it.
 
 mod replies;
 
 use resp::{Command, OwnedRequest, Request};
 
-/// Where keys stand in a reply.
+/// The positions of keys in a reply.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) enum KeysIn {
     #[default]
@@ -22,11 +23,11 @@ pub(crate) enum KeysIn {
     Each,
     /// It is a list that begins with a key: what was popped, and from where.
     First,
-    /// Behind a cursor stands a list of keys.
+    /// A cursor followed by a list of keys.
     BehindCursor,
     /// Streams by their keys.
     Streams,
-    /// What was published, or news of changed keys.
+    /// A published message, or an invalidation.
     Message,
     /// The replies of a transaction.
     Replies(Vec<KeysIn>),
@@ -43,7 +44,7 @@ pub(crate) struct Prefixed {
 pub(crate) struct Prefix(Box<[u8]>);
 
 impl Prefix {
-    /// One that the configuration allows: without signs that mean something in a pattern.
+    /// Takes a prefix that the configuration has checked: it has no glob characters.
     pub(crate) fn new(text: &str) -> Prefix {
         Prefix(text.as_bytes().into())
     }
@@ -53,10 +54,10 @@ impl Prefix {
         [&self.0, key].concat()
     }
 
-    /// Refuses what would reach keys without the prefix, or tell of them.
+    /// Refuses requests that would reach or reveal keys without the prefix.
     ///
     /// # Errors
-    /// The refusal, as clients of Redis know it.
+    /// The refusal, as Redis clients know it.
     pub(crate) fn check(command: Option<Command>, request: &Request<'_>) -> Result<(), String> {
         let is_word = |place: usize, word: &str| request.arg(place).eq_ignore_ascii_case(word.as_bytes());
         let has_word = |word: &str| (2..request.len()).any(|place| is_word(place, word));
@@ -80,7 +81,7 @@ impl Prefix {
         let places = match command {
             Command::Publish | Command::Keys => vec![1],
             Command::Subscribe | Command::Unsubscribe | Command::Psubscribe | Command::Punsubscribe => {
-                // By this channel a client of RESP2 hears of changed keys. It is a name of Redis, and no one's own.
+                // RESP2 clients get invalidations on this channel. It belongs to Redis, not to any service.
                 let is_own = |place: &usize| !request.arg(*place).starts_with(b"__redis__:");
                 (1..request.len()).filter(is_own).collect()
             }
@@ -117,15 +118,15 @@ impl Prefix {
     }
 }
 
-/// The places of patterns of `SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]`.
+/// The indexes of the patterns in `SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]`.
 fn patterns(request: &Request<'_>) -> Vec<usize> {
     let options = (2..request.len()).step_by(2);
     let matches = options.filter(|place| request.arg(*place).eq_ignore_ascii_case(b"match"));
     matches.map(|place| place + 1).filter(|place| *place < request.len()).collect()
 }
 
-/// The places of what keys begin with, in `CLIENT TRACKING ON [REDIRECT id] [PREFIX prefix ...] [BCAST] ...`, and whether it is
-/// about all keys that begin so.
+/// The indexes of the prefixes in `CLIENT TRACKING ON [REDIRECT id] [PREFIX prefix ...] [BCAST] ...`, and whether it is
+/// in broadcast mode.
 fn prefixes(request: &Request<'_>) -> (Vec<usize>, bool) {
     let (mut places, mut is_broadcast, mut place) = (Vec::new(), false, 3);
     if !request.arg(1).eq_ignore_ascii_case(b"tracking") {

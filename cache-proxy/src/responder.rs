@@ -1,11 +1,12 @@
-//! Answers what one client has sent, as turns at the engine of its tenant.
+//! Answers one client's requests, in turns at its tenant's engine.
 //!
-//! A turn runs on the event loop of the connection while its commands are short. Before a long one it stops, and the connection
-//! hands the whole responder to another thread for it.
+//! A turn runs on the connection's event loop while its commands are short. It stops before a long one, and the
+//! connection moves the whole responder to another thread for it.
 //!
 //! Always true:
-//! - what has come from others goes out before the replies of a turn when it happened before them, and behind them when after;
-//! - a turn is bounded in commands, effort, time and bytes, so that others are served beside a long pipeline.
+//! - messages from other clients are sent before a turn's replies if they happened before them, and after them
+//!   otherwise;
+//! - a turn is bounded in commands, effort, time and bytes, so that others are served alongside a long pipeline.
 //!
 //! Start at [`Responder::turn`].
 
@@ -41,7 +42,7 @@ pub(crate) struct Responder {
 pub(crate) enum Pace {
     /// Others wait on the same event loop.
     Short,
-    /// Nobody does.
+    /// The turn has its own thread.
     Long,
 }
 
@@ -58,7 +59,7 @@ pub(crate) enum After {
     Read {
         at_least: usize,
     },
-    /// The reply comes from another client, or nobody within this time.
+    /// Blocked until another client supplies the reply, or until this timeout.
     Wait(Option<Duration>),
     Close,
 }
@@ -117,7 +118,7 @@ impl Responder {
     }
 
     /// Answers requests of a client that has yet to log in. No engine is needed for that.
-    pub(crate) fn answer_stranger(&mut self) -> After {
+    pub(crate) fn answer_anonymous(&mut self) -> After {
         // A mailbox that is left unread would wake this connection without end.
         if self.client.mailbox.empty_into(&mut Vec::new()).is_closed {
             return After::Close;

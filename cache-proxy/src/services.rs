@@ -1,11 +1,11 @@
 //! What each service may do with the cache: which commands and keys, how often, and over how many connections.
 //!
-//! A service is known by the name of its token, or by that of its certificate. One without rules may do everything that the cache
-//! does.
+//! A service is identified by the name of its token or certificate. One without rules may do everything that the cache
+//! supports.
 //!
-//! Always true of a service that is kept to some keys, or has a prefix:
-//! - a request is let in only when all that it reads or writes is known and begins as allowed;
-//! - what looks at all keys is refused, unless `commands` names it.
+//! Always true of a service that is restricted to some keys, or has a prefix:
+//! - a request is admitted only if all keys that it reads or writes are known and have an allowed prefix;
+//! - commands that access all keys are refused, unless `commands` names them.
 //!
 //! Start at [`Rules::admit`].
 
@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A bucket that fills by so many commands a second, and holds those of one second.
+/// A token bucket that refills at the allowed commands per second, and holds one second's worth.
 #[derive(Debug)]
 struct Quota {
     per_second: u32,
@@ -46,7 +46,7 @@ impl Quota {
 #[derive(Debug)]
 pub(crate) struct Rules {
     pub(crate) name: String,
-    /// How its keys begin; any do when there is none.
+    /// Allowed key prefixes; empty allows all.
     keys: Vec<Vec<u8>>,
     /// What is put before its keys.
     pub(crate) prefix: Option<Arc<Prefix>>,
@@ -59,7 +59,7 @@ pub(crate) struct Rules {
     pub(crate) timeout: Option<Duration>,
     pub(crate) admitted: AtomicU64,
     pub(crate) refused: AtomicU64,
-    /// What came of its commands, in the order of [`Outcome::COUNTED`].
+    /// The outcomes of its commands, in the order of [`Outcome::COUNTED`].
     pub(crate) outcomes: [AtomicU64; Outcome::COUNTED.len()],
     /// How long they took.
     pub(crate) seconds: Option<Histogram>,
@@ -98,17 +98,17 @@ impl Rules {
         }
     }
 
-    /// Counts what came of a command.
+    /// Counts the outcome of a command.
     pub(crate) fn count(&self, outcome: Outcome<'_>) {
         if let Some(count) = self.outcomes.get(outcome.place()) {
             count.fetch_add(1, Ordering::Relaxed);
         }
     }
 
-    /// Lets a request in, or says why not, in the words that clients of Redis know.
+    /// Admits a request.
     ///
     /// # Errors
-    /// The refusal.
+    /// The refusal, as Redis clients know it.
     pub(crate) fn admit(&self, command: Option<Command>, request: &Request<'_>, now: Instant) -> Result<(), String> {
         let admitted = self.check(command, request, now);
         let count = if admitted.is_ok() { &self.admitted } else { &self.refused };
@@ -117,7 +117,7 @@ impl Rules {
     }
 
     fn check(&self, command: Option<Command>, request: &Request<'_>, now: Instant) -> Result<(), String> {
-        if command.is_some_and(|command| is_for_everybody(command) || is_small_talk(command, request)) {
+        if command.is_some_and(|command| is_always_allowed(command) || is_connection_setup(command, request)) {
             return Ok(());
         }
         let name = String::from_utf8_lossy(request.arg(0)).to_ascii_lowercase();
@@ -179,7 +179,7 @@ impl Rules {
         shown.join(", ")
     }
 
-    /// Takes a connection in; `None` when the service has as many as it may.
+    /// Registers a connection; `None` if the service is at its limit.
     pub(crate) fn connect(self: &Arc<Self>) -> Option<Connected> {
         let taken = self.connections.fetch_add(1, Ordering::AcqRel);
         let connected = Connected(Arc::clone(self));
@@ -199,13 +199,13 @@ impl Drop for Connected {
 
 /// What a request can touch.
 enum Reach {
-    /// Keys and channels, or how those begin that a pattern finds.
+    /// Keys and channels, or the prefixes that a pattern matches.
     These(Vec<Vec<u8>>),
     Unknown,
 }
 
 /// Commands that are about the connection, and show nothing of others.
-fn is_for_everybody(command: Command) -> bool {
+fn is_always_allowed(command: Command) -> bool {
     matches!(
         command,
         Command::Auth
@@ -228,7 +228,7 @@ fn is_for_everybody(command: Command) -> bool {
 }
 
 /// What clients ask when they connect. Some do not start when it is refused.
-fn is_small_talk(command: Command, request: &Request<'_>) -> bool {
+fn is_connection_setup(command: Command, request: &Request<'_>) -> bool {
     let words: &[&str] = match command {
         Command::Info => return true,
         Command::Client => &["setname", "setinfo", "getname", "id", "info", "maint_notifications", "reply"],
@@ -281,7 +281,7 @@ fn reach(command: Option<Command>, request: &Request<'_>) -> Reach {
     }
 }
 
-/// What everything begins with that a pattern finds.
+/// The literal prefix of everything that a pattern matches.
 fn literal(pattern: &[u8]) -> Vec<u8> {
     pattern.iter().take_while(|byte| !b"*?[\\".contains(byte)).copied().collect()
 }

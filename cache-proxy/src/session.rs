@@ -1,4 +1,4 @@
-//! What one client has said of itself, and the way of its commands: to the faces that answer for the connection, into a
+//! One client's session state, and the dispatch of its commands: to the handlers for connection commands, into a
 //! transaction, or to the engine.
 //!
 //! Start at [`Session::answer`].
@@ -32,7 +32,7 @@ use transaction::Transaction;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Next {
     GoOn,
-    /// The reply comes later, or nobody within this time.
+    /// Blocked until the reply arrives, or until this timeout.
     Wait(Option<Duration>),
     Close,
 }
@@ -83,7 +83,7 @@ impl Session {
         session
     }
 
-    /// Whose keys it sees.
+    /// The tenant whose keys it sees.
     pub(crate) fn tenant(&self) -> &Arc<Tenant> {
         &self.tenant
     }
@@ -92,7 +92,7 @@ impl Session {
     pub(crate) fn budget<'s>(&'s self, cache: &'s Cache) -> &'s MemoryBudget {
         match self.identity.trust {
             Trust::Known => &self.tenant.budget,
-            Trust::Stranger => &cache.strangers_budget,
+            Trust::Anonymous => &cache.anonymous_budget,
         }
     }
 
@@ -166,11 +166,11 @@ impl Session {
         next
     }
 
-    /// Answers a request of a client that has yet to log in, which is no login.
+    /// Answers a request other than a login from an unauthenticated client.
     pub(crate) fn turn_away(&mut self, command: Option<Command>, request: &Request<'_>, out: &mut Output) -> Next {
         match self.admit(command, request) {
             Err(refusal) => self.refuse_request(&refusal, out),
-            // The only other thing that a stranger may say is goodbye.
+            // The only other command allowed before authentication is `QUIT`.
             Ok(_) => {
                 out.reply(self.caller.protocol).ok();
                 Next::Close
@@ -186,7 +186,7 @@ impl Session {
         if refusal.ends_connection { Next::Close } else { Next::GoOn }
     }
 
-    /// The command of a request, when this client may say it now.
+    /// Returns the request's command if this client may run it now.
     fn admit(&self, command: Option<Command>, request: &Request<'_>) -> Result<Command, Refusal> {
         let Some(command) = command else { return Err(unknown(request)) };
         if !command.takes(request.len()) {
@@ -307,7 +307,7 @@ impl From<CommandError> for Refusal {
     }
 }
 
-/// The refusal of a command that nobody knows, with the beginning of what was said.
+/// The error for an unknown command, which quotes the start of the request.
 fn unknown(request: &Request<'_>) -> Refusal {
     const REPEATED: usize = resp::limits::REPEATED_BYTES_MAX;
     let shown = |text: &[u8], most: usize| String::from_utf8_lossy(text.get(..most).unwrap_or(text)).into_owned();
@@ -336,7 +336,7 @@ fn is_control(command: Command) -> bool {
         || matches!(command, Command::Client | Command::Hello | Command::Auth | Command::Object)
 }
 
-/// What a client of RESP2 may say while it listens to channels.
+/// Commands that a subscribed RESP2 client may run.
 fn is_for_listeners(command: Command) -> bool {
     matches!(
         command,

@@ -1,12 +1,13 @@
-//! One engine for each tenant, with a lock of its own, made when the tenant first comes.
+//! One engine per tenant, each with its own lock, created on the tenant's first request.
 //!
-//! Work on an engine is done in turns. A short turn runs where its caller is, also on an event loop: see [`Tenant::turn`]. A long
-//! one runs on a thread of its own ([`Tenant::aside`]), so that an event loop serves other connections meanwhile.
+//! Work on an engine is done in turns. A short turn runs on its caller's thread, even an event loop: see
+//! [`Tenant::turn`]. A long one runs on its own thread ([`Tenant::aside`]), so that the event loop serves other
+//! connections meanwhile.
 //!
 //! Always true:
-//! - no thread that serves an event loop waits for a lock: its task does, and others go on;
-//! - no tenant waits for a turn of another one;
-//! - a tenant has at most one long turn at a time and one that tidies up, so it cannot take all threads.
+//! - no event loop thread blocks on a lock: its task waits, and others continue;
+//! - no tenant waits for another tenant's turn;
+//! - a tenant has at most one long turn and one cleanup turn at a time, so it cannot take all threads.
 
 use crate::clients::Clients;
 use crate::metrics::{Figures, Tally};
@@ -21,13 +22,13 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering, fence};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError, Weak};
 use tokio::sync::{Notify, Semaphore};
 
-/// How often a taken lock is looked at before its task waits: about ten microseconds, in which most turns end.
-const LOOKS: usize = 200;
+/// Spins on a held lock before its task waits: about ten microseconds, in which most turns end.
+const LOCK_SPINS: usize = 200;
 /// Where the change of one key may take more steps, keys expire and are evicted for other tenants in long turns only.
-const UPKEEP_CHANGE_EFFORT_MAX: usize = 16;
+const MAINTENANCE_CHANGE_EFFORT_MAX: usize = 16;
 /// Sweeps in one such turn.
 const SWEEPS_ASIDE_MAX: usize = 8;
-/// From so many tenants on, those without keys and connections are forgotten when a new one comes.
+/// From this many tenants on, those without keys and connections are removed when a new one arrives.
 const IDLE_TENANTS_MAX: usize = 1_000;
 
 /// What the engines of all tenants have in common.
@@ -50,7 +51,7 @@ pub(crate) struct Tenants {
 struct Known {
     tenants: BTreeMap<TenantName, Arc<Tenant>>,
     last_number: u32,
-    /// What has happened to those that are forgotten.
+    /// The counters of tenants that were removed.
     forgotten: Figures,
 }
 
@@ -93,7 +94,7 @@ pub(crate) struct Tenant {
     has_left: AtomicBool,
     /// A thread is about to take a turn for [`Tenant::tidy_aside`].
     is_tidying: AtomicBool,
-    /// As they were when somebody last could look.
+    /// The counters as last read.
     figures: Mutex<Figures>,
     /// How long its requests take.
     pub(crate) seconds: Histogram,
@@ -129,14 +130,14 @@ impl Tenants {
         self.lock().tenants.values().cloned().collect()
     }
 
-    /// What has happened to all of them.
+    /// The counters of all tenants.
     pub(crate) fn figures(&self) -> Figures {
         let mut sum = self.lock().forgotten.clone();
         self.all().iter().for_each(|tenant| sum.add(&tenant.figures()));
         sum
     }
 
-    /// The same for somebody who has the turn of one of them, with its figures.
+    /// Like [`Tenants::figures`], for a caller that holds one tenant's turn and supplies its counters.
     pub(crate) fn figures_beside(&self, tenant: &Tenant, own: Figures) -> Figures {
         let others = self.all().into_iter().filter(|other| other.number != tenant.number);
         others.fold(own, |mut sum, other| {
@@ -173,9 +174,9 @@ impl Tenant {
         })
     }
 
-    /// The engine for a short turn, when nobody else has it.
+    /// Locks the engine for a short turn, if it is free.
     pub(crate) fn try_turn(&self) -> Option<Turn<'_>> {
-        for _ in 0..LOOKS {
+        for _ in 0..LOCK_SPINS {
             match self.state.try_lock() {
                 Ok(state) if self.has_much_to_forget(&state.engine) => {
                     self.tidy_aside();
@@ -200,7 +201,7 @@ impl Tenant {
             let mut freed = std::pin::pin!(self.freed.notified());
             freed.as_mut().enable();
             let _waiting = Waiting::begin(&self.waiting);
-            // It may have been given back before anybody knew that this task waits.
+            // The lock may have been released before this task was registered as waiting.
             if let Some(turn) = self.try_turn() {
                 return turn;
             }
@@ -208,7 +209,7 @@ impl Tenant {
         }
     }
 
-    /// Runs a long turn where no event loop waits for it. It goes on when nobody waits for what comes of it; `None` when it
+    /// Runs a long turn off the event loop. It continues even if its result is no longer awaited; `None` if it
     /// panicked.
     pub(crate) async fn aside<T: Send + 'static>(
         self: &Arc<Self>,
@@ -230,11 +231,13 @@ impl Tenant {
         Turn::begin(self, state)
     }
 
-    /// A panic of ours may leave an engine between two states. It is a cache, so it begins anew, without keys and connections.
-    /// With durable namespaces the process ends instead, and reads them back at its next start.
+    /// A panic may leave an engine inconsistent. It is a cache, so it restarts empty, without keys and connections.
+    /// With durable namespaces the process exits instead, and restores them at its next start.
     fn renew<'s>(&self, mut state: MutexGuard<'s, State>) -> MutexGuard<'s, State> {
         if self.common.has_durable {
-            tracing::error!("a panic in a command left the cache in doubt; the process ends, a restart reads the log");
+            tracing::error!(
+                "a panic in a command may have corrupted the cache; the process exits, and a restart replays the log"
+            );
             std::process::exit(ExitCode::Internal.number());
         }
         tracing::error!(
@@ -247,7 +250,7 @@ impl Tenant {
         state
     }
 
-    /// Forgets a connection that has ended or begins anew, before the next turn.
+    /// Forgets a closed or reset connection before the next turn.
     pub(crate) fn forget(&self, client: ClientId) {
         self.note_left(client);
         drop(self.try_turn());
@@ -264,7 +267,7 @@ impl Tenant {
     /// Expires some keys and gives memory back to other tenants. Tells whether it is worth going on at once.
     pub(crate) fn sweep(&self) -> bool {
         let Some(mut turn) = self.try_turn() else { return false };
-        if turn.engine.change_effort(0) <= UPKEEP_CHANGE_EFFORT_MAX {
+        if turn.engine.change_effort(0) <= MAINTENANCE_CHANGE_EFFORT_MAX {
             return turn.sweep();
         }
         self.tidy_aside();
@@ -299,7 +302,7 @@ impl Tenant {
         self.common.clients.count()
     }
 
-    /// What has happened to its keys. While the engine is busy: until it was.
+    /// Its key counters. While the engine is busy, these are the last ones read.
     pub(crate) fn figures(&self) -> Figures {
         let fresh = self.try_turn().map(|turn| Figures::of(&turn.engine, turn.tally));
         let mut known = self.figures.lock().unwrap_or_else(PoisonError::into_inner);
@@ -330,7 +333,7 @@ impl Drop for Waiting<'_> {
 /// The engine of a tenant for one turn.
 pub(crate) struct Turn<'t> {
     tenant: &'t Tenant,
-    /// There until this is dropped.
+    /// `Some` until the turn is dropped.
     state: Option<MutexGuard<'t, State>>,
     pub(crate) now: Timestamp,
 }
@@ -347,7 +350,7 @@ impl<'t> Turn<'t> {
             };
             left.into_iter().for_each(|client| state.engine.forget(client));
         }
-        if state.engine.is_in_debt() && state.engine.change_effort(0) <= UPKEEP_CHANGE_EFFORT_MAX {
+        if state.engine.is_in_debt() && state.engine.change_effort(0) <= MAINTENANCE_CHANGE_EFFORT_MAX {
             state.engine.pay_debt();
         }
         Turn { tenant, state: Some(state), now }
@@ -364,7 +367,7 @@ impl<'t> Turn<'t> {
         is_more || self.engine.is_in_debt()
     }
 
-    /// Brings to others what this turn has for them.
+    /// Delivers this turn's messages to other clients.
     pub(crate) fn deliver(&mut self) {
         if self.engine.has_messages() {
             let messages = self.engine.take_messages();

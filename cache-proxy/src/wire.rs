@@ -1,6 +1,6 @@
-//! A connection to a client or to a server of the backend, in the clear or by TLS.
+//! A connection to a client or a backend server, in plain text or over TLS.
 //!
-//! What was written may wait inside TLS: whoever has written all it has flushes.
+//! TLS may buffer written bytes, so a writer must flush when it has written everything.
 
 use crate::limits::{CLOSE_PATIENCE, HANDSHAKE_TIMEOUT, PEER_CHECK_INTERVAL};
 use service::tls::Tls;
@@ -36,13 +36,13 @@ impl Wire {
         Ok(Wire::Encrypted(Box::new(tls.connect(name, stream).await?.into())))
     }
 
-    /// Takes in a client. One that speaks no TLS where it is wanted is told so.
+    /// Accepts a client. If TLS is required and the client does not use it, it gets an error message.
     pub(crate) async fn accept(mut stream: TcpStream, tls: Option<&Tls>) -> io::Result<Wire> {
         let Some(tls) = tls else { return Ok(Wire::Clear(stream)) };
         let handshake = async {
             let mut first = [0];
             if stream.peek(&mut first).await? == 1 && first != [TLS_MARK] {
-                // What was not read when a connection ends costs the other side our last words.
+                // Closing with unread input would reset the connection and discard our error message.
                 let _said = stream.read(&mut [0; 1024]).await?;
                 stream.write_all(CLEAR).await?;
                 return Err(io::Error::other("it speaks no TLS"));
@@ -81,7 +81,7 @@ impl Wire {
         }
     }
 
-    /// Takes leave: without a word the other side would take the end of a TLS connection for an attack.
+    /// Closes gracefully: without a close notification the peer would treat the end of a TLS connection as an attack.
     pub(crate) async fn close(mut self) {
         if self.is_encrypted() {
             let closed = timeout(CLOSE_PATIENCE, self.shutdown()).await;

@@ -37,8 +37,8 @@ pub(crate) struct Workers {
 }
 
 impl Workers {
-    /// Starts one for each processor; before a backend one for every two. The fewer there are, the more requests leave in one
-    /// write: on two processors one worker takes a sixth less processor time for each than two.
+    /// Starts one worker per processor, or one per two in front of a backend. Fewer workers batch more requests into
+    /// one write: on two processors one worker uses a sixth less processor time per request than two.
     pub(crate) fn start(tasks: &Tasks, cache: &Arc<Cache>, registry: &Registry) -> Result<Workers, CacheProxyError> {
         let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
         let count = if cache.backend.is_some() { processors / 2 } else { processors };
@@ -68,7 +68,7 @@ impl Workers {
 async fn serve(mut arrivals: Receiver<Arrival>, cache: Arc<Cache>, registry: Registry) {
     let seconds = turn_seconds(&registry);
     let mut open = JoinSet::new();
-    // Ends with the clients: dropped, it takes the shared connections along.
+    // Ends with the clients: dropping it closes the multiplexed connections.
     let mut shared = JoinSet::new();
     shared.spawn(watch_loop("cache", registry, Shutdown::new()));
     let multiplexer = cache.backend.as_ref().map(|backend| {
@@ -91,7 +91,7 @@ async fn serve(mut arrivals: Receiver<Arrival>, cache: Arc<Cache>, registry: Reg
             tokio::select! {
                 biased;
                 () = served => {}
-                () = client.evicted() => tracing::debug!(peer = %client.peer, "a resting connection made room for another"),
+                () = client.evicted() => tracing::debug!(peer = %client.peer, "an idle connection was evicted"),
                 () = stays_unknown(&cache, &client) => {
                     tracing::debug!(peer = %client.peer, "a connection to the cache has ended: it did not log in");
                 }
@@ -108,11 +108,13 @@ async fn serve_client(arrival: Arrival, cache: Arc<Cache>, multiplexer: Option<A
             None => Connection::new(stream, client, seconds).run(cache).await,
             Some(multiplexer) => Relay::new(stream, client, cache, multiplexer, seconds).run().await,
         },
-        Err(error) => tracing::debug!(error = ?error, peer = %client.peer, "no connection to the cache came about"),
+        Err(error) => {
+            tracing::debug!(error = ?error, peer = %client.peer, "a connection to the cache could not be established")
+        }
     }
 }
 
-/// Returns when a client has not said in time who it is, where that is asked for.
+/// Returns when a client has missed the deadline for a required login.
 async fn stays_unknown(cache: &Cache, client: &Client) {
     if cache.auth.is_configured() {
         sleep(LOGIN_TIMEOUT).await;
@@ -123,7 +125,7 @@ async fn stays_unknown(cache: &Cache, client: &Client) {
     pending().await
 }
 
-/// Agrees on TLS with a client, where that is wanted, unless the process stops.
+/// Performs the TLS handshake if it is required, unless the process stops.
 async fn adopt(Arrival { stream, client, tls }: Arrival) -> io::Result<Wire> {
     stream.set_nonblocking(true)?;
     let stream = tokio::net::TcpStream::from_std(stream)?;

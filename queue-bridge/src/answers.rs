@@ -1,8 +1,8 @@
-//! Answers that may be long: encoded off the event loop, and charged to the memory budget until the socket has taken
-//! them.
+//! Answers that may be long: encoded off the event loop, and charged to the memory budget until they are written to the
+//! socket.
 //!
-//! Always true: the memory of an answer is reserved before it is encoded, and a reader that does not read holds what was reserved
-//! for it and nothing more.
+//! Always true: an answer's memory is reserved before it is encoded, and a client that does not read holds only that
+//! reservation.
 
 use crate::api_error::ApiError;
 use crate::limits::INLINE_BYTES_MAX;
@@ -14,7 +14,7 @@ use serde::Serialize;
 use service::{BodyLimits, paid};
 use std::io;
 
-/// Counts what is written, and keeps none of it.
+/// Counts the bytes written and discards them.
 struct Counter(usize);
 
 impl io::Write for Counter {
@@ -28,7 +28,7 @@ impl io::Write for Counter {
     }
 }
 
-/// Does something that takes time in proportion to `bytes`: inline when they are few, otherwise on a blocking thread.
+/// Runs work that takes time in proportion to `bytes`: inline if small, otherwise on a blocking thread.
 pub(crate) async fn off_loop<T: Send + 'static>(
     bytes: u64,
     work: impl FnOnce() -> T + Send + 'static,
@@ -40,13 +40,13 @@ pub(crate) async fn off_loop<T: Send + 'static>(
     done.map_err(|_| ApiError::new(ErrorClass::Internal, "internal", "internal error"))
 }
 
-/// Answers with JSON. `bytes` is about what it takes.
+/// Answers with JSON. `bytes` estimates its size.
 pub(crate) async fn json<T: Serialize + Send + 'static>(
     budget: &MemoryBudget,
     bytes: u64,
     value: T,
 ) -> Result<Response, ApiError> {
-    // Written twice, and the first time for its length alone: escapes and base64 make any other guess too high or too low.
+    // Encoded twice, first only to measure the length: escapes and base64 make any estimate too high or too low.
     let count = move || {
         let mut counter = Counter(0);
         serde_json::to_writer(&mut counter, &value).map(|()| (counter.0, value))

@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use service::CollectError;
 
-/// What callers hear when the disk fails.
+/// The message that callers get when the disk fails.
 const DISK_FAILED: &str = "the queue cannot use its disk at the moment";
 
 /// The body of every error response.
@@ -62,7 +62,7 @@ impl ApiError {
         &self.error.message
     }
 
-    /// What stands for it in a list of results.
+    /// Converts it to an entry of a list of results.
     pub(crate) fn into_reason(self) -> Reason {
         self.error
     }
@@ -99,7 +99,7 @@ impl From<CollectError> for ApiError {
 impl From<QueueError> for ApiError {
     fn from(error: QueueError) -> ApiError {
         let class = error.class();
-        // Paths are for the operator.
+        // File paths are shown only to the operator.
         let message = match class {
             // The maintenance thread logs a lasting state when it begins and when it ends.
             ErrorClass::Unavailable if matches!(error, QueueError::DiskFull | QueueError::OutcomeUnknown(_)) => {

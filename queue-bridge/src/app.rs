@@ -32,7 +32,7 @@ pub(crate) struct HttpApp {
 impl HttpApp {
     async fn answer(self, request: Request<Body>) -> Response<ResponseBody> {
         let (health, registry, path) = (self.health, self.registry, request.uri().path().to_owned());
-        // Metrics of thousands of subscriptions take their time.
+        // Rendering the metrics of thousands of subscriptions is slow.
         let page = if path == "/metrics" {
             tokio::task::spawn_blocking(move || status_page(&health, &registry, &path)).await.unwrap_or_default()
         } else {

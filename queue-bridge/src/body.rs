@@ -1,4 +1,4 @@
-//! Request bodies: read whole, up to a ceiling, with their memory reserved as they come.
+//! Request bodies: read whole, up to a limit, with memory reserved as they arrive.
 
 use crate::answers::{off_loop, unwritable};
 use crate::api_error::ApiError;
@@ -12,10 +12,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use service::{BodyLimits, CollectError, collect, paid};
 
-/// A body is in memory as it came, as it is parsed, and as it is stored.
+/// A body is in memory three times: as received, parsed and stored.
 const COPIES: u64 = 3;
 
-/// A body, and the memory it takes for as long as it lives.
+/// A body and its memory reservation.
 pub(crate) struct WholeBody {
     pub(crate) bytes: Bytes,
     limits: BodyLimits,
@@ -23,17 +23,17 @@ pub(crate) struct WholeBody {
 }
 
 impl WholeBody {
-    /// Reserves more, for what takes more memory than its text.
+    /// Reserves more, for parsed values that need more memory than their text.
     pub(crate) fn charge(&mut self, bytes: u64) -> Result<(), ApiError> {
         let (total, limit_bytes) = (self.memory.bytes() + bytes, self.limits.budget.limit_bytes());
         if total > limit_bytes {
-            let message = "this request needs more memory than a tenant has of memory.budget; send smaller batches";
+            let message = "this request needs more memory than a tenant's share of memory.budget; send smaller batches";
             return Err(ApiError::new(ErrorClass::TooLarge, "too_large", message));
         }
         if self.memory.try_grow_to(total) { Ok(()) } else { Err(CollectError::Memory { limit_bytes }.into()) }
     }
 
-    /// Answers within the memory of the request: what has been done must not be refused for want of memory.
+    /// Answers within the request's reservation: completed work must not be refused for lack of memory.
     pub(crate) async fn answer(self, value: impl Serialize + Send + 'static) -> Result<Response, ApiError> {
         let mut memory = self.memory;
         let text = off_loop(memory.bytes() / COPIES, move || serde_json::to_vec(&value)).await?.map_err(unwritable)?;

@@ -1,4 +1,4 @@
-//! Lists and objects of JSON with a ceiling on their entries, which take many times more memory than their text.
+//! JSON arrays and objects with a limit on their entries, which take many times more memory than their text.
 
 use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! The routes to RabbitMQ, for operators: listed, and told to try once more what could not be taken.
+//! The RabbitMQ routes for operators: listing them, and retrying refused messages.
 
 use crate::api_error::ApiError;
 use crate::body;

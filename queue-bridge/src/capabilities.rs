@@ -1,46 +1,47 @@
-//! What the embedded queue and RabbitMQ each do: the table in docs/queue-bridge.md is written from here.
+//! The capabilities of the embedded queue and of RabbitMQ. The table in docs/queue-bridge.md is generated from this.
 //!
-//! A topic stands before every broker, so what a broker lacks is mostly done in the topic. What neither does is named here too.
+//! Every broker sits behind a topic, so the topic emulates most of what a broker lacks. Unsupported features are listed
+//! too.
 //!
 //! Start at [`table`].
 
-/// Something that messaging systems may do.
+/// A feature of messaging systems.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Capability {
-    /// A yes comes after the disk has the message.
-    DurableYes,
-    /// Messages leave in the order in which they came.
+    /// A publish is acknowledged only after the message is on disk.
+    DurableAck,
+    /// Messages are delivered in the order of their arrival.
     Order,
-    /// One message of a key at a time.
+    /// One message per key is in flight at a time.
     OrderingKey,
-    /// Not before a time.
+    /// Delivery starts at a given time.
     Delay,
-    /// Not after a time.
+    /// Delivery ends at a given time.
     Expiry,
     /// A repeated publish is one message.
     IdempotencyKey,
-    /// Only some messages of a topic.
+    /// A subscription receives only some messages of a topic.
     Filter,
     /// Leases, attempts, and pauses between them.
     Retries,
-    /// What became undeliverable is kept with its reason.
+    /// Undeliverable messages are kept with their reason.
     DeadLetters,
-    /// Messages once more.
+    /// Settled messages can be delivered again.
     Replay,
-    /// Some messages before others.
+    /// Some messages are delivered before others.
     Priority,
-    /// Where a message goes, by patterns of its routing key or by its headers.
+    /// Routing by routing-key patterns or by headers.
     Bindings,
-    /// Several messages, or none.
+    /// Several messages are published atomically.
     Transactions,
 }
 
-/// Who does it.
+/// How a capability is provided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Manner {
-    /// The backend, with what is to be known about it.
+    /// By the backend; the text adds details.
     Itself(&'static str),
-    /// Outrigger, in this way.
+    /// By Outrigger; the text says how.
     Emulated(&'static str),
     /// Not supported; the text names the alternative.
     Refused(&'static str),
@@ -58,7 +59,7 @@ pub enum Backend {
 impl Capability {
     /// All, in the order of the table.
     pub const ALL: [Capability; 13] = [
-        Capability::DurableYes,
+        Capability::DurableAck,
         Capability::Order,
         Capability::OrderingKey,
         Capability::Delay,
@@ -76,7 +77,7 @@ impl Capability {
     /// Its name in the table.
     pub fn name(self) -> &'static str {
         match self {
-            Capability::DurableYes => "a yes is durable",
+            Capability::DurableAck => "an acknowledged publish is durable",
             Capability::Order => "order",
             Capability::OrderingKey => "one message of a key at a time",
             Capability::Delay => "delay",
@@ -105,7 +106,7 @@ impl Backend {
         }
     }
 
-    /// Who does it for this backend.
+    /// How a capability is provided for this backend.
     pub fn manner(self, capability: Capability) -> Manner {
         match self {
             Backend::Embedded => embedded(capability),
@@ -116,7 +117,7 @@ impl Backend {
 
 fn embedded(capability: Capability) -> Manner {
     match capability {
-        Capability::DurableYes
+        Capability::DurableAck
         | Capability::Order
         | Capability::OrderingKey
         | Capability::Delay
@@ -134,8 +135,8 @@ fn embedded(capability: Capability) -> Manner {
 
 fn rabbitmq(capability: Capability) -> Manner {
     match capability {
-        Capability::DurableYes => Manner::Itself("quorum queues and confirms"),
-        Capability::Order => Manner::Itself("a lost connection can double messages"),
+        Capability::DurableAck => Manner::Itself("quorum queues and confirms"),
+        Capability::Order => Manner::Itself("a lost connection can duplicate messages"),
         Capability::OrderingKey => {
             Manner::Emulated("the next message of a key leaves after the broker confirmed the last")
         }

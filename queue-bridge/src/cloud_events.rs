@@ -18,7 +18,7 @@ use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
-/// What stands before the name of an attribute.
+/// The prefix of attribute headers.
 pub(crate) const PREFIX: &str = "ce-";
 /// The type of an event whose publisher named none.
 const TYPE_DEFAULT: &str = "outrigger.message";
@@ -26,7 +26,7 @@ const TYPE_DEFAULT: &str = "outrigger.message";
 /// An event in binary form.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BinaryEvent {
-    /// Without the content type, which stands apart.
+    /// Excludes the content type, which has its own field.
     pub(crate) attributes: BTreeMap<String, String>,
     pub(crate) content_type: String,
     pub(crate) data: Bytes,
@@ -50,7 +50,7 @@ impl Serialize for StructuredEvent<'_> {
     }
 }
 
-/// The attributes that stand in the headers of a request in binary form; empty when it is no event.
+/// The attributes in the headers of a binary-mode request; empty if the request is not an event.
 pub(crate) fn attributes_of(headers: &HeaderMap) -> Result<BTreeMap<String, String>, ApiError> {
     let mut attributes = BTreeMap::new();
     for (name, value) in headers {
@@ -80,7 +80,7 @@ fn decoded(value: &[u8]) -> Option<String> {
     String::from_utf8(bytes).ok()
 }
 
-/// A value as it may stand in a header: what the HTTP binding wants encoded is, and nothing else.
+/// Percent-encodes a header value, exactly as far as the HTTP binding requires.
 pub(crate) fn encoded(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for character in text.chars() {
@@ -96,11 +96,11 @@ pub(crate) fn encoded(text: &str) -> String {
 
 fn check(attributes: &BTreeMap<String, String>) -> Result<(), ApiError> {
     if attributes.get("specversion").is_none_or(|version| version != "1.0") {
-        return Err(ApiError::invalid("a CloudEvent has the attribute specversion, and it is 1.0"));
+        return Err(ApiError::invalid("a CloudEvent needs the attribute specversion with the value 1.0"));
     }
     for name in ["id", "source", "type"] {
         if attributes.get(name).is_none_or(String::is_empty) {
-            return Err(ApiError::invalid(format!("a CloudEvent has the attribute {name}, and it is not empty")));
+            return Err(ApiError::invalid(format!("a CloudEvent needs a non-empty attribute {name}")));
         }
     }
     let is_fine = |name: &&String| name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
@@ -153,7 +153,7 @@ pub(crate) fn from_structured(json: &str) -> Result<BinaryEvent, ApiError> {
     Ok(BinaryEvent { attributes, content_type, data })
 }
 
-/// The attributes of any message, with what its publisher left out.
+/// The attributes of any message, with defaults for those its publisher omitted.
 pub(crate) fn event_attributes(message: &Message, topic: &str) -> BTreeMap<String, String> {
     let defaults = [
         ("specversion", "1.0".to_owned()),

@@ -115,7 +115,7 @@ pub struct WalConfig {
 /// Longest name of a queue that is read: AMQP allows 255 bytes, and the name of its `.refused` queue takes eight more.
 const QUEUE_NAME_MAX: usize = 247;
 
-/// Length of a segment of the log. Two are kept ready, so short ones make a light start.
+/// Length of a log segment. Two are preallocated, so short segments keep start-up cheap.
 const SEGMENT_BYTES: u64 = 8 * MIB;
 
 impl Default for QueueBridgeConfig {
@@ -144,7 +144,7 @@ impl Default for WalConfig {
 }
 
 impl QueueBridgeConfig {
-    /// Notes values that do not go together.
+    /// Reports values that conflict.
     pub fn check(&self, check: &mut Check<'_>) {
         let routes = &self.rabbitmq;
         let is_amqp = ["amqp://", "amqps://"].iter().any(|scheme| routes.url.starts_with(scheme));
@@ -173,7 +173,7 @@ impl QueueBridgeConfig {
         }
     }
 
-    /// Where it listens, with the key that says so.
+    /// The listen addresses, each with its configuration key.
     pub fn listeners(&self) -> Vec<(&'static str, &ListenAddress)> {
         vec![(HTTP_KEY, &self.http.listen)]
     }

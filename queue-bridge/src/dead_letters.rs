@@ -1,4 +1,4 @@
-//! Dead letters: listed, sent back, deleted.
+//! Lists, redrives and deletes dead letters.
 
 use crate::answers;
 use crate::api_error::ApiError;

@@ -1,4 +1,4 @@
-//! Waits until what the engine did is durable.
+//! Waits until an engine operation is durable.
 
 use crate::api_error::ApiError;
 use crate::limits::DURABLE_DEADLINE;
@@ -6,7 +6,7 @@ use basics::{ErrorClass, carry_on};
 use queue_engine::{QueueError, WhenDurable};
 use tokio::sync::oneshot;
 
-/// Does something with the engine; gives what it gave once that is durable.
+/// Runs an engine operation and returns its result once it is durable.
 pub(crate) async fn durable<T>(operation: impl FnOnce(WhenDurable) -> Result<T, QueueError>) -> Result<T, ApiError> {
     let (sender, receiver) = oneshot::channel();
     let done = move |outcome| {
@@ -30,11 +30,11 @@ pub(crate) async fn durable_off_loop<T: Send + 'static>(
     Ok(value)
 }
 
-/// Waits for a callback of the engine, for as long as a disk may take.
+/// Waits for the engine's callback, up to the deadline for disk writes.
 pub(crate) async fn wait_for<T>(receiver: oneshot::Receiver<Result<T, QueueError>>) -> Result<T, ApiError> {
     match tokio::time::timeout(DURABLE_DEADLINE, receiver).await {
         Ok(Ok(outcome)) => Ok(outcome?),
-        // The log was closed, or the disk takes longer than anybody waits.
+        // The log was closed, or the disk missed the deadline.
         Ok(Err(_)) | Err(_) => Err(ApiError::new(
             ErrorClass::Unavailable,
             "outcome_unknown",
@@ -43,7 +43,7 @@ pub(crate) async fn wait_for<T>(receiver: oneshot::Receiver<Result<T, QueueError
     }
 }
 
-/// Runs what may wait for the disk on a blocking thread.
+/// Runs work that may wait for the disk on a blocking thread.
 pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, QueueError> + Send + 'static,
 ) -> Result<T, ApiError> {

@@ -6,21 +6,21 @@ use std::io;
 /// Why the queue-bridge does not start, or had to stop.
 #[derive(Debug, thiserror::Error)]
 pub enum QueueBridgeError {
-    /// A listener cannot be had.
+    /// A listener cannot be bound.
     #[error(transparent)]
     Listen(#[from] service::BindError),
     /// Another process uses its directory.
     #[error(transparent)]
     Locked(#[from] service::DataLockError),
-    /// What is stored cannot be opened.
+    /// The stored data cannot be opened.
     #[error("cannot open the queue")]
     Open(#[from] queue_engine::QueueError),
-    /// The system has no thread to give.
+    /// A thread cannot be started.
     #[error("cannot start the thread {name:?}")]
     Thread {
         /// Its name.
         name: &'static str,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
 }

@@ -1,7 +1,7 @@
 //! Starts and stops the queue-bridge.
 //!
-//! Start: the port is bound, what is on disk is read back, threads run, the port is served. Stop: pulls that wait are
-//! answered, the listener, maintenance, the log.
+//! Start: bind the port, recover the data on disk, start the threads, serve. Stop: answer waiting pulls, then stop the
+//! listener, maintenance and the log.
 
 use crate::app::{self, HttpApp};
 use crate::config::{HTTP_KEY, QueueBridgeConfig};
@@ -16,7 +16,9 @@ use crate::threads::Threads;
 use crate::traces::Traces;
 use crate::waiters::Waiters;
 use queue_engine::OpenReport;
-use service::{BindRequest, DataLock, Front, Listener, ListenerGroup, Neighbour, RequestMetrics, Surroundings, bind};
+use service::{
+    AccessControl, BindRequest, DataLock, Environment, Listener, ListenerGroup, LocalService, RequestMetrics, bind,
+};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,7 +39,7 @@ pub struct Prepared {
     http: Listener,
     state: ApiState,
     threads: Threads,
-    surroundings: Surroundings,
+    environment: Environment,
     lock: DataLock,
 }
 
@@ -52,38 +54,38 @@ pub struct QueueBridge {
 }
 
 impl QueueBridge {
-    /// Binds the port, opens what is on disk and starts the threads. Must be called inside a runtime.
+    /// Binds the port, opens the data on disk and starts the threads. Must be called inside a runtime.
     ///
     /// # Errors
-    /// Why not; nothing runs then.
-    pub async fn prepare(config: &QueueBridgeConfig, surroundings: Surroundings) -> Result<Prepared, QueueBridgeError> {
-        let has_credentials = surroundings.auth.is_configured();
-        let tls = surroundings.tls.clone();
+    /// When any of these fails; nothing is left running.
+    pub async fn prepare(config: &QueueBridgeConfig, environment: Environment) -> Result<Prepared, QueueBridgeError> {
+        let has_credentials = environment.auth.is_configured();
+        let tls = environment.tls.clone();
         let http = bind(BindRequest { key: HTTP_KEY, address: &config.http.listen, has_credentials, tls })?;
-        let dir = surroundings.data_dir.join(FOLDER);
+        let dir = environment.data_dir.join(FOLDER);
         let lock = DataLock::take(&dir)?;
         let waiters = Arc::new(Waiters::new());
         let woken = waiters.clone();
-        let settings = config.engine(&dir, surroundings.budget.limit_bytes());
-        let beneath = queue_engine::Surroundings {
-            disk: surroundings.disk.clone(),
-            clock: surroundings.clock.clone(),
-            budget: surroundings.budget.clone(),
-            salt_seed: surroundings.salt_seed,
+        let settings = config.engine(&dir, environment.budget.limit_bytes());
+        let engine_environment = queue_engine::EngineEnvironment {
+            disk: environment.disk.clone(),
+            clock: environment.clock.clone(),
+            budget: environment.budget.clone(),
+            salt_seed: environment.salt_seed,
             on_ready: Box::new(move |subscription| woken.wake(subscription)),
         };
         let queue_engine::Opened { engine, wal_writer, segment_preparer, report } =
-            queue_engine::open(settings, beneath)?;
+            queue_engine::open(settings, engine_environment)?;
         say_opened(&report);
-        let threads = Threads::start(engine.clone(), wal_writer, segment_preparer, surroundings.health.clone())?;
-        let (clock, budget) = (surroundings.clock.clone(), surroundings.budget.clone());
+        let threads = Threads::start(engine.clone(), wal_writer, segment_preparer, environment.health.clone())?;
+        let (clock, budget) = (environment.clock.clone(), environment.budget.clone());
         let allows_private_webhooks = config.webhooks.allow_private;
         let traces = Arc::new(Traces::new(clock.clone()));
         let broker_routes = Arc::new(BrokerRoutes::new(&config.rabbitmq));
-        // Webhooks get as many connections as a port, of the descriptors that the process keeps for itself.
-        let shares = Arc::new(TenantShares::new(&budget, surroundings.server.settings.connections_max));
+        // Webhooks get as many connections as a port, out of the descriptors that the process reserves for itself.
+        let shares = Arc::new(TenantShares::new(&budget, environment.server.settings.connections_max));
         let state = ApiState { engine, waiters, clock, budget, traces, broker_routes, shares, allows_private_webhooks };
-        Ok(Prepared { http, state, threads, surroundings, lock })
+        Ok(Prepared { http, state, threads, environment, lock })
     }
 
     /// Where it listens, with the real ports.
@@ -91,12 +93,13 @@ impl QueueBridge {
         self.addresses
     }
 
-    /// Waits until the queue-bridge cannot go on, and says why. The process is to stop then, and to be started again.
+    /// Waits until the queue-bridge fails, and returns why. The process should then stop and be restarted.
     pub async fn failed(&mut self) -> QueueBridgeError {
         std::future::pending().await
     }
 
-    /// Stops; returns what was late and is left behind. Late threads are no loss: what was acknowledged is in the log.
+    /// Stops, and returns the names of tasks that missed the deadline. They lose nothing: acknowledged data is in the
+    /// log.
     pub async fn stop(self, deadline: Duration) -> Vec<&'static str> {
         self.waiters.stop.request();
         let mut late = self.listeners.stop(deadline / 2).await;
@@ -112,7 +115,7 @@ impl Prepared {
     }
 
     /// Its API for another service in the same process.
-    pub fn neighbour(&self) -> Neighbour {
+    pub fn neighbour(&self) -> LocalService {
         let api = Api::new(self.state.clone());
         Arc::new(move |request| {
             let api = api.clone();
@@ -123,12 +126,12 @@ impl Prepared {
     /// Begins to answer; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> QueueBridge {
         let addresses = self.addresses();
-        let Prepared { http, state, threads, surroundings, lock } = self;
-        let Surroundings { guard, auth, health, registry, server, .. } = surroundings;
+        let Prepared { http, state, threads, environment, lock } = self;
+        let Environment { guard, auth, health, registry, server, .. } = environment;
         let waiters = state.waiters.clone();
         metrics::show(&registry, state.engine.clone(), waiters.clone(), state.clock.clone());
         let metrics = RequestMetrics::new(&registry, "queue_http");
-        let front = Arc::new(Front::new(guard, auth, Arc::new(app::access)));
+        let front = Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)));
         let listeners = ListenerGroup::new();
         let pusher = Pusher::new(state.clone(), PushCounts::new(&registry), server.settings.connections_max / 2);
         listeners.spawn("push of messages", |_| pusher.run());

@@ -3,42 +3,42 @@
 use basics::{KIB, MIB};
 use std::time::Duration;
 
-/// Largest request body: what the engine takes in one publish, and what JSON and base64 add to it. A larger one is refused.
+/// Largest request body: the engine's publish limit plus the overhead of JSON and base64. A larger one is refused.
 pub(crate) const BODY_BYTES_MAX: u64 = 96 * MIB;
 /// Largest body of a request that settles messages.
 pub(crate) const SETTLE_BYTES_MAX: u64 = 16 * MIB;
-/// Largest body of any other request: settings, or the sequences of dead letters. It is parsed where sockets are served.
+/// Largest body of any other request: settings, or the sequences of dead letters. It is parsed on the event loop.
 pub(crate) const SETTINGS_BYTES_MAX: u64 = 160 * KIB;
 /// Longest error message. It may quote the request, so the rest is cut.
 pub(crate) const ERROR_BYTES_MAX: usize = 1024;
-/// Requests and answers up to this length are worked on where sockets are served; it takes well below a millisecond. Longer ones
-/// have a thread of their own.
+/// Requests and answers up to this length are processed on the event loop, in well under a millisecond. Longer ones use
+/// a blocking thread.
 pub(crate) const INLINE_BYTES_MAX: u64 = 64 * KIB;
-/// Receipts of one request that are settled where sockets are served. More have a thread of their own.
+/// Receipts per request that are settled on the event loop. More use a blocking thread.
 pub(crate) const INLINE_RECEIPTS_MAX: usize = 200;
 /// Longest wait of a pull. A longer one is cut to this.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(30);
-/// Messages of a pull that does not say how many.
+/// Default number of messages per pull.
 pub(crate) const PULL_MESSAGES: usize = 10;
 /// Bytes of the messages of one pull; one message is always handed out.
 pub(crate) const PULL_BYTES_MAX: u64 = 16 * MIB;
-/// Messages of sampled traces whose consumers are awaited at once. Further ones have no span of their consumer.
+/// Messages of sampled traces that are tracked at once while consumers hold them. Further ones get no consumer span.
 pub(crate) const TRACED_WORK_MAX: usize = 10_000;
-/// Pulls that wait at once. Further ones are answered at once, with nothing.
+/// Pulls that may wait at once. Further ones get an empty answer immediately.
 pub(crate) const WAITING_PULLS_MAX: usize = 10_000;
 /// Receipts of one request.
 pub(crate) const RECEIPTS_MAX: usize = 10_000;
 /// Messages and dead letters of one page.
 pub(crate) const PAGE_MESSAGES_MAX: usize = 1_000;
-/// Messages of a page that does not say how many.
+/// Default number of messages per page.
 pub(crate) const PAGE_MESSAGES: usize = 100;
 /// Bytes of the messages of one page.
 pub(crate) const PAGE_BYTES_MAX: u64 = 16 * MIB;
 /// Pages that are read and written as JSON at once. Further readers wait for their turn: each holds some 16 MiB meanwhile.
 pub(crate) const PAGES_AT_ONCE: usize = 4;
-/// The same for one tenant.
+/// Pages that one tenant may read at once.
 pub(crate) const PAGES_PER_TENANT: usize = 2;
-/// Names of webhooks that are looked up at once. Further ones wait: a server of names that does not answer holds a thread for each.
+/// Concurrent DNS lookups of webhook hosts. Further ones wait: an unresponsive DNS server blocks one thread per lookup.
 pub(crate) const LOOKUPS_AT_ONCE: usize = 16;
 /// How long the disk may take to make an operation durable, before its outcome is called unknown.
 pub(crate) const DURABLE_DEADLINE: Duration = Duration::from_secs(30);

@@ -1,7 +1,7 @@
 //! Messages as JSON.
 //!
-//! A payload that is JSON stands in `data` as it was sent, byte for byte, so that numbers keep their digits; other text
-//! stands there as a string, and everything else in `data_base64`. Payloads are written from where they lie, without a copy.
+//! A JSON payload appears in `data` byte for byte, so that numbers keep their digits. Other text appears there as a
+//! string, and everything else in `data_base64`. Payloads are written in place, without a copy.
 
 use crate::rabbitmq::properties::value_json;
 use crate::trace_headers::trace_name;
@@ -46,7 +46,7 @@ pub(crate) struct MessageSchema {
     data_base64: Option<String>,
 }
 
-/// Writes a payload as one of the two fields that CloudEvents knows too.
+/// Writes a payload as `data` or `data_base64`, as in CloudEvents.
 pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Result<(), M::Error> {
     let payload = message.payload();
     let text = std::str::from_utf8(&payload).ok().filter(|text| is_readable(text));
@@ -60,7 +60,7 @@ pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Res
     }
 }
 
-/// Bytes that happen to be UTF-8 are no text: with many control characters JSON would make them six times as long.
+/// Valid UTF-8 is not always text: with many control characters, JSON would make it six times as long.
 fn is_readable(text: &str) -> bool {
     let is_control = |byte: &u8| *byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r');
     !text.contains('\0') && text.bytes().filter(is_control).count() <= 64 + text.len() / 16
@@ -103,7 +103,7 @@ impl Serialize for MessageBody<'_> {
     }
 }
 
-/// A header's value: a text, or a value of AMQP with the letter of its type, and as JSON where JSON has the like.
+/// A header's value: a string, or an AMQP value with its type letter and, if there is one, its JSON equivalent.
 fn header_json(value: HeaderValue) -> Value {
     match value {
         HeaderValue::Text(text) => Value::String(text),

@@ -40,7 +40,7 @@ pub enum Metric {
     DoneMessages,
     /// Subscription: messages that became dead letters.
     DeadLetteredMessages,
-    /// Subscription: messages whose time was over.
+    /// Subscription: messages that expired.
     ExpiredMessages,
     /// Subscription: dead letters given up.
     ExpiredDeadLetters,
@@ -48,7 +48,7 @@ pub enum Metric {
     Pushes,
     /// RabbitMQ: messages moved by a route.
     BrokerMessages,
-    /// RabbitMQ: messages that the other side never takes.
+    /// RabbitMQ: messages that the other side refuses permanently.
     BrokerRefusedMessages,
     /// RabbitMQ: messages that are parked there.
     BrokerParkedMessages,
@@ -152,11 +152,15 @@ impl Metric {
                 "Messages that cannot be read because of damage. Anything above 0 is a fault.",
             ),
             Metric::StoredBytes => {
-                ("outrigger_queue_stored_bytes", "Messages that are kept, those for a replay among them.")
+                ("outrigger_queue_stored_bytes", "Size of the stored messages, including those kept for replay.")
             }
             Metric::Depth => ("outrigger_queue_depth_messages", "Messages that are neither settled nor dead letters."),
-            Metric::OldestAge => ("outrigger_queue_oldest_age_seconds", "Age of the oldest of these; 0 without any."),
-            Metric::InFlightMessages => ("outrigger_queue_in_flight_messages", "Messages that consumers have."),
+            Metric::OldestAge => {
+                ("outrigger_queue_oldest_age_seconds", "Age of the oldest unsettled message; 0 if there is none.")
+            }
+            Metric::InFlightMessages => {
+                ("outrigger_queue_in_flight_messages", "Messages that are leased to consumers.")
+            }
             Metric::DeadLetters => ("outrigger_queue_dead_letters", "Dead letters at the moment."),
             Metric::DeliveredMessages => ("outrigger_queue_delivered_messages_total", "Messages handed out."),
             Metric::RedeliveredMessages => (
@@ -167,24 +171,23 @@ impl Metric {
             Metric::DeadLetteredMessages => {
                 ("outrigger_queue_dead_lettered_messages_total", "Messages that became dead letters.")
             }
-            Metric::ExpiredMessages => (
-                "outrigger_queue_expired_messages_total",
-                "Messages whose time was over before a consumer was done with them.",
-            ),
+            Metric::ExpiredMessages => {
+                ("outrigger_queue_expired_messages_total", "Messages that expired before a consumer settled them.")
+            }
             Metric::ExpiredDeadLetters => (
                 "outrigger_queue_expired_dead_letters_total",
-                "Dead letters given up, by the ceiling that they were beyond: age, size, or dropped with their topic's oldest.",
+                "Dead letters discarded, by reason: age, size, or dropped with their topic's oldest messages.",
             ),
             Metric::Pushes => (
                 "outrigger_queue_pushes_total",
-                "Messages sent to webhooks, by what came of it: taken, failed, refused or unreachable.",
+                "Messages sent to webhooks, by outcome: taken, failed, refused or unreachable.",
             ),
             Metric::BrokerMessages => {
                 ("outrigger_queue_broker_messages_total", "Messages that a route to RabbitMQ moved, either way.")
             }
             Metric::BrokerRefusedMessages => (
                 "outrigger_queue_broker_refused_messages_total",
-                "Messages that a route to RabbitMQ can never hand on. They are kept: dead letters here, or a queue .refused there.",
+                "Messages that a route to RabbitMQ can never deliver. They are kept as dead letters, or in a .refused queue.",
             ),
             Metric::BrokerParkedMessages => {
                 ("outrigger_queue_broker_parked_messages", "Messages in the queue .refused of a route from RabbitMQ.")
@@ -202,15 +205,17 @@ impl Metric {
             }
             Metric::WalLimitBytes => (
                 "outrigger_queue_wal_limit_bytes",
-                "The most that they may take; publishes are refused at three quarters.",
+                "Disk space limit of the queue's write-ahead log; publishes are refused at three quarters.",
             ),
-            Metric::WalSyncs => ("outrigger_queue_wal_syncs_total", "Syncs; one makes all durable that waited for it."),
+            Metric::WalSyncs => {
+                ("outrigger_queue_wal_syncs_total", "Syncs; each makes all entries that waited for it durable.")
+            }
             Metric::WalFailures => ("outrigger_queue_wal_failures_total", "Writes and syncs that failed."),
         }
     }
 }
 
-/// Counts pushes by what came of them.
+/// Counts pushes by outcome.
 #[derive(Clone)]
 pub(crate) struct PushCounts(Registry);
 

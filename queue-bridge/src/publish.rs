@@ -31,12 +31,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// What stands before the name of any other header that is to travel along.
+/// The prefix of other request headers that travel with the message.
 const HEADER_PREFIX: &str = "outrigger-header-";
 
 /// The memory of a parsed message without its texts.
 const MESSAGE_BYTES: usize = 256;
-/// The same of a header.
+/// The memory of a parsed header without its texts.
 const HEADER_BYTES: usize = 64;
 
 /// A message that was stored.
@@ -74,8 +74,8 @@ enum RepeatedOrBatch {
     Batch(Outcomes),
 }
 
-/// What a request with one message, or with a batch of events, is to publish.
-enum Asked {
+/// The content of a publish request: one message, or a batch of events.
+enum PublishContent {
     One(Box<NewMessage>),
     Many(Vec<NewMessage>),
 }
@@ -111,11 +111,11 @@ async fn one(State(state): State<ApiState>, target: Target, request: Request) ->
     let (parts, incoming) = request.into_parts();
     let mut whole = body::read_long(incoming, &state.shares.of(&target.tenant).memory, BODY_BYTES_MAX).await?;
     let (now, work) = (state.clock.now(), parsing_work(&parts.headers, &whole));
-    let read = move || Asked::read(&parts.headers, &mut whole, now).map(|asked| (asked, whole));
+    let read = move || PublishContent::read(&parts.headers, &mut whole, now).map(|asked| (asked, whole));
     let (asked, whole) = off_loop(work, read).await??;
     let message = match asked {
-        Asked::Many(messages) => return publish_many(&state, &target, messages, whole).await,
-        Asked::One(message) => message,
+        PublishContent::Many(messages) => return publish_many(&state, &target, messages, whole).await,
+        PublishContent::One(message) => message,
     };
     let id = message.id.clone();
     let verdict = publish_durably(&state, &target.tenant, &target.topic, Arc::new(vec![*message])).await?.pop();
@@ -146,8 +146,8 @@ fn charged(message: NewMessage, whole: &mut WholeBody) -> Result<NewMessage, Api
     whole.charge(2 * overhead_bytes(&message)).map(|()| message)
 }
 
-impl Asked {
-    fn read(headers: &HeaderMap, whole: &mut WholeBody, now: Timestamp) -> Result<Asked, ApiError> {
+impl PublishContent {
+    fn read(headers: &HeaderMap, whole: &mut WholeBody, now: Timestamp) -> Result<PublishContent, ApiError> {
         let body = whole.bytes.clone();
         let content_type = header_text(headers, header::CONTENT_TYPE.as_str())?.unwrap_or_default();
         let essence = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
@@ -161,23 +161,23 @@ impl Asked {
                 let List::<&RawValue, PUBLISH_MESSAGES_MAX>(events) =
                     serde_json::from_slice(&body).map_err(body::misunderstood)?;
                 let messages = events.iter().map(|raw| finished(cloud_events::from_structured(raw.get())?));
-                Ok(Asked::Many(messages.collect::<Result<Vec<_>, ApiError>>()?))
+                Ok(PublishContent::Many(messages.collect::<Result<Vec<_>, ApiError>>()?))
             }
             "application/cloudevents+json" => {
                 let text = std::str::from_utf8(&body).map_err(|_| ApiError::invalid("the event is not UTF-8"))?;
-                Ok(Asked::One(Box::new(finished(cloud_events::from_structured(text)?)?)))
+                Ok(PublishContent::One(Box::new(finished(cloud_events::from_structured(text)?)?)))
             }
             _ => {
                 let attributes = cloud_events::attributes_of(headers)?;
                 let content_type =
                     if content_type.is_empty() { "application/octet-stream".to_owned() } else { content_type };
-                Ok(Asked::One(Box::new(finished(BinaryEvent { attributes, content_type, data: body })?)))
+                Ok(PublishContent::One(Box::new(finished(BinaryEvent { attributes, content_type, data: body })?)))
             }
         }
     }
 }
 
-/// A message from an event, or from a request that is none.
+/// Builds a message from a CloudEvent or from a plain request.
 fn of_event(event: BinaryEvent, headers: &HeaderMap) -> Result<NewMessage, ApiError> {
     let BinaryEvent { mut attributes, content_type, data } = event;
     let id = attributes.remove("id");
@@ -185,7 +185,7 @@ fn of_event(event: BinaryEvent, headers: &HeaderMap) -> Result<NewMessage, ApiEr
     let expires_at = attributes.get("expirytime").map(|text| time("expirytime", text)).transpose()?;
     let mut travelling = Vec::new();
     for name in TRACE_HEADERS {
-        // What an event says of its own trace is nearer to it than what its request says.
+        // An event's own trace context takes precedence over that of its request.
         let of_request = if attributes.contains_key(name) { None } else { header_text(headers, name)? };
         travelling.extend(of_request.map(|text| (name.to_owned(), HeaderValue::Text(text))));
     }
@@ -209,7 +209,7 @@ fn of_event(event: BinaryEvent, headers: &HeaderMap) -> Result<NewMessage, ApiEr
     })
 }
 
-/// What the headers of a request say about its message, or about each event of its batch.
+/// Applies the options in a request's headers to its message, or to each event of its batch.
 fn add_options(message: &mut NewMessage, headers: &HeaderMap, now: Timestamp) -> Result<(), ApiError> {
     let duration = |name: &str| -> Result<Option<Duration>, ApiError> {
         let Some(text) = header_text(headers, name)? else { return Ok(None) };
@@ -274,7 +274,7 @@ fn header_text(headers: &HeaderMap, name: &str) -> Result<Option<String>, ApiErr
     text.map(|text| Some(text.to_owned())).map_err(|_| ApiError::invalid(format!("the header {name} is not UTF-8")))
 }
 
-/// A UUID of version 7: its time, then chance.
+/// A version 7 UUID: a timestamp followed by random bits.
 pub(crate) fn new_id(now: Timestamp) -> String {
     let millis = now.0.max(0).unsigned_abs() / 1_000_000;
     let (high, low) = (random_u64(), random_u64());
@@ -368,7 +368,7 @@ impl BatchMessage<'_> {
         Ok(message)
     }
 
-    /// JSON as it stands there, a string as its text when the content type is not JSON, or bytes.
+    /// The payload: raw JSON, the text of a string if the content type is not JSON, or bytes.
     fn payload(&self, body: &Bytes) -> Result<(String, Bytes), ApiError> {
         let given = |default: &str| self.content_type.clone().unwrap_or_else(|| default.to_owned());
         match (&self.data, &self.data_base64) {

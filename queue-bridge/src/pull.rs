@@ -26,7 +26,7 @@ use tokio::time::Instant;
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 struct Asked {
-    /// Most messages, up to 1,000.
+    /// Maximum number of messages, up to 1,000.
     #[schemars(extend("default" = PULL_MESSAGES))]
     max_messages: Option<usize>,
     /// How long to wait if there is no message; 30 seconds at most.
@@ -134,7 +134,7 @@ async fn pull(State(state): State<ApiState>, target: Target, request: Request) -
     answer
 }
 
-/// Messages for a caller of the API, who waits for some when there is a place to wait.
+/// Pulls for an API caller, and waits for messages if a waiting slot is free.
 async fn messages_for_caller(
     state: &ApiState,
     tenant: &TenantName,
@@ -152,8 +152,8 @@ async fn messages_for_caller(
     found
 }
 
-/// Messages of a subscription; waits for some when there are none. Internal consumers come here directly: they are as
-/// many as there are subscriptions, and need no place.
+/// Pulls from a subscription, and waits if it has no messages. Internal consumers call this directly: there is one per
+/// subscription, so they need no waiting slot.
 pub(crate) async fn next_messages(
     state: &ApiState,
     tenant: &TenantName,
@@ -164,16 +164,16 @@ pub(crate) async fn next_messages(
     let end = Instant::now() + wait;
     let wakener = state.waiters.of(subscription.0);
     loop {
-        // Listened to before the look, so that what comes in between is not missed.
+        // Subscribe before pulling, so that a wake-up in between is not missed.
         let mut woken = std::pin::pin!(wakener.notified());
         woken.as_mut().enable();
         let next_due = match pull_now(state, tenant, subscription, request).await? {
-            Looked::Found(deliveries) => {
-                // There may be more, for the next one that waits.
+            PullOutcome::Found(deliveries) => {
+                // There may be more messages for the next waiting pull.
                 wakener.notify_one();
                 return Ok(deliveries);
             }
-            Looked::Nothing(next_due) => next_due,
+            PullOutcome::Nothing(next_due) => next_due,
         };
         if Instant::now() >= end || state.waiters.stop.is_requested() {
             return Ok(Vec::new());
@@ -189,7 +189,7 @@ pub(crate) async fn next_messages(
 }
 
 /// Messages, or the time until the next one is due.
-pub(crate) enum Looked {
+pub(crate) enum PullOutcome {
     Found(Vec<Delivery>),
     Nothing(Option<Duration>),
 }
@@ -200,7 +200,7 @@ pub(crate) async fn pull_now(
     tenant: &TenantName,
     subscription: SubscriptionNumber,
     request: PullRequest,
-) -> Result<Looked, ApiError> {
+) -> Result<PullOutcome, ApiError> {
     // Skipping many messages moves to a blocking thread.
     let mut is_long = false;
     // Covers what was read from the disk until the lease is durable.
@@ -216,11 +216,11 @@ pub(crate) async fn pull_now(
             Pulled::Messages(deliveries) => {
                 let outcome = tokio::time::timeout(DURABLE_DEADLINE, receiver).await;
                 return match outcome {
-                    Ok(Ok(outcome)) => outcome.map(|()| Looked::Found(deliveries)).map_err(ApiError::from),
+                    Ok(Ok(outcome)) => outcome.map(|()| PullOutcome::Found(deliveries)).map_err(ApiError::from),
                     Ok(Err(_)) | Err(_) => Err(late()),
                 };
             }
-            Pulled::Nothing { next_due } => return Ok(Looked::Nothing(next_due)),
+            Pulled::Nothing { next_due } => return Ok(PullOutcome::Nothing(next_due)),
             Pulled::Unread(group) => {
                 drop(read.take());
                 let budget = state.shares.of(tenant).answers.clone();

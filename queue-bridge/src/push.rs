@@ -1,8 +1,8 @@
-//! Pushes messages to webhooks, as CloudEvents by HTTP.
+//! Pushes messages to webhooks, as CloudEvents over HTTP.
 //!
-//! A push is a consumer like any other: it pulls with a lease, sends, and settles by the answer. So attempts, pauses and dead
-//! letters are those of the subscription, and outlive a restart. An endpoint that cannot be reached costs no attempts: its
-//! subscription pauses, and the queue waits.
+//! A push is an ordinary consumer: it pulls with a lease, sends, and settles according to the response. Attempts,
+//! pauses and dead letters are therefore those of the subscription, and survive a restart. An unreachable endpoint uses
+//! no attempts: its subscription pauses, and the messages wait.
 //!
 //! Start at [`Pusher::run`].
 
@@ -11,11 +11,11 @@ use crate::cloud_events::{encoded, event_attributes, to_structured};
 use crate::durable::{blocking, durable};
 use crate::limits::PULL_BYTES_MAX;
 use crate::metrics::PushCounts;
-use crate::pull::{Looked, pull_now};
+use crate::pull::{PullOutcome, pull_now};
 use crate::routes::ApiState;
 use crate::tenant_shares::TenantShare;
 use crate::trace_headers::{TRACE_PARENT, TRACE_STATE, trace_name};
-use crate::traces::{Step, Work};
+use crate::traces::{DeliveryStep, Work};
 use crate::webhook::{Webhook, WebhookFormat, may_lead_to};
 use crate::webhook_address::GuardedResolver;
 use crate::webhook_clients::WebhookClients;
@@ -33,9 +33,9 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-/// How often it is looked whether subscriptions were changed.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// What a lease has beyond the time for an answer, so that the answer can still be noted.
+/// How often subscriptions are checked for changes.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Lease time beyond the request timeout, so that the response can still be recorded.
 const LEASE_MARGIN: Duration = Duration::from_secs(10);
 /// First pause when an endpoint cannot be reached. It doubles up to [`PAUSE_MAX`].
 const PAUSE_MIN: Duration = Duration::from_millis(500);
@@ -44,7 +44,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(60);
 const GONE_PAUSE: Duration = Duration::from_secs(300);
 /// How long requests may go on after shutdown begins.
 const STOP_GRACE: Duration = Duration::from_secs(1);
-/// Beginning of an answer that is kept as the reason of a failure.
+/// Bytes of a response that are kept as the reason for a failure.
 const ANSWER_BYTES_MAX: usize = 200;
 
 /// Pushes for all subscriptions that have a webhook.
@@ -62,7 +62,7 @@ struct Push {
     counts: PushCounts,
     target: NotedSubscription,
     webhook: Webhook,
-    /// Nothing is sent before.
+    /// Nothing is sent until this pause ends.
     pause: Mutex<Pause>,
 }
 
@@ -92,7 +92,7 @@ impl Pusher {
             running.retain(|number, (note, own_stop)| {
                 let is_wanted = notes.get(number) == Some(&note.as_str());
                 if !is_wanted {
-                    // It waits for the answers to what is on its way.
+                    // The task waits for the responses to its in-flight requests.
                     own_stop.request();
                 }
                 is_wanted
@@ -109,7 +109,7 @@ impl Pusher {
             while tasks.try_join_next().is_some() {}
             self.state.traces.end_leases();
             tokio::select! {
-                () = tokio::time::sleep(LOOK_INTERVAL) => {}
+                () = tokio::time::sleep(POLL_INTERVAL) => {}
                 () = stop.requested() => {}
             }
         }
@@ -126,10 +126,10 @@ impl Pusher {
     }
 }
 
-/// What an endpoint made of a message.
+/// The outcome of one push.
 enum Outcome {
     Taken,
-    /// It answered, and not with yes.
+    /// The endpoint answered with a failure status.
     Failed {
         error: String,
         delay: Option<Duration>,
@@ -137,7 +137,7 @@ enum Outcome {
     Refused {
         error: String,
     },
-    /// Nothing was sent, which is no message's fault.
+    /// Nothing was sent, so the message is not at fault.
     Unreachable {
         error: String,
     },
@@ -176,15 +176,15 @@ impl Push {
                 lease: Some(self.webhook.timeout() + LEASE_MARGIN),
             };
             let wait = match pull_now(&self.state, &self.target.tenant, self.target.number, request).await {
-                Ok(Looked::Found(deliveries)) => {
+                Ok(PullOutcome::Found(deliveries)) => {
                     for (delivery, place) in deliveries.into_iter().zip(places) {
                         sending.spawn(self.clone().deliver(delivery, place));
                     }
                     continue;
                 }
-                Ok(Looked::Nothing(Some(due))) => due.clamp(Duration::from_millis(1), LOOK_INTERVAL),
+                Ok(PullOutcome::Nothing(Some(due))) => due.clamp(Duration::from_millis(1), POLL_INTERVAL),
                 // After an error too: if the subscription was deleted, the pusher ends this task.
-                Ok(Looked::Nothing(None)) | Err(_) => LOOK_INTERVAL,
+                Ok(PullOutcome::Nothing(None)) | Err(_) => POLL_INTERVAL,
             };
             drop(places);
             // A wake-up that came during the pull has been stored.
@@ -210,7 +210,7 @@ impl Push {
             basics::carry_on(released, "the message is handed out again when its lease ends");
             return;
         };
-        let work = self.state.traces.handed_out(self.target.as_ref(), &delivery, Step::Push);
+        let work = self.state.traces.handed_out(self.target.as_ref(), &delivery, DeliveryStep::Push);
         let outcome = self.send(delivery, work.as_ref().map(Work::context)).await;
         drop((memory, place));
         self.counts.note(match &outcome {
@@ -252,7 +252,7 @@ impl Push {
     fn hold(&self, pause: Option<Duration>, why: &str) {
         let mut held = self.pause.lock().unwrap_or_else(PoisonError::into_inner);
         let now = Instant::now();
-        // Others that were on their way fail of the same outage.
+        // Other in-flight requests fail from the same outage.
         if held.until > now {
             return;
         }
@@ -285,7 +285,8 @@ impl Push {
         }
     }
 
-    /// The request of a push. In a trace that is kept it stands below our span, and the event goes on naming where it was made.
+    /// Builds the request of a push. In a sampled trace it is a child of our span, while the event keeps its original
+    /// trace context.
     fn request(
         &self,
         uri: Uri,
@@ -305,7 +306,7 @@ impl Push {
                 text = trace.trace_parent();
             }
             let is_of_event = name.get(..3).is_some_and(|start| start.eq_ignore_ascii_case("ce-"));
-            // A name or value that HTTP cannot carry stays behind; the message is the payload.
+            // A header that HTTP cannot carry is omitted; the payload is what matters.
             if let (false, Ok(name), Ok(value)) =
                 (is_of_event, HeaderName::try_from(sent), HeaderValue::from_bytes(text.as_bytes()))
             {
@@ -334,7 +335,7 @@ impl Push {
     }
 }
 
-/// What an answer means, as the webhook specification of CloudEvents says. What has come of its body by `end` is enough.
+/// Interprets a response according to the CloudEvents webhook specification. The body is read only until `end`.
 async fn judge(response: Response<Incoming>, end: Instant) -> Outcome {
     let status = response.status();
     if status.is_success() {

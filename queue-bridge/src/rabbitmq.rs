@@ -1,17 +1,18 @@
-//! RabbitMQ beside the queue: messages of its queues come into topics, messages of topics go to its exchanges.
+//! Bridges RabbitMQ and the queue: messages flow from its queues into topics, and from topics to its exchanges.
 //!
-//! Either way the built-in queue stands between. So services behind RabbitMQ and services that speak HTTP see the same messages,
-//! leases and dead letters are the same everywhere, and while the broker is away publishes are taken and forwarded later, in
-//! order.
+//! Both directions pass through the built-in queue. So AMQP and HTTP services see the same messages, leases and dead
+//! letters work the same everywhere, and while the broker is down publishes are accepted and forwarded later, in order.
 //!
 //! Always true:
-//! - a message is acknowledged to its source only after it is durable at its target, so a crash doubles it and never loses it;
-//! - what the other side refuses for good is kept with its reason, and what came later goes on: messages of the broker in a queue
-//!   beside their own ([`parking`]), messages of a topic as dead letters;
-//! - connections and channels are supervised here and never recovered by the library, which doubles bindings when it does so;
+//! - a message is acknowledged to its source only after it is durable at its target, so a crash can duplicate it but
+//!   never lose it;
+//! - a permanently refused message is kept with its reason, and later ones continue: the broker's messages go to a
+//!   queue next to their own ([`parking`]), a topic's messages become dead letters;
+//! - connections and channels are supervised here and never recovered by the library, which duplicates bindings when it
+//!   does so;
 //! - each wait for the broker has a deadline: a connection that the broker blocks stops all writes.
 //!
-//! Start at [`RabbitMq::run`]; `inbound` and `outbound` are the two ways.
+//! Start at [`RabbitMq::run`]; `inbound` and `outbound` are the two directions.
 
 mod blame;
 mod inbound;
@@ -42,16 +43,16 @@ const BROKER_DEADLINE: Duration = Duration::from_secs(30);
 /// First pause after a connection failed. It doubles up to [`PAUSE_MAX`].
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(3);
-/// How long the broker may take to accept a connection. One that is starting may take it and say nothing.
+/// How long the broker may take to accept a connection. A starting broker may accept it and stay silent.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(10);
-/// How often it is looked whether a connection is still there while an answer is awaited.
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
-/// How long a connection may take to end in order.
+/// How often the connection is checked while waiting for an answer.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a connection may take to close gracefully.
 const CLOSE_DEADLINE: Duration = Duration::from_millis(500);
 /// How long a route may go on after shutdown begins.
 const STOP_GRACE: Duration = Duration::from_secs(1);
 
-/// Why a route has to begin anew.
+/// Why a route has to restart.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RouteError {
     /// The broker refused, or the connection broke.
@@ -72,7 +73,7 @@ pub(crate) enum RouteError {
     /// The broker ended the consumer, as it does when its queue is deleted.
     #[error("the broker ended the consumer; is the queue still there?")]
     Cancelled,
-    /// A message found no queue where there had been one.
+    /// A message was unroutable because its queue no longer exists.
     #[error("the queue {0:?} is gone; it will be created again")]
     QueueGone(String),
     /// The search for messages that the library cannot parse failed.
@@ -83,7 +84,7 @@ pub(crate) enum RouteError {
     Queue(String),
 }
 
-/// Waits for the broker, and not for ever.
+/// Waits for the broker, with a deadline.
 async fn within<T>(what: &'static str, work: impl Future<Output = lapin::Result<T>>) -> Result<T, RouteError> {
     match tokio::time::timeout(BROKER_DEADLINE, work).await {
         Ok(outcome) => Ok(outcome?),
@@ -91,8 +92,8 @@ async fn within<T>(what: &'static str, work: impl Future<Output = lapin::Result<
     }
 }
 
-/// Waits for an answer to what was published. While the broker blocks publishers it sends no answers: a publisher that lost patience
-/// would leave behind what it has sent, which the broker takes later, and send it again.
+/// Waits for a publish to be confirmed. While the broker blocks publishers it sends no confirms, so the deadline is
+/// suspended: giving up would resend messages that the broker later accepts anyway.
 async fn within_unless_blocked<T>(
     what: &'static str,
     connection: &Connection,
@@ -112,10 +113,10 @@ async fn within_unless_blocked<T>(
     }
 }
 
-/// Waits until a connection has gone. The library does not end everything that waits for it.
+/// Waits until a connection is lost. The library does not wake everything that waits on it.
 async fn lost(connection: &Connection) -> RouteError {
     while connection.status().connected() {
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     RouteError::Lost
 }
@@ -139,18 +140,19 @@ pub(crate) struct RabbitMq {
     pub(crate) counts: BrokerCounts,
 }
 
-/// One route: what it needs to begin, again and again.
+/// One route, with everything it needs to start and restart.
 struct Route {
     state: ApiState,
     tenant: TenantName,
     topic: Name,
     way: Way,
     reporter: RouteReporter,
-    /// The first messages of the topic that are sent one at a time, since the last connection may have broken of one of them.
+    /// How many of the topic's first messages are sent one at a time, because one of them may have broken the last
+    /// connection.
     suspects: AtomicUsize,
     /// The last connection ended at a message that the library cannot parse.
     has_unreadable: AtomicBool,
-    /// Searches for that message since the last one that came to its end.
+    /// Failed searches for that message since the last complete one.
     failed_searches: AtomicUsize,
 }
 
@@ -197,7 +199,7 @@ impl RabbitMq {
     }
 }
 
-/// Hands messages of a queue that could not be taken to their topic once more; returns how many. The cause should be fixed first.
+/// Offers a queue's parked messages to their topic again; returns how many. The cause should be fixed first.
 pub(crate) async fn retake(state: &ApiState, queue: &str) -> Result<u64, ApiError> {
     let failed = |error: RouteError| {
         ApiError::new(ErrorClass::Unavailable, "broker_failed", format!("the request to RabbitMQ failed: {error}"))
@@ -206,7 +208,7 @@ pub(crate) async fn retake(state: &ApiState, queue: &str) -> Result<u64, ApiErro
 }
 
 impl Route {
-    /// Begins the route again whenever it ends, with a pause that grows while it fails.
+    /// Restarts the route whenever it ends, with a pause that grows while it fails.
     async fn supervise(self) {
         let stop = self.state.waiters.stop.clone();
         let mut pause = PAUSE_MIN;
@@ -215,7 +217,7 @@ impl Route {
             let begun = tokio::time::Instant::now();
             let outcome = tokio::select! {
                 outcome = self.live() => outcome,
-                // What is on its way is moved again by the next start.
+                // In-flight messages are moved again after the next start.
                 () = overdue(&stop) => return,
             };
             self.reporter.open(false);
@@ -223,7 +225,7 @@ impl Route {
             if begun.elapsed() > 2 * CONNECT_DEADLINE {
                 pause = PAUSE_MIN;
             }
-            // Routes that lost one broker together come back one by one.
+            // Jitter, so that routes that lost the broker together do not reconnect together.
             let this_pause = pause.mul_f32(1.0 - fastrand::f32() / 2.0);
             let (route, pause_ms) =
                 (self.reporter.name.as_str(), u64::try_from(this_pause.as_millis()).unwrap_or(u64::MAX));
@@ -238,7 +240,7 @@ impl Route {
         }
     }
 
-    /// One life of the connection. Ends with `Ok` at shutdown.
+    /// Runs the route over one connection. Returns `Ok` at shutdown.
     async fn live(&self) -> Result<(), RouteError> {
         let connection =
             connect(&self.state.broker_routes.config.url, &format!("outrigger {}", self.reporter.name)).await?;

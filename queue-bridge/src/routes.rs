@@ -114,7 +114,7 @@ async fn wrong_method() -> ApiError {
     ApiError::invalid("this page does not take that method; /api/v1/openapi.json says which")
 }
 
-/// Whose request it is, and what its path names.
+/// The tenant of a request, and the topic and subscription in its path.
 #[derive(Clone)]
 pub(crate) struct Target {
     pub(crate) tenant: TenantName,
@@ -145,7 +145,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Target {
     }
 }
 
-/// Whose request it is.
+/// The tenant of a request.
 pub(crate) struct Tenant(pub(crate) TenantName);
 
 impl<S: Send + Sync> FromRequestParts<S> for Tenant {
@@ -156,7 +156,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Tenant {
     }
 }
 
-/// A request that carries no caller gets nowhere.
+/// Refuses a request that carries no caller.
 fn tenant_of(parts: &Parts) -> Result<TenantName, ApiError> {
     let caller = parts.extensions.get::<Caller>();
     let missing = || ApiError::new(ErrorClass::Forbidden, "forbidden", "credentials are needed");

@@ -1,4 +1,4 @@
-//! Settling what was pulled: done, again later, given up, extended.
+//! Settles pulled messages: ack, nack, release, extend or reject.
 
 use crate::answers::off_loop;
 use crate::api_error::ApiError;
@@ -104,7 +104,7 @@ pub(crate) fn declare(routes: &mut Routes) {
 
 /// `POST …/settle`.
 async fn settle(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
-    // Outside the tenant's share when it is short: a queue that is flooded must be able to drain.
+    // A short body is not charged to the tenant's share: a flooded queue must be able to drain.
     let is_short = http_body::Body::size_hint(request.body()).exact().is_some_and(|bytes| bytes <= INLINE_BYTES_MAX);
     let budget = if is_short { state.budget.clone() } else { state.shares.of(&target.tenant).memory.clone() };
     let whole = body::read_long(request.into_body(), &budget, SETTLE_BYTES_MAX).await?;

@@ -1,4 +1,4 @@
-//! Subscriptions: shown, set, moved, deleted.
+//! Shows, sets, seeks and deletes subscriptions.
 
 use crate::api_error::ApiError;
 use crate::body;
@@ -11,7 +11,7 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, Request, State};
 use basics::{ErrorClass, Timestamp};
 use http::{Method, StatusCode};
-use queue_engine::{Filter, Place, QueueError, SubscriptionSettings, SubscriptionView};
+use queue_engine::{Filter, QueueError, SubscriptionSettings, SubscriptionView, TopicPosition};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -159,7 +159,7 @@ impl From<&Filter> for FilterBody {
 }
 
 impl FilterBody {
-    /// Several attributes in one condition have to fit all.
+    /// All attributes of one condition must match.
     fn read(self) -> Filter {
         let each = |attributes: BTreeMap<String, String>, make: fn(String, String) -> Filter| {
             let mut filters: Vec<Filter> = attributes.into_iter().map(|(name, text)| make(name, text)).collect();
@@ -180,12 +180,12 @@ impl FilterBody {
 }
 
 impl PlaceBody {
-    fn read(self) -> Result<Place, ApiError> {
+    fn read(self) -> Result<TopicPosition, ApiError> {
         match self {
-            PlaceBody::Sequence(sequence) => Ok(Place::Sequence(sequence)),
-            PlaceBody::Named(name) if name == "earliest" => Ok(Place::Earliest),
-            PlaceBody::Named(name) if name == "latest" => Ok(Place::Latest),
-            PlaceBody::Named(text) => Timestamp::parse_rfc3339(&text).map(Place::Time).ok_or_else(|| {
+            PlaceBody::Sequence(sequence) => Ok(TopicPosition::Sequence(sequence)),
+            PlaceBody::Named(name) if name == "earliest" => Ok(TopicPosition::Earliest),
+            PlaceBody::Named(name) if name == "latest" => Ok(TopicPosition::Latest),
+            PlaceBody::Named(text) => Timestamp::parse_rfc3339(&text).map(TopicPosition::Time).ok_or_else(|| {
                 ApiError::invalid(
                     "a position in a topic is earliest, latest, a sequence, or a time such as 2026-12-24T18:00:00Z",
                 )
@@ -253,10 +253,10 @@ async fn set(
     if let Some(Some(webhook)) = &changes.push {
         webhook.check(state.allows_private_webhooks)?;
     }
-    let start = changes.start.take().map_or(Ok(Place::Earliest), PlaceBody::read)?;
+    let start = changes.start.take().map_or(Ok(TopicPosition::Earliest), PlaceBody::read)?;
     let (engine, asked) = (state.engine.clone(), target.clone());
     let find = move || match engine.sequence_of(&asked.tenant, &asked.topic, start) {
-        // It is made with its subscription, and has no message yet.
+        // The topic is created with the subscription, and has no messages yet.
         Err(QueueError::NoTopic(_)) => Ok(1),
         found => found,
     };

@@ -1,8 +1,8 @@
-//! What the requests and pushes of one tenant may hold at once: memory, turns at reading pages, and connections to webhooks.
+//! Limits on what one tenant's requests and pushes hold at once: memory, page reads, and webhook connections.
 //!
 //! Always true:
-//! - messages on their way in and out leave half of the memory budget to the rest of the process;
-//! - no tenant has all of anything, and its unread answers leave room for its own publishes.
+//! - incoming and outgoing messages leave half of the memory budget to the rest of the process;
+//! - no tenant can take all of any resource, and its unread answers leave memory for its own publishes.
 
 use crate::limits::{PAGES_AT_ONCE, PAGES_PER_TENANT};
 use basics::{MemoryBudget, TenantName};
@@ -10,7 +10,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// Shares of tenants beyond which those that hold nothing are forgotten.
+/// Number of tenant shares above which idle ones are removed.
 const IDLE_SHARES_MAX: usize = 1_000;
 
 /// The shares of all tenants.
@@ -21,11 +21,11 @@ pub(crate) struct TenantShares {
     by_tenant: Mutex<HashMap<TenantName, Arc<TenantShare>>>,
 }
 
-/// The share of one.
+/// The share of one tenant.
 pub(crate) struct TenantShare {
     /// For request bodies and answers together.
     pub(crate) memory: MemoryBudget,
-    /// The part of it for what waits to be read by callers and webhooks.
+    /// The part of it for data that callers and webhooks have not read yet.
     pub(crate) answers: MemoryBudget,
     /// Counts requests to webhooks in place of bytes. Each takes a file descriptor.
     pub(crate) pushes: MemoryBudget,

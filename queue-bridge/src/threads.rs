@@ -10,8 +10,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 use wal::{SegmentPreparer, WalState, WalWriter};
 
-/// How often files and the clock are looked at.
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+/// How often maintenance checks the files and the clock.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The part of the process that is not ready while the log cannot be written.
 const HEALTH_PART: &str = "queue";
 const LOG_FAILS: &str = "its write-ahead log cannot be written";
@@ -21,7 +21,7 @@ pub(crate) struct Threads {
     engine: Engine,
     log: Tasks,
     maintenance: Tasks,
-    /// Its end is the sign to stop.
+    /// Dropping it signals the thread to stop.
     stop: SyncSender<()>,
 }
 
@@ -41,7 +41,7 @@ impl Threads {
         Ok(Threads { engine, log, maintenance, stop })
     }
 
-    /// Lets a checkpoint that runs end, writes what waits, and ends the threads; returns what was late.
+    /// Finishes a running checkpoint, writes what is queued, and stops the threads; returns those that were late.
     pub(crate) async fn stop(self, within: Duration) -> Vec<&'static str> {
         drop(self.stop);
         let mut late = self.maintenance.join(within / 2).await;
@@ -57,8 +57,8 @@ fn writer(tasks: &Tasks, name: &'static str, work: impl FnOnce() + Send + 'stati
 
 fn maintain(engine: &Engine, health: &Health, stopped: &Receiver<()>) {
     let mut told = None;
-    while stopped.recv_timeout(LOOK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        if let Err(error) = engine.keep_house() {
+    while stopped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+        if let Err(error) = engine.maintain() {
             tracing::warn!(error = error_chain(&error).as_str(), "a checkpoint of the queue failed and is tried again");
         }
         let log = engine.log_stats().state;
@@ -76,13 +76,13 @@ fn maintain(engine: &Engine, health: &Health, stopped: &Receiver<()>) {
     }
 }
 
-/// One record for a state, and not one for each publish that is refused meanwhile.
+/// Logs each change of state once, instead of each publish that is refused meanwhile.
 fn tell_change(told: &mut Option<&'static str>, refuses_for: Option<&'static str>) {
     match (std::mem::replace(told, refuses_for), refuses_for) {
         (before, Some(reason)) if before != refuses_for => {
             tracing::warn!(reason, "the queue refuses publishes until this changes; consumers can continue");
         }
-        (Some(reason), None) => tracing::info!(reason, "the queue takes publishes again"),
+        (Some(reason), None) => tracing::info!(reason, "the queue accepts publishes again"),
         (_, _) => {}
     }
 }

@@ -1,4 +1,4 @@
-//! Topics: listed, shown, set, deleted; and their messages, to look at without consuming them.
+//! Lists, shows, sets and deletes topics, and browses their messages without consuming them.
 
 use crate::answers;
 use crate::api_error::ApiError;
@@ -106,7 +106,7 @@ impl From<&TopicSettings> for SettingsBody {
 }
 
 impl TopicBody {
-    /// About the most that it takes as JSON.
+    /// An estimated upper bound of its size as JSON.
     fn bytes(&self) -> u64 {
         (1 + self.subscriptions.len() as u64) * DEFINITION_BYTES
     }
@@ -191,7 +191,7 @@ pub(crate) struct PageParams {
     /// The first sequence.
     #[serde(default)]
     pub(crate) from: u64,
-    /// Most entries in the page.
+    /// Maximum number of entries in the page.
     #[schemars(range(min = 1, max = PAGE_MESSAGES_MAX), extend("default" = PAGE_MESSAGES))]
     pub(crate) limit: Option<usize>,
 }

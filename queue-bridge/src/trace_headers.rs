@@ -1,8 +1,8 @@
 //! Headers that carry the trace context of W3C. Senders write their names in any case: Go's HTTP headers give `Traceparent`.
 
-/// The place in a trace.
+/// The trace id and the parent span.
 pub(crate) const TRACE_PARENT: &str = "traceparent";
-/// What systems on the way add to it.
+/// Vendor-specific trace data.
 pub(crate) const TRACE_STATE: &str = "tracestate";
 /// Their names as the specification writes them.
 pub(crate) const TRACE_HEADERS: [&str; 3] = [TRACE_PARENT, TRACE_STATE, "baggage"];

@@ -1,9 +1,9 @@
-//! What the trace of a publisher shows of its message: that it was published, how long it waited, and what its consumer did.
+//! Spans that show a message in its publisher's trace: the publish, the wait, and the consumer's work.
 //!
-//! A message carries the `traceparent` that it was published with, and keeps it. Spans of the queue stand below that place, so
-//! producer, time in the queue and consumer are one picture; the requests by which a consumer pulled and settled are linked.
+//! A message keeps the `traceparent` that it was published with. The queue's spans are children of that span, so
+//! producer, queue time and consumer appear in one trace; the consumer's pull and settle requests are linked.
 //!
-//! Always true: messages without a sampled trace cost a look at their headers, and no more.
+//! Always true: a message without a sampled trace costs only a header lookup.
 
 use crate::limits::TRACED_WORK_MAX;
 use crate::trace_headers::{TRACE_PARENT, TRACE_STATE};
@@ -26,7 +26,7 @@ struct Pulled {
 
 /// What is done with a message that was handed out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum DeliveryStep {
     /// A consumer has it until it settles it.
     Process,
     /// A webhook is called.
@@ -43,12 +43,12 @@ pub(crate) struct Work {
 }
 
 impl Work {
-    /// Its place in the trace, for requests that are made for it.
+    /// Its trace context, for requests made on its behalf.
     pub(crate) fn context(&self) -> TraceContext {
         self.span.context()
     }
 
-    /// Reports it with what has become of the message.
+    /// Reports the span with the message's outcome.
     pub(crate) fn end(self, action: &Action, now: Timestamp) {
         let (outcome, error) = match action {
             Action::Ack => ("ack", None),
@@ -88,7 +88,7 @@ impl Traces {
         }
         for ((parent, state), members) in by_trace {
             let Some(context) = TraceContext::parse(parent, state).filter(TraceContext::is_sampled) else { continue };
-            // The span of the request, when it stands in the same trace.
+            // The span of the request, if it belongs to the same trace.
             let request = TraceContext::current().filter(|request| is_one_trace(request, &context));
             let Some(span) = of_topic(&request.unwrap_or(context), SpanKind::Producer, "send", topic) else { continue };
             let first = members.first().and_then(|index| messages.get(*index));
@@ -106,15 +106,15 @@ impl Traces {
     }
 
     /// Notes that a message is handed out: its waiting is over, and the work on it begins. `None` when its trace is not sampled.
-    pub(crate) fn handed_out(&self, of: SubscriptionRef<'_>, delivery: &Delivery, step: Step) -> Option<Work> {
+    pub(crate) fn handed_out(&self, of: SubscriptionRef<'_>, delivery: &Delivery, step: DeliveryStep) -> Option<Work> {
         let message = &delivery.message;
         let parent = message.header(TRACE_PARENT)?;
         let context = TraceContext::parse(parent, message.header(TRACE_STATE).unwrap_or_default())?;
         let began = self.clock.now();
         let (kind, name) = match step {
-            Step::Process => (SpanKind::Consumer, "process"),
-            Step::Push => (SpanKind::Consumer, "push"),
-            Step::Forward => (SpanKind::Producer, "forward"),
+            DeliveryStep::Process => (SpanKind::Consumer, "process"),
+            DeliveryStep::Push => (SpanKind::Consumer, "push"),
+            DeliveryStep::Forward => (SpanKind::Producer, "forward"),
         };
         let describe = |span: SpanReport| {
             span.with("messaging.message.id", message.id().to_owned())
@@ -130,7 +130,7 @@ impl Traces {
     /// Notes the messages of a pull; their work ends when they are settled, or with their lease.
     pub(crate) fn pulled(&self, of: SubscriptionRef<'_>, deliveries: &[Delivery]) {
         for delivery in deliveries {
-            let Some(mut work) = self.handed_out(of, delivery, Step::Process) else { continue };
+            let Some(mut work) = self.handed_out(of, delivery, DeliveryStep::Process) else { continue };
             if let Some(request) = TraceContext::current() {
                 work.span = work.span.linked_to(&request);
             }
@@ -147,7 +147,7 @@ impl Traces {
         self.pulled.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
     }
 
-    /// Notes what a consumer said about messages that it had.
+    /// Records how a consumer settled its messages.
     pub(crate) fn settled<'a>(&self, actions: impl Iterator<Item = (Receipt, &'a Action)>) {
         let mut pulled = self.pulled.lock().unwrap_or_else(PoisonError::into_inner);
         let (now, request) = (self.clock.now(), TraceContext::current());

@@ -1,6 +1,6 @@
 //! Pulls that wait for messages.
 //!
-//! A publish wakes one of them. A pull that gets messages wakes the next one, until one finds nothing: so a thousand idle
+//! A publish wakes one of them. A pull that gets messages wakes the next, until one finds nothing, so a thousand idle
 //! consumers cost a publish no more than one does.
 
 use crate::limits::WAITING_PULLS_MAX;
@@ -12,7 +12,7 @@ use tokio::sync::{Notify, Semaphore};
 /// Entries beyond which those without a waiting pull are cleared away.
 const IDLE_ENTRIES_MAX: usize = 1_024;
 
-/// Who waits, by subscription.
+/// Waiting pulls, by subscription.
 pub(crate) struct Waiters {
     by_subscription: Mutex<HashMap<u32, Arc<Notify>>>,
     pub(crate) places: Semaphore,

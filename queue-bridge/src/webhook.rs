@@ -1,4 +1,4 @@
-//! What a subscription says about its webhook. It stands as JSON in the text that the engine keeps for us.
+//! A subscription's webhook settings, stored as JSON in the subscription's note.
 
 use crate::api_error::ApiError;
 use crate::webhook_address::{REFUSED, is_allowed};
@@ -22,7 +22,7 @@ pub(crate) struct Webhook {
     pub(crate) url: String,
     #[serde(default)]
     pub(crate) format: WebhookFormat,
-    /// Most requests at once.
+    /// Maximum number of concurrent requests.
     #[schemars(range(min = 1, max = CONCURRENCY_MAX))]
     #[serde(default = "default_concurrency")]
     pub(crate) concurrency: usize,
@@ -54,7 +54,7 @@ fn default_timeout_ms() -> u64 {
 }
 
 impl Webhook {
-    /// Passes when a request could be made of it.
+    /// Fails unless a valid request can be built from these settings.
     pub(crate) fn check(&self, allow_private: bool) -> Result<(), ApiError> {
         let uri: Option<Uri> = self.url.parse().ok();
         let is_http = |uri: &Uri| matches!(uri.scheme_str(), Some("http" | "https")) && uri.host().is_some();
@@ -79,7 +79,8 @@ impl Webhook {
         Duration::from_millis(self.timeout_ms)
     }
 
-    /// Takes the place of another one. Who changes something else need not know the credential; another address never gets it.
+    /// Replaces an earlier webhook. The credential is kept, so other settings can be changed without knowing it, but
+    /// never for a different URL.
     pub(crate) fn in_place_of(mut self, before: Option<Webhook>) -> Webhook {
         let known = before.filter(|before| before.url == self.url).and_then(|before| before.authorization);
         self.authorization = self.authorization.or(known);
@@ -96,13 +97,14 @@ impl Webhook {
         serde_json::from_str(note).ok()
     }
 
-    /// The same without what only the receiver may know.
+    /// These settings without the credential.
     pub(crate) fn shown(self) -> Webhook {
         Webhook { authorization: None, ..self }
     }
 }
 
-/// Tells whether a URL may be called as far as its text says. A name is judged when it is resolved; a number is not resolved.
+/// Tells whether a URL is allowed, judging by its text. Host names are checked when resolved; IP addresses are never
+/// resolved, so they are checked here.
 pub(crate) fn may_lead_to(uri: &Uri, allow_private: bool) -> bool {
     let host = uri.host().unwrap_or_default();
     let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);

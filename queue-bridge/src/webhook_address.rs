@@ -1,7 +1,8 @@
-//! Which addresses a webhook may lead to.
+//! Restricts the addresses that webhooks may reach.
 //!
-//! Any caller that can set a subscription can make this process send requests. So names are resolved here, and connections go only to
-//! addresses that are allowed; where a name points to is judged at each connection, not when the subscription is set.
+//! Any caller that can set a subscription can make this process send requests. So names are resolved here, and
+//! connections go only to allowed addresses. A name's addresses are checked at each connection, not when the
+//! subscription is set.
 
 use crate::limits::LOOKUPS_AT_ONCE;
 use hyper_util::client::legacy::connect::dns::Name;
@@ -13,12 +14,12 @@ use std::task::{Context, Poll};
 use tokio::sync::Semaphore;
 use tower_service::Service;
 
-/// What is told when an address is refused.
+/// The error message for a refused address.
 pub(crate) const REFUSED: &str =
     "webhooks to addresses of private networks are refused; queue.webhooks.allow_private: true allows them";
 
-/// Addresses at which clouds answer with credentials or settings of the machine, and that no range below covers: of Azure,
-/// Alibaba, and of AWS, Google and Scaleway by IPv6.
+/// Cloud metadata addresses, which serve credentials or machine settings, that no range below covers: those of Azure
+/// and Alibaba, and the IPv6 ones of AWS, Google and Scaleway.
 const METADATA: [IpAddr; 5] = [
     IpAddr::V4(Ipv4Addr::new(168, 63, 129, 16)),
     IpAddr::V4(Ipv4Addr::new(100, 100, 100, 200)),
@@ -27,7 +28,7 @@ const METADATA: [IpAddr; 5] = [
     IpAddr::V6(Ipv6Addr::new(0xfd00, 0x42, 0, 0, 0, 0, 0, 0x42)),
 ];
 
-/// Tells whether a webhook may lead to an address. Where clouds answer with credentials it never may.
+/// Tells whether a webhook may reach an address. Cloud metadata addresses are never allowed.
 pub(crate) fn is_allowed(ip: IpAddr, allow_private: bool) -> bool {
     let ip = match ip {
         IpAddr::V4(_) => ip,
@@ -52,11 +53,11 @@ fn is_allowed_v4(ip: Ipv4Addr, allow_private: bool) -> bool {
     !is_special && (allow_private || !is_private)
 }
 
-/// Of IPv6 only what is given to the world, 2000::/3, is public; of the rest, two ranges are private networks.
+/// In IPv6 only global unicast, 2000::/3, is public; of the rest, two ranges are private networks.
 fn is_allowed_v6(ip: Ipv6Addr, allow_private: bool) -> bool {
     let is_private = ip.is_loopback() || ip.is_unique_local();
     let is_public = match ip.segments() {
-        // Ranges of protocols, among them Teredo, which leads to any address of IPv4; documentation.
+        // Protocol assignments, including Teredo, which can reach any IPv4 address; and documentation.
         [0x2001, second, ..] if second < 0x200 => false,
         [0x2001, 0xdb8, ..] => false,
         [0x3fff, second, ..] if second < 0x1000 => false,
@@ -65,7 +66,7 @@ fn is_allowed_v6(ip: Ipv6Addr, allow_private: bool) -> bool {
     is_public || (allow_private && is_private)
 }
 
-/// The address of IPv4 that one of IPv6 leads to: compatible, mapped, translated, by NAT64, by 6to4, or by ISATAP.
+/// The IPv4 address embedded in an IPv6 one: compatible, mapped, translated, NAT64, 6to4 or ISATAP.
 fn embedded(ip: Ipv6Addr) -> Option<Ipv4Addr> {
     let pair = |high: u16, low: u16| Ipv4Addr::from((u32::from(high) << 16) | u32::from(low));
     match ip.segments() {
@@ -79,7 +80,7 @@ fn embedded(ip: Ipv6Addr) -> Option<Ipv4Addr> {
     }
 }
 
-/// Turns of those who ask for addresses: the system may take long to say that it knows none.
+/// Limits concurrent lookups: the system may take a long time to report an unknown name.
 static LOOKUPS: Semaphore = Semaphore::const_new(LOOKUPS_AT_ONCE);
 
 /// Resolves names, and leaves out what is not allowed.

@@ -6,8 +6,8 @@ use crate::process::cpu_of;
 use basics::{Clock, GIB, MemoryBudget, OsDisk, TenantName, Timestamp};
 use bytes::Bytes;
 use queue_engine::{
-    Action, Engine, EngineSettings, Name, NewMessage, PullRequest, Pulled, QueueError, SubscriptionRef, Surroundings,
-    WhenDurable,
+    Action, Engine, EngineEnvironment, EngineSettings, Name, NewMessage, PullRequest, Pulled, QueueError,
+    SubscriptionRef, WhenDurable,
 };
 use std::io;
 use std::path::Path;
@@ -47,14 +47,14 @@ pub(super) struct EngineSide {
 
 impl EngineSide {
     pub(super) fn open(dir: &Path) -> io::Result<EngineSide> {
-        let surroundings = Surroundings {
+        let environment = EngineEnvironment {
             disk: Arc::new(OsDisk),
             clock: Arc::new(RealClock(Instant::now())),
             budget: MemoryBudget::new(4 * GIB),
             salt_seed: 7,
             on_ready: Box::new(|_| ()),
         };
-        let opened = queue_engine::open(EngineSettings::new(dir), surroundings).map_err(io::Error::other)?;
+        let opened = queue_engine::open(EngineSettings::new(dir), environment).map_err(io::Error::other)?;
         let (writer, preparer, keeper) = (opened.wal_writer, opened.segment_preparer, opened.engine.clone());
         let (stop, stopped) = sync_channel(1);
         let thread = |name: &str| thread::Builder::new().name(name.to_owned());
@@ -155,7 +155,7 @@ impl EngineSide {
 
 fn look_after(engine: &Engine, stopped: &Receiver<()>) {
     while stopped.recv_timeout(UPKEEP_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        if let Err(error) = engine.keep_house() {
+        if let Err(error) = engine.maintain() {
             eprintln!("a checkpoint of the queue failed and is tried again: {error}");
         }
     }

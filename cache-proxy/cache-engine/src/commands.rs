@@ -1,6 +1,6 @@
-//! The commands that the engine answers, one family a file, and what they all need.
+//! The commands that the engine implements, one family per file, and the code they share.
 //!
-//! Start at [`handler`], which names them all.
+//! Start at [`handler`], which lists them all.
 
 mod counters;
 mod expiry;
@@ -22,10 +22,10 @@ mod strings;
 
 pub(crate) use ranges::places;
 
+use crate::context::{Class, EngineContext};
 use crate::database::Database;
 use crate::engine::Caller;
 use crate::error::CommandError;
-use crate::world::{Class, World};
 use resp::{Command, Reply, Request, parse_float, parse_integer};
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ use std::time::Duration;
 pub(crate) enum Stop {
     /// It is refused.
     Refused(CommandError),
-    /// There is nothing yet; the caller waits for it, at most for this time.
+    /// There is no data yet; the caller blocks for at most this long.
     Wait(Option<Duration>),
 }
 
@@ -47,7 +47,7 @@ impl From<CommandError> for Stop {
 /// One command that is being run.
 pub(crate) struct Call<'c, 'r, 'o> {
     pub(crate) db: &'c mut Database,
-    pub(crate) world: &'c mut World,
+    pub(crate) ctx: &'c mut EngineContext,
     pub(crate) request: Request<'r>,
     pub(crate) reply: &'c mut Reply<'o>,
     pub(crate) caller: &'c Caller,
@@ -68,7 +68,7 @@ impl<'r> Call<'_, 'r, '_> {
         parse_float(self.arg(place)).ok_or(CommandError::NotFloat)
     }
 
-    /// Tells whether the argument at a place is this word, in any case.
+    /// Tells whether the argument at an index is this word, ignoring case.
     fn is_word(&self, place: usize, word: &str) -> bool {
         self.request.get(place).is_some_and(|argument| argument.eq_ignore_ascii_case(word.as_bytes()))
     }
@@ -79,12 +79,12 @@ impl<'r> Call<'_, 'r, '_> {
     }
 
     fn changed(&mut self, key: &[u8], class: Class, event: &'static str) {
-        self.world.changed(self.db.id, key, class, event);
+        self.ctx.changed(self.db.id, key, class, event);
     }
 
-    /// Tells of a removal when a collection has lost its last element.
+    /// Reports a deletion when a collection has lost its last element.
     fn note_if_gone(&mut self, key: &[u8]) {
-        if !self.db.contains(self.world, key) {
+        if !self.db.contains(self.ctx, key) {
             self.changed(key, Class::Generic, "del");
         }
     }
@@ -94,7 +94,7 @@ impl<'r> Call<'_, 'r, '_> {
     }
 }
 
-/// A time to wait in seconds, as the last argument of many commands that block; `None` is for ever.
+/// Parses a timeout in seconds, the last argument of many blocking commands; `None` means forever.
 fn wait_time(text: &[u8]) -> Result<Option<Duration>, CommandError> {
     let seconds = parse_float(text).filter(|seconds| seconds.is_finite());
     let seconds = seconds.ok_or(CommandError::other("ERR timeout is not a float or out of range"))?;
@@ -106,7 +106,7 @@ fn wait_time(text: &[u8]) -> Result<Option<Duration>, CommandError> {
     Ok(if time.is_zero() && seconds == 0.0 { None } else { Some(time) })
 }
 
-/// What a client hears that waited in vain, or could not wait.
+/// Writes the reply for a client that timed out or could not block.
 pub(crate) fn nothing_came(command: Command, reply: &mut Reply<'_>) {
     match command {
         Command::Blmove | Command::Brpoplpush => reply.null(),
@@ -114,7 +114,7 @@ pub(crate) fn nothing_came(command: Command, reply: &mut Reply<'_>) {
     }
 }
 
-/// What answers a command. `None` for those that reach over databases, and those that the engine lacks.
+/// The handler of a command. `None` for cross-database commands and unsupported ones.
 pub(crate) fn handler(command: Command) -> Option<Handler> {
     Some(match command {
         Command::Append => strings::append,

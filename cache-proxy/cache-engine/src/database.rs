@@ -1,20 +1,20 @@
-//! The keys of one database: what they hold, until when, and how often they are used.
+//! The keys of one database: their values, expiry times and use counts.
 //!
 //! Always true:
-//! - a key whose time is over is in no answer: whoever comes by it removes it;
-//! - a collection without elements does not exist;
-//! - what a key weighs is charged to [`World::charge`] whenever it changes.
+//! - an expired key appears in no reply: any access removes it;
+//! - an empty collection does not exist;
+//! - a key's size is charged to [`EngineContext::charge`] whenever it changes.
 //!
 //! Start at [`Database::read`] and [`Database::edit`].
 
+use crate::context::{Class, EngineContext};
 use crate::error::CommandError;
 use crate::table::Table;
 use crate::value::{Kind, Value, Weigh, allocated};
-use crate::world::{Class, World};
 
-/// The time of a key that does not expire.
+/// The expiry time of a key that does not expire.
 pub(crate) const NEVER: u64 = u64::MAX;
-/// What a new key begins with, so that it is not the first to go.
+/// The initial use count of a new key, so that it is not evicted first.
 const HITS_AT_FIRST: u8 = 5;
 
 /// Which database, as `SELECT` counts.
@@ -29,7 +29,7 @@ pub(crate) struct Entry {
     pub(crate) expires_at: u64,
     /// When it was last used, in seconds of the engine.
     pub(crate) seen_s: u32,
-    /// How often it is used, on a scale that rises ever more slowly (see [`Entry::note_use`]).
+    /// Its use count, on a logarithmic scale (see [`Entry::note_use`]).
     pub(crate) hits: u8,
 }
 
@@ -40,20 +40,20 @@ impl Weigh for Entry {
 }
 
 impl Entry {
-    /// How often it is used by now: one step less for each minute without use.
+    /// Its current use count, which decays by one for each idle minute.
     pub(crate) fn frequency(&self, now_s: u32) -> u8 {
         let idle_minutes = now_s.saturating_sub(self.seen_s) / 60;
         self.hits.saturating_sub(u8::try_from(idle_minutes).unwrap_or(u8::MAX))
     }
 
     /// Counts a use. The higher the count, the less likely it rises: 255 stands for about a million uses.
-    fn note_use(&mut self, world: &mut World) {
-        if self.seen_s != world.now_s {
-            self.hits = self.frequency(world.now_s);
-            self.seen_s = world.now_s;
+    fn note_use(&mut self, ctx: &mut EngineContext) {
+        if self.seen_s != ctx.now_s {
+            self.hits = self.frequency(ctx.now_s);
+            self.seen_s = ctx.now_s;
         }
         let above_first = u64::from(self.hits.saturating_sub(HITS_AT_FIRST));
-        if self.hits < u8::MAX && world.rng.next().is_multiple_of(above_first * 10 + 1) {
+        if self.hits < u8::MAX && ctx.rng.next().is_multiple_of(above_first * 10 + 1) {
             self.hits += 1;
         }
     }
@@ -70,7 +70,7 @@ pub(crate) enum Missing {
 pub(crate) struct Database {
     pub(crate) id: DatabaseId,
     keys: Table<Entry>,
-    /// How many keys have a time.
+    /// How many keys have an expiry time.
     pub(crate) expiring: usize,
     seed: u64,
     sweep_at: usize,
@@ -92,49 +92,49 @@ impl Database {
         self.seed
     }
 
-    /// The place of a key that is there and whose time is not over.
-    pub(crate) fn live(&mut self, world: &mut World, key: &[u8]) -> Option<u32> {
+    /// The slot of a key that exists and has not expired.
+    pub(crate) fn live(&mut self, ctx: &mut EngineContext, key: &[u8]) -> Option<u32> {
         let place = self.keys.find(key)?;
         let (_, entry) = self.keys.at(place)?;
-        if entry.expires_at > world.now_ms {
+        if entry.expires_at > ctx.now_ms {
             return Some(place);
         }
-        self.expire(world, place);
+        self.expire(ctx, place);
         None
     }
 
-    fn expire(&mut self, world: &mut World, place: u32) {
-        if let Some(key) = self.remove_at(world, place) {
-            world.counts.expired += 1;
-            world.changed(self.id, &key, Class::Expired, "expired");
+    fn expire(&mut self, ctx: &mut EngineContext, place: u32) {
+        if let Some(key) = self.remove_at(ctx, place) {
+            ctx.counts.expired += 1;
+            ctx.changed(self.id, &key, Class::Expired, "expired");
         }
     }
 
     /// What is known of a key, without counting a use.
-    pub(crate) fn peek(&mut self, world: &mut World, key: &[u8]) -> Option<&Entry> {
-        let place = self.live(world, key)?;
+    pub(crate) fn peek(&mut self, ctx: &mut EngineContext, key: &[u8]) -> Option<&Entry> {
+        let place = self.live(ctx, key)?;
         self.keys.at(place).map(|(_, entry)| entry)
     }
 
-    pub(crate) fn contains(&mut self, world: &mut World, key: &[u8]) -> bool {
-        self.live(world, key).is_some()
+    pub(crate) fn contains(&mut self, ctx: &mut EngineContext, key: &[u8]) -> bool {
+        self.live(ctx, key).is_some()
     }
 
     /// The value of a key, as commands that read it see it.
-    pub(crate) fn value(&mut self, world: &mut World, key: &[u8]) -> Option<&Value> {
-        let Some(place) = self.live(world, key) else {
-            world.note_read(key, false);
+    pub(crate) fn value(&mut self, ctx: &mut EngineContext, key: &[u8]) -> Option<&Value> {
+        let Some(place) = self.live(ctx, key) else {
+            ctx.note_read(key, false);
             return None;
         };
-        world.note_read(key, true);
+        ctx.note_read(key, true);
         let entry = self.keys.at_mut(place)?;
-        entry.note_use(world);
+        entry.note_use(ctx);
         Some(&entry.value)
     }
 
     /// The value of a key when it is of this kind.
-    pub(crate) fn read<K: Kind>(&mut self, world: &mut World, key: &[u8]) -> Result<Option<&K>, CommandError> {
-        match self.value(world, key) {
+    pub(crate) fn read<K: Kind>(&mut self, ctx: &mut EngineContext, key: &[u8]) -> Result<Option<&K>, CommandError> {
+        match self.value(ctx, key) {
             None => Ok(None),
             Some(value) => K::of(value).map(Some).ok_or(CommandError::WrongType),
         }
@@ -143,55 +143,55 @@ impl Database {
     /// Changes the value of a key. A collection that is empty afterwards is gone.
     pub(crate) fn edit<K: Kind, R>(
         &mut self,
-        world: &mut World,
+        ctx: &mut EngineContext,
         key: &[u8],
         missing: Missing,
-        work: impl FnOnce(&mut K, &mut World) -> R,
+        work: impl FnOnce(&mut K, &mut EngineContext) -> R,
     ) -> Result<Option<R>, CommandError> {
-        let Some(place) = self.live(world, key) else {
+        let Some(place) = self.live(ctx, key) else {
             if missing == Missing::Leave {
                 return Ok(None);
             }
             let mut fresh = K::fresh(self.seed);
-            let outcome = work(&mut fresh, world);
+            let outcome = work(&mut fresh, ctx);
             if !fresh.is_gone() {
-                self.add(world, key, fresh.wrap(), NEVER);
+                self.add(ctx, key, fresh.wrap(), NEVER);
             }
             return Ok(Some(outcome));
         };
         let Some(entry) = self.keys.at_mut(place) else { return Ok(None) };
         let before = entry.value.weight();
         let own = K::of_mut(&mut entry.value).ok_or(CommandError::WrongType)?;
-        let outcome = work(own, world);
+        let outcome = work(own, ctx);
         let is_gone = own.is_gone();
         let after = entry.value.weight();
-        entry.note_use(world);
+        entry.note_use(ctx);
         self.keys.reweigh(before, after);
-        world.charge(key, before, after);
+        ctx.charge(key, before, after);
         if is_gone {
-            self.remove_at(world, place);
+            self.remove_at(ctx, place);
         }
         Ok(Some(outcome))
     }
 
-    /// Sets the value and the time of a key, whatever it held.
-    pub(crate) fn put(&mut self, world: &mut World, key: &[u8], value: Value, expires_at: u64) {
-        let Some(place) = self.keys.find(key) else { return self.add(world, key, value, expires_at) };
+    /// Sets the value and expiry time of a key, whatever it held.
+    pub(crate) fn put(&mut self, ctx: &mut EngineContext, key: &[u8], value: Value, expires_at: u64) {
+        let Some(place) = self.keys.find(key) else { return self.add(ctx, key, value, expires_at) };
         let after = value.weight();
         let Some(entry) = self.keys.at_mut(place) else { return };
         let before = entry.value.weight();
-        self.texts += usize::from(is_evictable_text(world, key, &value));
-        self.texts -= usize::from(is_evictable_text(world, key, &entry.value));
-        world.discard(std::mem::replace(&mut entry.value, value));
+        self.texts += usize::from(is_evictable_text(ctx, key, &value));
+        self.texts -= usize::from(is_evictable_text(ctx, key, &entry.value));
+        ctx.discard(std::mem::replace(&mut entry.value, value));
         let had_time = std::mem::replace(&mut entry.expires_at, expires_at) != NEVER;
-        entry.note_use(world);
+        entry.note_use(ctx);
         self.expiring = self.expiring + usize::from(expires_at != NEVER) - usize::from(had_time);
         self.keys.reweigh(before, after);
-        world.charge(key, before, after);
+        ctx.charge(key, before, after);
     }
 
-    /// Sets a text and the time of its key. Memory that fits is used again.
-    pub(crate) fn put_text(&mut self, world: &mut World, key: &[u8], text: &[u8], expires_at: u64) {
+    /// Sets a string and its expiry time, reusing the allocation if it fits.
+    pub(crate) fn put_text(&mut self, ctx: &mut EngineContext, key: &[u8], text: &[u8], expires_at: u64) {
         let entry = self.keys.find(key).and_then(|place| self.keys.at_mut(place));
         if let Some(entry) = entry
             && entry.expires_at == expires_at
@@ -200,27 +200,27 @@ impl Database {
         {
             old.clear();
             old.extend_from_slice(text);
-            return entry.note_use(world);
+            return entry.note_use(ctx);
         }
-        self.put(world, key, Value::Text(text.to_vec()), expires_at);
+        self.put(ctx, key, Value::Text(text.to_vec()), expires_at);
     }
 
-    /// Sets a text and leaves the time of its key.
-    pub(crate) fn replace_text(&mut self, world: &mut World, key: &[u8], text: &[u8]) {
-        let expires_at = self.peek(world, key).map_or(NEVER, |entry| entry.expires_at);
-        self.put_text(world, key, text, expires_at);
+    /// Sets a string and keeps the key's expiry time.
+    pub(crate) fn replace_text(&mut self, ctx: &mut EngineContext, key: &[u8], text: &[u8]) {
+        let expires_at = self.peek(ctx, key).map_or(NEVER, |entry| entry.expires_at);
+        self.put_text(ctx, key, text, expires_at);
     }
 
-    fn add(&mut self, world: &mut World, key: &[u8], value: Value, expires_at: u64) {
-        world.charge(key, 0, frame_bytes(key) + value.weight());
+    fn add(&mut self, ctx: &mut EngineContext, key: &[u8], value: Value, expires_at: u64) {
+        ctx.charge(key, 0, frame_bytes(key) + value.weight());
         self.expiring += usize::from(expires_at != NEVER);
-        self.texts += usize::from(is_evictable_text(world, key, &value));
-        world.longest_key = world.longest_key.max(key.len());
-        let entry = Entry { value, expires_at, seen_s: world.now_s, hits: HITS_AT_FIRST };
+        self.texts += usize::from(is_evictable_text(ctx, key, &value));
+        ctx.longest_key = ctx.longest_key.max(key.len());
+        let entry = Entry { value, expires_at, seen_s: ctx.now_s, hits: HITS_AT_FIRST };
         self.keys.insert_new(key, entry);
     }
 
-    /// Sets the time of a key that is there.
+    /// Sets the expiry time of an existing key.
     pub(crate) fn set_time(&mut self, place: u32, expires_at: u64) {
         let Some(entry) = self.keys.at_mut(place) else { return };
         let had_time = std::mem::replace(&mut entry.expires_at, expires_at) != NEVER;
@@ -228,58 +228,58 @@ impl Database {
     }
 
     /// Removes a key, and tells whether it was there.
-    pub(crate) fn remove(&mut self, world: &mut World, key: &[u8]) -> bool {
-        let place = self.live(world, key);
-        place.is_some_and(|place| self.remove_at(world, place).is_some())
+    pub(crate) fn remove(&mut self, ctx: &mut EngineContext, key: &[u8]) -> bool {
+        let place = self.live(ctx, key);
+        place.is_some_and(|place| self.remove_at(ctx, place).is_some())
     }
 
     /// Removes the key at a place, and returns its name.
-    pub(crate) fn remove_at(&mut self, world: &mut World, place: u32) -> Option<Box<[u8]>> {
-        let (key, entry) = self.take_at(world, place)?;
-        world.discard(entry.value);
+    pub(crate) fn remove_at(&mut self, ctx: &mut EngineContext, place: u32) -> Option<Box<[u8]>> {
+        let (key, entry) = self.take_at(ctx, place)?;
+        ctx.discard(entry.value);
         Some(key)
     }
 
     /// Takes a key out, for its value to be put elsewhere.
-    pub(crate) fn take(&mut self, world: &mut World, key: &[u8]) -> Option<Entry> {
-        let place = self.live(world, key)?;
-        self.take_at(world, place).map(|(_, entry)| entry)
+    pub(crate) fn take(&mut self, ctx: &mut EngineContext, key: &[u8]) -> Option<Entry> {
+        let place = self.live(ctx, key)?;
+        self.take_at(ctx, place).map(|(_, entry)| entry)
     }
 
-    fn take_at(&mut self, world: &mut World, place: u32) -> Option<(Box<[u8]>, Entry)> {
+    fn take_at(&mut self, ctx: &mut EngineContext, place: u32) -> Option<(Box<[u8]>, Entry)> {
         let (key, entry) = self.keys.remove_at(place)?;
-        world.charge(&key, frame_bytes(&key) + entry.weight(), 0);
+        ctx.charge(&key, frame_bytes(&key) + entry.weight(), 0);
         self.expiring -= usize::from(entry.expires_at != NEVER);
-        self.texts -= usize::from(is_evictable_text(world, &key, &entry.value));
+        self.texts -= usize::from(is_evictable_text(ctx, &key, &entry.value));
         self.keys.pack();
         Some((key, entry))
     }
 
     /// Removes everything.
-    pub(crate) fn clear(&mut self, world: &mut World) {
+    pub(crate) fn clear(&mut self, ctx: &mut EngineContext) {
         for (key, entry) in self.keys.iter() {
-            world.charge(key, frame_bytes(key) + entry.weight(), 0);
-            world.touch(self.id, key);
+            ctx.charge(key, frame_bytes(key) + entry.weight(), 0);
+            ctx.touch(self.id, key);
         }
-        world.discard_all(std::mem::replace(&mut self.keys, Table::new(self.seed)));
+        ctx.discard_all(std::mem::replace(&mut self.keys, Table::new(self.seed)));
         (self.expiring, self.texts) = (0, 0);
     }
 
     /// Finds a text that may be evicted, however few there are. The search goes on where the last one ended.
-    pub(crate) fn next_text(&mut self, world: &World) -> Option<u32> {
+    pub(crate) fn next_text(&mut self, ctx: &EngineContext) -> Option<u32> {
         if self.texts == 0 {
             return None;
         }
         let mut places =
             (self.text_at..self.keys.places()).chain(0..self.text_at).filter_map(|at| u32::try_from(at).ok());
-        let is_text = |(key, entry): (&[u8], &Entry)| is_evictable_text(world, key, &entry.value);
+        let is_text = |(key, entry): (&[u8], &Entry)| is_evictable_text(ctx, key, &entry.value);
         let place = places.find(|place| self.keys.at(*place).is_some_and(is_text))?;
         self.text_at = usize::try_from(place).unwrap_or(0);
         Some(place)
     }
 
-    /// Removes expired keys among the next ones, and tells whether there were so many that it is worth going on at once.
-    pub(crate) fn sweep(&mut self, world: &mut World, count: usize) -> bool {
+    /// Removes expired keys among the next ones, and tells whether there were enough to continue at once.
+    pub(crate) fn sweep(&mut self, ctx: &mut EngineContext, count: usize) -> bool {
         if self.expiring == 0 {
             return false;
         }
@@ -287,27 +287,27 @@ impl Database {
         let begin = if self.sweep_at < places { self.sweep_at } else { 0 };
         let end = places.min(begin + count);
         let range = u32::try_from(begin).unwrap_or(0)..u32::try_from(end).unwrap_or(0);
-        let is_over = |place: &u32| self.keys.at(*place).is_some_and(|(_, entry)| entry.expires_at <= world.now_ms);
+        let is_over = |place: &u32| self.keys.at(*place).is_some_and(|(_, entry)| entry.expires_at <= ctx.now_ms);
         let over: Vec<Box<[u8]>> =
             range.filter(is_over).filter_map(|place| self.keys.at(place)).map(|(key, _)| key.into()).collect();
         self.sweep_at = end;
         for key in &over {
             // By name, because removing one may move the others.
             if let Some(place) = self.keys.find(key) {
-                self.expire(world, place);
+                self.expire(ctx, place);
             }
         }
         over.len() * 10 > count
     }
 }
 
-fn is_evictable_text(world: &World, key: &[u8], value: &Value) -> bool {
-    matches!(value, Value::Text(_)) && !world.is_durable(key)
+fn is_evictable_text(ctx: &EngineContext, key: &[u8], value: &Value) -> bool {
+    matches!(value, Value::Text(_)) && !ctx.is_durable(key)
 }
 
-/// What a key takes beside its value.
+/// The memory of a key, excluding its value.
 fn frame_bytes(key: &[u8]) -> usize {
-    /// Its place in the table and in the index, with the room that both keep free.
+    /// Its slots in the table and in the index, including the spare capacity of both.
     const PLACES: usize = size_of::<Entry>() + 16 + 24;
     allocated(key.len()) + PLACES
 }

@@ -1,11 +1,11 @@
-//! Values as Redis hands them out by `DUMP` and takes them by `RESTORE`, so that keys can be copied from and to a real server.
+//! The value format of Redis' `DUMP` and `RESTORE`, so that keys can be copied from and to a real server.
 //!
-//! The plain form of each type is written, which every version reads. Read are also the packed forms of Redis from 2.6 on and of
-//! Valkey; streams and values of modules are not.
+//! Each type is written in its plain form, which every version reads. The packed forms of Redis 2.6 and later and of
+//! Valkey are also read; streams and module values are not.
 //!
 //! Always true:
-//! - any bytes are survived, and nothing is set aside for a count that may lie;
-//! - a value is measured before it is built, so that there is room for it.
+//! - no input causes a panic, and nothing is allocated for an untrusted count;
+//! - a value is measured before it is built, so that its memory can be reserved.
 //!
 //! Start at [`encode`] and [`elements`].
 
@@ -19,7 +19,7 @@ use packed::{intset, listpack, unpacked, ziplist};
 use resp::parse_float;
 use std::borrow::Cow;
 
-/// The version that is written behind the value: that of Redis 7.0.
+/// The version written after the value: that of Redis 7.0.
 const VERSION: u16 = 10;
 /// Version and checksum.
 const END_BYTES: usize = 10;
@@ -49,7 +49,7 @@ pub(crate) enum Element<'a> {
     Score(f64),
 }
 
-/// The value as `DUMP` tells it.
+/// Encodes a value as `DUMP` returns it.
 pub(crate) fn encode(value: &Value) -> Vec<u8> {
     let mut out = Vec::new();
     let mut begin = |kind: u8, count: usize| {
@@ -107,17 +107,17 @@ fn put_length(out: &mut Vec<u8>, length: usize) {
     }
 }
 
-/// The payload without its end, when that is right.
+/// The payload without its trailer, if the trailer is valid.
 pub(crate) fn checked(payload: &[u8]) -> Option<&[u8]> {
     let (value, _) = payload.split_at_checked(payload.len().checked_sub(END_BYTES)?)?;
     let (summed, sum) = payload.split_last_chunk::<8>()?;
     (checksum(summed) == u64::from_le_bytes(*sum)).then_some(value)
 }
 
-/// Gives the elements of a value one by one. `None` when it is damaged, or of a kind that the engine has not.
+/// Yields the elements of a value one by one. `None` if it is damaged or of an unsupported type.
 pub(crate) fn elements(value: &[u8], each: &mut dyn FnMut(Element<'_>)) -> Option<()> {
     let (kind, rest) = value.split_first()?;
-    let mut reader = Reader { rest };
+    let mut reader = DumpReader { rest };
     match *kind {
         TEXT => each(Element::Text(&reader.text()?)),
         LIST | SET => {
@@ -176,7 +176,7 @@ pub(crate) fn elements(value: &[u8], each: &mut dyn FnMut(Element<'_>)) -> Optio
     reader.rest.is_empty().then_some(())
 }
 
-/// Builds the value that the bytes before the end of a payload tell.
+/// Builds a value from a payload without its trailer.
 pub(crate) fn decode(value: &[u8], seed: u64) -> Option<Value> {
     let texts = |each: &mut dyn FnMut(&[u8])| {
         elements(value, &mut |element| {
@@ -226,20 +226,20 @@ pub(crate) fn decode(value: &[u8], seed: u64) -> Option<Value> {
 }
 
 /// The bytes of a value that are yet to be read.
-struct Reader<'a> {
+struct DumpReader<'a> {
     rest: &'a [u8],
 }
 
-/// What stands before a text or a count.
+/// The prefix of a string or a count.
 enum Length {
     Bytes(usize),
-    /// A number in so many bytes.
+    /// An integer of this many bytes.
     Integer(usize),
     /// The text is packed.
     Packed,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> DumpReader<'a> {
     fn take(&mut self, count: usize) -> Option<&'a [u8]> {
         let (taken, rest) = self.rest.split_at_checked(count)?;
         self.rest = rest;
@@ -311,7 +311,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// For libFuzzer and the ordinary tests: any bytes are survived, and what is read is written so that it is read again.
+/// For libFuzzer and the ordinary tests: no input causes a panic, and a decoded value can be encoded and decoded again.
 #[doc(hidden)]
 pub fn fuzz(input: &[u8]) {
     let Some(value) = decode(input, 7) else { return };

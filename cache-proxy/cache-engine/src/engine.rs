@@ -2,44 +2,44 @@
 
 mod durable;
 mod effort;
+mod eviction;
 mod observers;
-mod room;
 mod wide;
 
 pub use durable::Walk;
 pub use effort::LONG_EFFORT;
+pub use eviction::Discarded;
 pub use observers::HotKey;
-pub use room::Discarded;
 
 use crate::commands::{self, Call, Stop};
+use crate::context::{Counts, EngineContext, Namespace, PushMessage, Waiter};
 use crate::database::{Database, DatabaseId};
 use crate::error::CommandError;
 use crate::limits::{DATABASES, SWEPT_KEYS};
 use crate::memory::{Share, SharedMemory};
-use crate::world::{Counts, Namespace, PushMessage, Waiter, World};
 use basics::{ErrorClass, MemoryBudget, Timestamp};
 use resp::{Command, Cut, Protocol, Reply, Request};
 use std::time::Duration;
 
-/// A connection, for as long as it lives. 0 is nobody.
+/// Identifies a connection while it is open. 0 means none.
 pub type ClientId = u64;
 
-/// Who asks.
+/// The client that runs a command.
 #[derive(Debug, Clone, Copy)]
 pub struct Caller {
     /// The connection.
     pub client: ClientId,
     /// The number of the database that it has selected.
     pub database: usize,
-    /// How it wants to be answered.
+    /// The protocol version of its replies.
     pub protocol: Protocol,
-    /// Whether it is to hear when a key that this command reads has changed.
+    /// Whether it is notified when a key that this command reads changes.
     pub is_tracking: bool,
-    /// Whether it can wait for data. Between `MULTI` and `EXEC` nobody can.
+    /// Whether it may block. Between `MULTI` and `EXEC` no command may.
     pub may_wait: bool,
 }
 
-/// What came of a command.
+/// The outcome of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ran {
     /// It is answered.
@@ -53,20 +53,20 @@ pub enum Ran {
 /// A group of keys that is counted apart: those that begin with its name and a colon.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NamespaceSettings {
-    /// What stands before the colon.
+    /// The prefix before the colon.
     pub name: String,
-    /// Whether its keys outlive the process: they are told by [`Engine::take_saved`] and never evicted.
+    /// Whether its keys survive a restart: they are returned by [`Engine::take_saved`] and never evicted.
     pub is_durable: bool,
 }
 
-/// How an engine is to be.
+/// Settings of an engine.
 #[derive(Debug, Clone)]
 pub struct EngineSettings {
     /// The memory that it shares with the engines of other tenants.
     pub memory: SharedMemory,
     /// Groups of keys that are counted apart.
     pub namespaces: Vec<NamespaceSettings>,
-    /// A number that nobody outside can guess: keys are spread by it.
+    /// A secret seed for hashing keys.
     pub seed: u64,
 }
 
@@ -74,7 +74,7 @@ pub struct EngineSettings {
 #[derive(Debug)]
 pub struct Engine {
     databases: Vec<Database>,
-    world: World,
+    ctx: EngineContext,
     memory: Share,
     shared: SharedMemory,
 }
@@ -84,7 +84,7 @@ impl Engine {
     pub fn new(settings: &EngineSettings) -> Engine {
         Engine {
             databases: (0..DATABASES).map(|number| Database::new(DatabaseId(number), settings.seed)).collect(),
-            world: World::new(settings),
+            ctx: EngineContext::new(settings),
             memory: settings.memory.join(),
             shared: settings.memory.clone(),
         }
@@ -92,18 +92,18 @@ impl Engine {
 
     /// This tenant's share of the memory for requests and replies.
     pub fn in_flight(&self) -> &MemoryBudget {
-        &self.world.in_flight
+        &self.ctx.in_flight
     }
 
-    /// Says what time it is. All commands until the next call see this time.
+    /// Sets the current time, which all commands see until the next call.
     pub fn set_time(&mut self, now: Timestamp) {
-        self.world.set_time(now);
+        self.ctx.set_time(now);
     }
 
     /// Runs a command whose arity is right, and writes its answer.
     pub fn run(&mut self, caller: &Caller, command: Command, request: &Request<'_>, reply: &mut Reply<'_>) -> Ran {
         let ran = self.answer(caller, command, request, reply);
-        self.world.return_memory();
+        self.ctx.return_memory();
         if command.flags().grows() || caller.is_tracking {
             self.settle();
         }
@@ -112,8 +112,8 @@ impl Engine {
 
     fn answer(&mut self, caller: &Caller, command: Command, request: &Request<'_>, reply: &mut Reply<'_>) -> Ran {
         let begun = reply.position();
-        let most = self.world.reply_bytes_max();
-        // What a write takes out of the cache is always told, and can be no more than was there.
+        let most = self.ctx.reply_bytes_max();
+        // Data that a write removes from the cache is always returned, and cannot exceed what was stored.
         let only_copies = command.flags().reads() || matches!(command, Command::Getex | Command::Sort);
         reply.limit(if only_copies { most } else { usize::MAX });
         let attempted = self.attempt(caller, command, request, reply);
@@ -161,25 +161,25 @@ impl Engine {
             self.note_queues(caller, command, request);
         }
         self.make_room_for(caller, command, request)?;
-        self.world.tracking.author = caller.client;
+        self.ctx.tracking.author = caller.client;
         if let Some(handler) = commands::handler(command) {
             let Some(db) = self.databases.get_mut(caller.database) else {
                 return Err(CommandError::other("ERR DB index is out of range").into());
             };
-            return handler(&mut Call { db, world: &mut self.world, request: *request, reply, caller });
+            return handler(&mut Call { db, ctx: &mut self.ctx, request: *request, reply, caller });
         }
         self.run_wide(caller, command, request, reply)
     }
 
     fn note_readings(&mut self, caller: &Caller, command: Command, request: &Request<'_>) {
-        let World { tracking, outbox, hub, .. } = &mut self.world;
+        let EngineContext { tracking, outbox, hub, .. } = &mut self.ctx;
         for place in command.keys(request) {
             tracking.note(caller.client, request.arg(place), hub, outbox);
         }
     }
 
     fn note_queues(&mut self, caller: &Caller, command: Command, request: &Request<'_>) {
-        let World { queues, waiting, .. } = &mut self.world;
+        let EngineContext { queues, waiting, .. } = &mut self.ctx;
         let is_used = |id: DatabaseId, key: &[u8]| {
             waiting.is_awaited(id, key)
                 || self.databases.get(id.0).is_some_and(|database| database.keys().contains(key))
@@ -193,72 +193,71 @@ impl Engine {
     fn wait(&mut self, caller: &Caller, command: Command, request: &Request<'_>) {
         let database = DatabaseId(caller.database);
         let keys = command.keys(request).into_iter().map(|place| (database, request.arg(place).into())).collect();
-        self.world.waiting.add(Waiter { caller: *caller, command, request: request.to_owned(), keys });
+        self.ctx.waiting.add(Waiter { caller: *caller, command, request: request.to_owned(), keys });
     }
 
-    /// Answers clients that wait for what has come, and hands out what others are to hear. To be called after each command
-    /// of a client, and after the last one of a transaction.
+    /// Serves blocked clients whose data has arrived, and returns the messages for other clients. Call it after each
+    /// command of a client, and after the last one of a transaction.
     pub fn take_messages(&mut self) -> Vec<PushMessage> {
-        while let Some((database, key)) = self.world.waiting.next_ready() {
-            for client in self.world.waiting.queue(database, &key) {
+        while let Some((database, key)) = self.ctx.waiting.next_ready() {
+            for client in self.ctx.waiting.queue(database, &key) {
                 if !self.database(database.0).is_some_and(|database| database.keys().contains(&key)) {
                     break;
                 }
                 self.serve_waiter(client);
             }
         }
-        self.world.outbox.take()
+        self.ctx.outbox.take()
     }
 
     /// Tells whether [`Engine::take_messages`] has anything to do.
     pub fn has_messages(&self) -> bool {
-        !self.world.outbox.is_empty() || self.world.waiting.is_any_ready()
+        !self.ctx.outbox.is_empty() || self.ctx.waiting.is_any_ready()
     }
 
     fn serve_waiter(&mut self, client: ClientId) {
-        let Some(waiter) = self.world.waiting.get(client).cloned() else { return };
+        let Some(waiter) = self.ctx.waiting.get(client).cloned() else { return };
         let mut bytes = Vec::new();
         let mut reply = Reply::new(&mut bytes, waiter.caller.protocol);
         let attempted = self.attempt(&waiter.caller, waiter.command, &waiter.request.borrow(), &mut reply);
-        self.world.return_memory();
+        self.ctx.return_memory();
         match attempted {
             Err(Stop::Wait(_)) => return,
             Ok(()) => {}
             // The element stays, and no further write may come to wake this client.
             Err(Stop::Refused(error)) if error.class() == ErrorClass::Overloaded => reply.error(&error.to_string()),
-            // Another kind of value under the key: Redis lets the client wait on.
+            // The key holds another type: Redis keeps the client blocked.
             Err(Stop::Refused(_)) => return,
         }
-        self.world.waiting.end(client);
-        self.world.outbox.reply(client, bytes);
+        self.ctx.waiting.end(client);
+        self.ctx.outbox.reply(client, bytes);
     }
 
-    /// Ends the wait of a client and writes what it hears when nothing came. `false` when it is not waiting: its reply is
-    /// among the messages.
+    /// Unblocks a client and writes its timeout reply. `false` if it is not blocked: its reply is among the messages.
     pub fn stop_waiting(&mut self, client: ClientId, reply: &mut Reply<'_>) -> bool {
-        let Some(waiter) = self.world.waiting.end(client) else { return false };
+        let Some(waiter) = self.ctx.waiting.end(client) else { return false };
         commands::nothing_came(waiter.command, reply);
         true
     }
 
-    /// Removes some of the keys whose time is over, and tells whether it is worth going on at once.
+    /// Removes some expired keys, and tells whether to continue at once.
     pub fn sweep(&mut self) -> bool {
         let mut is_more = false;
         for database in &mut self.databases {
-            is_more |= database.sweep(&mut self.world, SWEPT_KEYS);
+            is_more |= database.sweep(&mut self.ctx, SWEPT_KEYS);
         }
         self.give_memory_back();
         is_more
     }
 
-    /// What has happened so far.
+    /// The counters so far.
     pub fn counts(&self) -> Counts {
-        self.world.counts
+        self.ctx.counts
     }
 
-    /// What has happened to the namespaces that are counted apart.
+    /// The counters of each namespace.
     pub fn namespaces(&self) -> &[Namespace] {
-        &self.world.namespaces
+        &self.ctx.namespaces
     }
 
     /// How many keys there are.
@@ -266,7 +265,7 @@ impl Engine {
         self.databases.iter().map(|database| database.keys().len()).sum()
     }
 
-    /// Databases that hold keys: number, keys, and how many of them have a time.
+    /// For each non-empty database: its number, its keys, and how many of them have an expiry time.
     pub fn key_counts(&self) -> Vec<(usize, usize, usize)> {
         let counts = self.databases.iter().map(|database| (database.id.0, database.keys().len(), database.expiring));
         let mut counts: Vec<_> = counts.filter(|(_, keys, _)| *keys > 0).collect();

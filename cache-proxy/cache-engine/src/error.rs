@@ -9,10 +9,10 @@ pub enum CommandError {
     /// The key holds another kind of value.
     #[error("WRONGTYPE Operation against a key holding the wrong kind of value")]
     WrongType,
-    /// An argument is no whole number, or too large.
+    /// An argument is not an integer, or is too large.
     #[error("ERR value is not an integer or out of range")]
     NotInteger,
-    /// An argument is no number.
+    /// An argument is not a number.
     #[error("ERR value is not a valid float")]
     NotFloat,
     /// Options that do not go together, or unknown ones.
@@ -21,7 +21,7 @@ pub enum CommandError {
     /// The key must be there.
     #[error("ERR no such key")]
     NoSuchKey,
-    /// A place outside of a list.
+    /// An index outside a list.
     #[error("ERR index out of range")]
     OutOfRange,
     /// The memory ceiling is reached and nothing may be evicted.
@@ -33,14 +33,14 @@ pub enum CommandError {
     /// What the command needs while it runs, or its reply, does not fit into the memory of the process.
     #[error("OOM the memory that is left (memory.budget) is not enough for this command; try again later")]
     NoMemory,
-    /// A count of keys that is none.
+    /// An invalid key count.
     #[error("ERR numkeys should be greater than 0")]
     NoKeys,
     /// A command with too few or too many arguments.
     #[error("ERR wrong number of arguments for '{0}' command")]
     Arity(Cow<'static, str>),
-    /// The engine lacks this command of Redis. Its first word is none that clients know: phpredis takes an error that begins
-    /// with `ERR` for the answer `false`, and the programs above it for a job that is stored.
+    /// The engine does not support this Redis command. The prefix is deliberately unknown to clients: phpredis turns an
+    /// error that begins with `ERR` into `false`, which programs built on it treat as a stored job.
     #[error(
         "UNSUPPORTED unknown command '{0}' of the embedded cache; a Redis or Valkey server behind this address has it: set cache.backend.url"
     )]

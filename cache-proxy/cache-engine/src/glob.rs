@@ -1,7 +1,7 @@
-//! Patterns of keys and channels: `*`, `?`, `[a-z]`, `[^x]` and `\` before a sign that is meant as such.
+//! Glob patterns for keys and channels: `*`, `?`, `[a-z]`, `[^x]`, and `\` to escape a character.
 //!
-//! Most patterns are matched by trying the text behind each star. Where that would go back and forth too often, all places in
-//! the pattern are followed at once instead, 64 in a step, so the time grows with the length of the text alone.
+//! Most patterns are matched by backtracking after each star. Where that would backtrack too much, all pattern
+//! positions are tracked at once instead, 64 per step, so the time grows only with the length of the text.
 
 use crate::error::CommandError;
 use crate::limits::PATTERN_BYTES_MAX;
@@ -24,10 +24,10 @@ pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
     by_trying(pattern, text, patience).unwrap_or_else(|| Automaton::new(pattern).matches(text))
 }
 
-/// `None` when the patience is over.
+/// Matches by backtracking; `None` when the step budget is used up.
 fn by_trying(pattern: &[u8], text: &[u8], patience: usize) -> Option<bool> {
     let (mut pattern, mut text, mut patience) = (pattern, text, patience);
-    // Where to go on when the text behind the last star does not fit: one byte later.
+    // Where to resume when the text after the last star does not match: one byte later.
     let mut retry: Option<(&[u8], &[u8])> = None;
     loop {
         if let [b'*', rest @ ..] = pattern {
@@ -58,13 +58,13 @@ fn by_trying(pattern: &[u8], text: &[u8], patience: usize) -> Option<bool> {
     }
 }
 
-/// The pattern behind its first sign, when that fits the byte.
+/// The rest of the pattern, if its first token matches the byte.
 fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     let (is_it, rest) = sign(pattern, byte);
     is_it.then_some(rest)
 }
 
-/// Whether the first sign of a pattern, which is no star, fits a byte; and what stands behind it.
+/// Whether the pattern's first token, which is not a star, matches a byte; and the rest of the pattern.
 fn sign(pattern: &[u8], byte: u8) -> (bool, &[u8]) {
     match pattern {
         [b'?', rest @ ..] => (true, rest),
@@ -75,7 +75,8 @@ fn sign(pattern: &[u8], byte: u8) -> (bool, &[u8]) {
     }
 }
 
-/// Whether a byte is in the class that begins here, and what stands behind it. A class without an end ends with the pattern.
+/// Whether a byte is in the class that begins here, and the rest of the pattern. An unterminated class ends with the
+/// pattern.
 fn class(pattern: &[u8], byte: u8) -> (bool, &[u8]) {
     let (is_negated, mut rest) = match pattern {
         [b'^', rest @ ..] => (true, rest),
@@ -102,14 +103,14 @@ fn class(pattern: &[u8], byte: u8) -> (bool, &[u8]) {
     }
 }
 
-/// All places of a pattern that a text can have come to, one bit each.
+/// The pattern positions that a text can have reached, one bit each.
 struct Automaton {
     words: usize,
-    /// For each byte, in so many words, the signs that it fits.
+    /// For each byte, a bit set of the tokens that it matches.
     fits: Vec<u64>,
-    /// Places at which any text may pass: those before a star.
+    /// Positions that accept any text: those before a star.
     stays: Vec<u64>,
-    /// Signs without the stars.
+    /// The number of tokens, excluding stars.
     signs: usize,
 }
 

@@ -1,18 +1,20 @@
-//! The embedded cache: what Redis does for a service that has none, in memory, pure and synchronous.
+//! The embedded cache: an in-memory substitute for Redis, synchronous and without I/O.
 //!
-//! One engine holds the databases of one tenant, and shares a ceiling with those of the others ([`SharedMemory`]). Whoever owns
-//! it lets one command run after the other; each sees the effects of those before, whole. Time, chance and memory
-//! are handed in.
+//! One engine holds the databases of one tenant, and shares a memory limit with the other tenants' engines
+//! ([`SharedMemory`]). Its owner runs commands one at a time; each sees the complete effects of earlier ones. Time,
+//! randomness and memory are injected.
 //!
 //! Always true:
-//! - keys take at most as much memory as was reserved for them (see [`Engine::run`]);
-//! - what others are to hear is collected as [`PushMessage`]s, in order, for whoever owns the connections;
-//! - what a command takes while it runs, and its reply, are reserved before they are taken;
-//! - a command answers in the exact words of Redis, or says that the engine lacks it.
+//! - keys take no more memory than was reserved for them (see [`Engine::run`]);
+//! - messages for other clients are collected in order as [`PushMessage`]s, for the owner of the connections to
+//!   deliver;
+//! - a command's working memory and its reply are reserved before they are allocated;
+//! - a command replies with the exact text of Redis, or says that the engine does not support it.
 //!
-//! Start at [`Engine::run`]; `commands` lists what there is, one family a file.
+//! Start at [`Engine::run`]; `commands` has the commands, one family per file.
 
 mod commands;
+mod context;
 mod database;
 mod dump;
 mod engine;
@@ -25,8 +27,8 @@ mod saved;
 mod sorted_set;
 mod table;
 mod value;
-mod world;
 
+pub use context::{Channel, Counts, Namespace, PushMessage, Subscriptions, TrackingSettings};
 pub use dump::fuzz as fuzz_dump;
 pub use engine::{
     Caller, ClientId, Discarded, Engine, EngineSettings, HotKey, LONG_EFFORT, NamespaceSettings, Ran, Walk,
@@ -35,4 +37,3 @@ pub use error::CommandError;
 pub use glob::{check_pattern, matches as matches_pattern};
 pub use memory::SharedMemory;
 pub use saved::{Saved, fuzz as fuzz_saved};
-pub use world::{Channel, Counts, Namespace, PushMessage, Subscriptions, TrackingSettings};

@@ -8,23 +8,23 @@ pub const TEXT_BYTES_MAX: usize = 512 * 1024 * 1024;
 pub const UNPACKED_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Databases that a client may select, as in Redis.
 pub const DATABASES: usize = 16;
-/// Keys that are remembered for clients that track them. Beyond, the client of some other key hears that it changed.
+/// Keys that are remembered for tracking clients. Beyond this, another key is invalidated for its clients.
 pub const TRACKED_KEYS_MAX: usize = 1_000_000;
-/// What these keys may take in memory, and at most an eighth of `cache.memory`. The same happens there.
+/// Memory limit for these keys, capped at an eighth of `cache.memory`. It is enforced in the same way.
 pub const TRACKED_BYTES_MAX: usize = 128 * 1024 * 1024;
-/// Keys that one look for expired ones passes: about 20 microseconds.
+/// Keys that one expiry sweep examines: about 20 microseconds.
 pub const SWEPT_KEYS: usize = 4_096;
 /// How often expired keys are looked for.
 pub const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 /// Keys that are compared to find one that is seldom used. Five already come close to comparing all.
 pub const EVICTION_SAMPLES: usize = 8;
-/// How often keys are drawn before a list has to go, and again before new data is refused because none may go.
+/// Sampling rounds before a list is evicted, and again before new data is refused because nothing can be evicted.
 pub const EVICTION_ATTEMPTS: usize = 16;
 /// Random elements that may be asked for with repetitions. More are refused: a short request would fill the memory.
 pub const ELEMENTS_MAX: usize = 1_000_000;
 /// What a reply may take beyond the memory of all keys. Only one that repeats values can be longer, and is refused.
 pub const REPLY_FRAME_BYTES: u64 = 1024 * 1024;
-/// What each argument of a command may take in memory beside its bytes, when room is made for it.
+/// Overhead per argument, beyond its bytes, when memory is reserved for a command.
 pub const ARGUMENT_FRAME_BYTES: usize = 128;
 /// Keys that are compared to tell which are used most: about a millisecond, in which others wait.
 pub const HOT_KEYS_LOOKED_AT: usize = 20_000;
@@ -40,9 +40,9 @@ pub const DISCARDED_BYTES_MIN: usize = 1024 * 1024;
 /// Names of lists and sorted sets that clients pop from, which are never evicted. When more are waited for, no list and no
 /// sorted set is.
 pub const QUEUE_NAMES_BYTES_MAX: usize = 1024 * 1024;
-/// Keys that one turn evicts to give memory back for other tenants: about half a millisecond.
+/// Keys evicted in one turn to return memory to other tenants: about half a millisecond.
 pub const PAID_KEYS: usize = 1_000;
-/// What subscriptions, watches and blocked commands may take before room is made for them among the keys.
+/// Memory that subscriptions, watches and blocked commands may use before keys are evicted for them.
 pub const NOTED_BYTES_FREE: usize = 1024 * 1024;
 /// What a command may take beside its reply before it is reserved.
 pub const BORROWED_BYTES_FREE: usize = 64 * 1024;

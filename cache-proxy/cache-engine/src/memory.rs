@@ -1,11 +1,11 @@
 //! The memory that the engines of all tenants share.
 //!
-//! While there is room, an engine takes what it needs. When all is taken, each is entitled to an equal part: one that holds
-//! more gives way by evicting its own keys. For one that holds less, the engine that is furthest beyond its part is put in
-//! debt, and pays at its next turn ([`Engine::pay_debt`](crate::Engine::pay_debt)). Until then the other one lives on an
-//! overdraft, so that no engine ever waits for the lock of another.
+//! While memory is free, an engine takes what it needs. Once it is exhausted, each is entitled to an equal share, and
+//! one that holds more evicts its own keys. When one that holds less needs memory, the engine furthest above its share
+//! incurs a debt, which it pays at its next turn ([`Engine::pay_debt`](crate::Engine::pay_debt)). Until then the
+//! requester uses an overdraft, so that no engine ever waits for another's lock.
 //!
-//! Always true: all together hold at most [`SharedMemory::bytes_max`] and the overdraft.
+//! Always true: together they hold at most [`SharedMemory::bytes_max`] plus the overdraft.
 
 use basics::{MemoryBudget, Reservation};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -46,8 +46,8 @@ pub(crate) struct Share {
 }
 
 impl SharedMemory {
-    /// Room for `bytes_max` of keys, out of the memory of the process. `evicts` tells whether seldom used keys go when there is
-    /// none; otherwise new ones are refused.
+    /// Allows `bytes_max` of keys, out of the process's memory. With `evicts`, rarely used keys are evicted when it is
+    /// full; otherwise new ones are refused.
     pub fn new(process: MemoryBudget, bytes_max: u64, evicts: bool) -> SharedMemory {
         let keys = process.share(bytes_max.saturating_add(bytes_max / OVERDRAFT));
         let in_flight = process.share(process.limit_bytes().saturating_sub(bytes_max) / 2);
@@ -59,7 +59,7 @@ impl SharedMemory {
         self.bytes_max
     }
 
-    /// Whether seldom used keys go when there is no room.
+    /// Whether rarely used keys are evicted when memory is full.
     pub fn evicts(&self) -> bool {
         self.evicts
     }
@@ -76,7 +76,7 @@ impl SharedMemory {
         accounts.retain(|account| account.strong_count() > 0);
         accounts.push(Arc::downgrade(&account));
         drop(accounts);
-        let reservation = self.keys.try_reserve(0).expect("nothing can always be reserved");
+        let reservation = self.keys.try_reserve(0).expect("an empty reservation always succeeds");
         Share { shared: self.clone(), account, reservation }
     }
 
@@ -115,7 +115,7 @@ impl Share {
         self.account.debt.load(Ordering::Relaxed)
     }
 
-    /// Grows to `bytes` in total; on `false` this engine has to make room among its own keys.
+    /// Grows to `bytes` in total; on `false` this engine must evict its own keys.
     #[must_use]
     pub(crate) fn try_grow_to(&mut self, bytes: u64) -> bool {
         let held = self.reservation.bytes();
@@ -123,9 +123,9 @@ impl Share {
             return true;
         }
         let more = bytes - held;
-        // Two engines may find the same room; the overdraft covers that.
-        let is_room = self.shared.keys.used_bytes().saturating_add(more) <= self.shared.bytes_max;
-        if !is_room {
+        // Two engines may claim the same free memory; the overdraft covers that.
+        let has_space = self.shared.keys.used_bytes().saturating_add(more) <= self.shared.bytes_max;
+        if !has_space {
             let part = self.shared.part(held == 0);
             if !self.shared.evicts || bytes > part || self.debt() > 0 || !self.shared.claim(more, part) {
                 return false;
@@ -152,7 +152,7 @@ impl Share {
         part
     }
 
-    /// There is nothing left that may go.
+    /// Cancels the debt, because nothing more can be evicted.
     pub(crate) fn forgive(&mut self) {
         self.account.debt.store(0, Ordering::Relaxed);
     }

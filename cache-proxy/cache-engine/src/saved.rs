@@ -1,19 +1,19 @@
-//! The state of a key as bytes: what a durable namespace writes to its log, and reads back after a restart.
+//! The encoded state of a key, which a durable namespace writes to its log and reads back after a restart.
 //!
-//! docs/formats/cache-entry.md draws it. A state is whole, so the last one of a key is all that counts.
+//! docs/formats/cache-entry.md describes it. Each state is complete, so only the last one of a key matters.
 
 use crate::database::NEVER;
 use crate::sorted_set::SortedSet;
 use crate::value::{End, Hash, Kind, List, Set, Value};
 
-/// What has become of a key of a durable namespace.
+/// The current state of a key in a durable namespace.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Saved {
     /// The number of its database.
     pub database: usize,
     /// The key.
     pub key: Vec<u8>,
-    /// Its time and value; empty when the key is gone.
+    /// Its expiry time and value; empty if the key was deleted.
     pub state: Vec<u8>,
 }
 
@@ -112,7 +112,7 @@ fn take<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(bytes)
 }
 
-/// For libFuzzer and the ordinary tests: any bytes are survived, and what is read is written the same.
+/// For libFuzzer and the ordinary tests: no input causes a panic, and a decoded state encodes to the same again.
 #[doc(hidden)]
 pub fn fuzz(input: &[u8]) {
     let Some((value, expires_at)) = decode(input, 7) else { return };

@@ -55,7 +55,7 @@ impl SortedSet {
         self.members.at(ranked.place).map(|(member, _)| member).unwrap_or_default()
     }
 
-    /// The first spot that `is_before` does not hold for.
+    /// The first position for which `is_before` is false.
     fn spot(&self, mut is_before: impl FnMut(f64, &[u8]) -> bool) -> Spot {
         let mut holds = |ranked: &Ranked| is_before(ranked.score, self.member(ranked));
         let block = self.order.partition_point(|block| block.last().is_some_and(&mut holds));
@@ -79,7 +79,7 @@ impl SortedSet {
         Some(self.count_before(|other, name| compare(other, name, score, member) == Ordering::Less))
     }
 
-    /// Sets the score of a member and returns the one before.
+    /// Sets the score of a member and returns the previous score.
     pub(crate) fn insert(&mut self, member: &[u8], score: f64) -> Option<f64> {
         let Some(place) = self.members.find(member) else {
             let place = self.members.insert_new(member, score);

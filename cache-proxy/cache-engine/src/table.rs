@@ -1,28 +1,28 @@
-//! A hash table whose entries keep their place: the keys of a database, the fields of a hash, the members of a set.
+//! A hash table whose entries keep their slots: the keys of a database, the fields of a hash, the members of a set.
 //!
-//! Entries lie in one vector, and the index beside it holds places in it. So a scan is a walk over the vector that misses
-//! nothing, and a random entry costs a guess. Few entries are searched without an index.
+//! Entries are stored in one vector, and a separate index holds their slots. So a scan walks the vector and misses
+//! nothing, and picking a random entry is cheap. Small tables are searched without an index.
 //!
 //! Always true:
-//! - an entry that is there from the beginning to the end of a scan is seen by it;
-//! - `payload_bytes` is the sum of what keys and values weigh.
+//! - a scan sees every entry that exists from its start to its end;
+//! - `payload_bytes` is the total weight of keys and values.
 
 use crate::rng::Rng;
 use crate::value::{Weigh, allocated};
 use hashbrown::HashTable;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// So many entries are compared one by one as fast as they are looked up.
+/// Up to this many entries, a linear search is as fast as an index lookup.
 const UNINDEXED_MAX: usize = 8;
-/// A table with more places than this, of which three quarters are free, is packed.
+/// A table with more slots than this is compacted when three quarters are free.
 const SPARSE_PLACES_MIN: usize = 64;
-/// The end of the list of free places.
+/// The end of the free list.
 const NO_PLACE: u32 = u32::MAX;
 
 #[derive(Debug)]
 pub(crate) struct Table<V> {
     slots: Vec<Slot<V>>,
-    index: HashTable<Place>,
+    index: HashTable<IndexEntry>,
     is_indexed: bool,
     free: u32,
     len: usize,
@@ -40,12 +40,12 @@ enum Slot<V> {
 
 /// An entry in the index. A part of the hash is kept, so that the index grows without a look at the keys.
 #[derive(Debug, Clone, Copy)]
-struct Place {
+struct IndexEntry {
     slot: u32,
     hash: u32,
 }
 
-impl Place {
+impl IndexEntry {
     fn spread(hash: u32) -> u64 {
         u64::from(hash).wrapping_mul(0x9E37_79B9_7F4A_7C15)
     }
@@ -75,7 +75,7 @@ impl<V: Weigh> Table<V> {
 
     /// What the entries take in memory, their places included.
     pub(crate) fn bytes(&self) -> usize {
-        self.payload_bytes + self.len * (size_of::<Slot<V>>() + size_of::<Place>() * 2)
+        self.payload_bytes + self.len * (size_of::<Slot<V>>() + size_of::<IndexEntry>() * 2)
     }
 
     fn hash(&self, key: &[u8]) -> u32 {
@@ -89,8 +89,8 @@ impl<V: Weigh> Table<V> {
             return found.and_then(|place| u32::try_from(place).ok());
         }
         let hash = self.hash(key);
-        let is_it = |place: &Place| place.hash == hash && self.key_at(place.slot) == Some(key);
-        self.index.find(Place::spread(hash), is_it).map(|place| place.slot)
+        let is_it = |place: &IndexEntry| place.hash == hash && self.key_at(place.slot) == Some(key);
+        self.index.find(IndexEntry::spread(hash), is_it).map(|place| place.slot)
     }
 
     pub(crate) fn contains(&self, key: &[u8]) -> bool {
@@ -113,7 +113,7 @@ impl<V: Weigh> Table<V> {
         }
     }
 
-    /// The value at a place. Whoever changes its weight says so with [`Table::reweigh`].
+    /// The value in a slot. A caller that changes its weight must call [`Table::reweigh`].
     pub(crate) fn at_mut(&mut self, place: u32) -> Option<&mut V> {
         match self.slots.get_mut(place as usize)? {
             Slot::Used { value, .. } => Some(value),
@@ -159,15 +159,15 @@ impl<V: Weigh> Table<V> {
         };
         if self.is_indexed {
             let hash = self.hash(key);
-            self.index_place(Place { slot: place, hash });
+            self.index_place(IndexEntry { slot: place, hash });
         } else if self.len > UNINDEXED_MAX {
             self.build_index();
         }
         place
     }
 
-    fn index_place(&mut self, place: Place) {
-        self.index.insert_unique(Place::spread(place.hash), place, |place| Place::spread(place.hash));
+    fn index_place(&mut self, place: IndexEntry) {
+        self.index.insert_unique(IndexEntry::spread(place.hash), place, |place| IndexEntry::spread(place.hash));
     }
 
     fn build_index(&mut self) {
@@ -176,7 +176,7 @@ impl<V: Weigh> Table<V> {
         for slot in 0..u32::try_from(self.slots.len()).unwrap_or(NO_PLACE) {
             if let Some(key) = self.key_at(slot) {
                 let hash = self.hash(key);
-                self.index_place(Place { slot, hash });
+                self.index_place(IndexEntry { slot, hash });
             }
         }
     }
@@ -190,7 +190,7 @@ impl<V: Weigh> Table<V> {
         let key = self.key_at(place)?;
         if self.is_indexed {
             let hash = self.hash(key);
-            if let Ok(found) = self.index.find_entry(Place::spread(hash), |other| other.slot == place) {
+            if let Ok(found) = self.index.find_entry(IndexEntry::spread(hash), |other| other.slot == place) {
                 found.remove();
             }
         }
@@ -243,7 +243,7 @@ impl<V: Weigh> Table<V> {
         self.iter().map(|(key, _)| key)
     }
 
-    /// The place of some entry.
+    /// The slot of a random entry.
     pub(crate) fn random(&self, rng: &mut Rng) -> Option<u32> {
         const GUESSES: usize = 32;
         if self.is_empty() {
@@ -257,13 +257,13 @@ impl<V: Weigh> Table<V> {
             }
             place = rng.below(places);
         }
-        // Hardly any place is used: take the next one that is.
+        // Hardly any slot is used: take the next one that is.
         let mut all = (place..places).chain(0..place);
         let used = all.find(|place| matches!(self.slots.get(*place), Some(Slot::Used { .. })))?;
         u32::try_from(used).ok()
     }
 
-    /// Visits the entries of about `count` places from where `cursor` says, and returns where to go on; 0 at the end.
+    /// Visits about `count` slots from `cursor` on, and returns the next cursor; 0 at the end.
     pub(crate) fn scan<'t>(&'t self, cursor: u64, count: usize, visit: &mut dyn FnMut(&'t [u8], &'t V)) -> u64 {
         const POSITION_BITS: u32 = 40;
         let position = cursor & ((1 << POSITION_BITS) - 1);
@@ -288,7 +288,7 @@ impl<V: Weigh> Table<V> {
         (u64::from(self.generation) << POSITION_BITS) | u64::try_from(place).unwrap_or(0)
     }
 
-    /// How many entries move when `count` more are added, or go.
+    /// How many entries move when `count` are added or removed.
     pub(crate) fn moves(&self, count: usize) -> usize {
         let is_growing = self.is_indexed && self.len + count > self.index.capacity();
         let is_packed = self.slots.len() > SPARSE_PLACES_MIN && self.len.saturating_sub(count) * 4 <= self.slots.len();

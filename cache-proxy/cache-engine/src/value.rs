@@ -56,7 +56,7 @@ pub(crate) enum Value {
 }
 
 impl Value {
-    /// The name that `TYPE` says.
+    /// The name that `TYPE` returns.
     pub(crate) fn kind(&self) -> &'static str {
         match self {
             Value::Text(_) => "string",
@@ -78,7 +78,7 @@ impl Value {
         }
     }
 
-    /// The same value once more, for a key of its own.
+    /// A copy of the value for another key.
     pub(crate) fn copy(&self, seed: u64) -> Value {
         match self {
             Value::Text(text) => Value::Text(text.clone()),
@@ -111,7 +111,7 @@ impl Value {
         }
     }
 
-    /// The name that `OBJECT ENCODING` would say in Redis, by the same sizes.
+    /// The name that `OBJECT ENCODING` would return in Redis, using the same size thresholds.
     pub(crate) fn encoding(&self) -> &'static str {
         const SMALL_ENTRIES: usize = 128;
         const SMALL_BYTES: usize = 64;

@@ -1,16 +1,16 @@
-//! All commands there are, in one list: name, arity, flags and where their keys stand.
+//! The list of all commands: name, arity, flags and key positions.
 //!
-//! The list is that of Redis 7.0 without what only replicas say to each other. Which of them the embedded engine answers is
-//! said there; a backend answers all.
+//! It matches Redis 7.0, without the replication commands. The embedded engine lists the ones it implements; a backend
+//! answers all.
 //!
-//! Start at the list below; [`Command::find`] looks a name up.
+//! Start at the list below; [`Command::find`] looks up a name.
 
 mod keys;
 mod lookup;
 
 pub use keys::{KeyPlaces, SeveralSlots};
 
-/// What is so of a command.
+/// The properties of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Flags(u16);
 
@@ -42,7 +42,7 @@ impl Flags {
         self.0 & GROWS != 0
     }
 
-    /// It takes as long however much data there is.
+    /// It runs in constant time.
     pub fn is_fast(self) -> bool {
         self.0 & FAST != 0
     }
@@ -52,13 +52,13 @@ impl Flags {
         self.0 & BLOCKS != 0
     }
 
-    /// It may not stand between `MULTI` and `EXEC`.
+    /// It is not allowed between `MULTI` and `EXEC`.
     pub fn is_refused_in_multi(self) -> bool {
         self.0 & NO_MULTI != 0
     }
 
-    /// Whoever has not logged in may say it.
-    pub fn is_for_strangers(self) -> bool {
+    /// It is allowed before authentication.
+    pub fn is_allowed_before_login(self) -> bool {
         self.0 & NO_AUTH != 0
     }
 
@@ -101,17 +101,17 @@ macro_rules! commands {
             /// Every command, family by family.
             pub const ALL: &[Command] = &[$($(Command::$command,)+)+];
 
-            /// Its name in small letters.
+            /// Its name in lower case.
             pub fn name(self) -> &'static str {
                 match self { $($(Command::$command => $name,)+)+ }
             }
 
-            /// How many arguments it has, the name among them; below zero: at least so many.
+            /// Its argument count, including the name; a negative value is a minimum.
             pub fn arity(self) -> i32 {
                 match self { $($(Command::$command => $arity,)+)+ }
             }
 
-            /// What is so of it.
+            /// Its properties.
             pub fn flags(self) -> Flags {
                 match self { $($(Command::$command => Flags($($flag)|+),)+)+ }
             }
@@ -121,7 +121,7 @@ macro_rules! commands {
                 match self { $($(Command::$command => Group::$group,)+)+ }
             }
 
-            /// Where its keys stand, unless [`Flags::has_movable_keys`].
+            /// The positions of its keys, unless [`Flags::has_movable_keys`].
             pub fn key_places(self) -> KeyPlaces {
                 match self { $($(Command::$command => KeyPlaces { first: $first, last: $last, step: $step },)+)+ }
             }
@@ -391,7 +391,7 @@ commands! {
 }
 
 impl Command {
-    /// Tells whether a request of `count` arguments, the name among them, can be this command.
+    /// Tells whether `count` arguments, including the name, fit this command's arity.
     pub fn takes(self, count: usize) -> bool {
         let count = i32::try_from(count).unwrap_or(i32::MAX);
         let arity = self.arity();

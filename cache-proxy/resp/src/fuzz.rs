@@ -1,4 +1,4 @@
-//! What libFuzzer and the ordinary tests throw bytes at: no panic, and the same requests however the bytes are cut.
+//! Fuzz targets for libFuzzer and the ordinary tests: no panic, and the same requests however the input is split.
 
 use crate::{Command, OwnedRequest, Parsed, Parser, ProtocolError, ReplyScanner, Trust};
 

@@ -1,11 +1,11 @@
-//! The protocol of Redis and its clients, pure: bytes to requests, replies to bytes, and what commands there are.
+//! The Redis protocol, without I/O: parses requests, writes replies, and lists the commands.
 //!
 //! Always true:
-//! - any bytes are survived: a request is complete, or needs more bytes, or is a [`ProtocolError`];
-//! - a request is not copied: its arguments are places in the buffer that it arrived in;
-//! - [`Command`] is the one list of commands, with their arities, flags and keys.
+//! - no input causes a panic: a request is complete, needs more bytes, or is a [`ProtocolError`];
+//! - a request is not copied: its arguments are ranges of the buffer that it arrived in;
+//! - [`Command`] is the only list of commands, with their arities, flags and keys.
 //!
-//! Start at [`Parser::parse`] for what comes in, at [`Reply`] for what goes out.
+//! Start at [`Parser::parse`] for input, and at [`Reply`] for output.
 #![deny(clippy::indexing_slicing)]
 
 mod command;

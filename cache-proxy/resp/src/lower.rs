@@ -2,7 +2,7 @@
 
 use crate::number::parse_integer;
 
-/// The first byte of a line and what stands behind it; `rest` is then what follows the line.
+/// Returns the first byte of a line and its remainder, and advances `rest` past the line.
 fn next_line<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
     let end = memchr::memchr(b'\r', rest)?;
     let (mark, line) = rest.get(..end)?.split_first()?;
@@ -10,8 +10,8 @@ fn next_line<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
     Some((*mark, line))
 }
 
-/// Writes a reply of RESP3 as a client of RESP2 knows it: a map as a list of its keys and values, a number with a fraction as
-/// a text. What is no whole reply is left out from there on.
+/// Converts a RESP3 reply to RESP2: a map becomes a list of keys and values, a double becomes a string. Output stops at
+/// the first incomplete reply.
 pub fn lowered(reply: &[u8]) -> Vec<u8> {
     let (mut rest, mut out) = (reply, Vec::with_capacity(reply.len()));
     while let Some((mark, line)) = next_line(&mut rest) {
@@ -30,7 +30,7 @@ pub fn lowered(reply: &[u8]) -> Vec<u8> {
             b'$' | b'=' | b'!' => {
                 let length = usize::try_from(count).unwrap_or_default();
                 let Some(text) = rest.get(..length) else { break };
-                // A text for people begins with its kind and a colon.
+                // A verbatim string begins with its format and a colon.
                 let text = if mark == b'=' { text.get(4..).unwrap_or_default() } else { text };
                 out.extend_from_slice(format!("${}\r\n", text.len()).as_bytes());
                 out.extend_from_slice(text);

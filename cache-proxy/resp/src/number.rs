@@ -1,6 +1,6 @@
 //! Numbers as Redis reads and writes them.
 
-/// A whole number in its one spelling: no sign but a minus, no zero in front, no blanks.
+/// Parses an integer in canonical form: no plus sign, no leading zero, no spaces.
 pub fn parse_integer(text: &[u8]) -> Option<i64> {
     let (is_negative, digits) = match text {
         [b'-', digits @ ..] => (true, digits),
@@ -13,7 +13,7 @@ pub fn parse_integer(text: &[u8]) -> Option<i64> {
     if number == 0 { None } else { 0i64.checked_sub_unsigned(number) }
 }
 
-/// A whole number that is not below zero, in its one spelling.
+/// Parses a non-negative integer in canonical form.
 pub fn parse_unsigned(digits: &[u8]) -> Option<u64> {
     match digits {
         [] => return None,
@@ -30,14 +30,14 @@ pub fn parse_unsigned(digits: &[u8]) -> Option<u64> {
     Some(number)
 }
 
-/// A number with a fraction, an exponent, or infinite; never "not a number".
+/// Parses a float, which may have an exponent or be infinite, but not NaN.
 pub fn parse_float(text: &[u8]) -> Option<f64> {
     let text = std::str::from_utf8(text).ok()?;
     let number: f64 = text.parse().ok()?;
     (!number.is_nan()).then_some(number)
 }
 
-/// A number as replies write it: whole ones without a point, others with as many digits as tell it apart.
+/// Formats a number for replies: integers without a point, others with the fewest digits that identify them.
 pub fn format_float(number: f64) -> String {
     if number.is_infinite() {
         return if number > 0.0 { "inf".to_owned() } else { "-inf".to_owned() };

@@ -1,7 +1,7 @@
-//! Bytes from a client to requests.
+//! Parses a client's bytes into requests.
 //!
-//! A request that is not complete is taken up where it was left, so a long one that arrives in many pieces is read once.
-//! Nothing is allocated for a length before its bytes are there.
+//! Parsing of an incomplete request resumes where it stopped, so a long one that arrives in many pieces is read once.
+//! Nothing is allocated for a length before its bytes have arrived.
 //!
 //! Start at [`Parser::parse`].
 
@@ -9,7 +9,7 @@ use crate::limits;
 use crate::number::parse_integer;
 use crate::request::{Request, Span};
 
-/// What came of looking at the bytes that are there.
+/// The result of parsing the available bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Parsed {
     /// The first `length` bytes are a request; see [`Parser::request`]. It may be empty, which asks for nothing.
@@ -24,50 +24,50 @@ pub enum Parsed {
     },
 }
 
-/// How much a client may send, by whether it has said who it is.
+/// How much a client may send, depending on whether it has authenticated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Trust {
-    /// It is known, or nobody has to say who they are.
+    /// It has authenticated, or no authentication is required.
     Known,
-    /// It has yet to log in.
-    Stranger,
+    /// It has not authenticated yet.
+    Anonymous,
 }
 
-/// Bytes that are no request. The connection cannot go on, since nobody knows where the next request begins.
+/// Malformed input. The connection must close, because the start of the next request is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProtocolError {
-    /// A count of arguments that is none, or too many.
+    /// An invalid or too large argument count.
     #[error("Protocol error: invalid multibulk length")]
     ArgumentCount,
-    /// A length of an argument that is none, or too long.
+    /// An invalid or too large argument length.
     #[error("Protocol error: invalid bulk length")]
     ArgumentLength,
-    /// Something else where the length of an argument belongs.
+    /// An unexpected byte where an argument length belongs.
     #[error("Protocol error: expected '$', got '{}'", char::from(*.0))]
     NoArgument(u8),
-    /// A count of arguments without an end.
+    /// An unterminated argument count.
     #[error("Protocol error: too big mbulk count string")]
     EndlessCount,
-    /// A length of an argument without an end.
+    /// An unterminated argument length.
     #[error("Protocol error: too big bulk count string")]
     EndlessLength,
-    /// A line typed by hand in which a quoted argument does not end.
+    /// An inline command with unbalanced quotes.
     #[error("Protocol error: unbalanced quotes in request")]
     Quotes,
-    /// A line typed by hand without an end.
+    /// An unterminated inline command.
     #[error("Protocol error: too big inline request")]
     EndlessLine,
-    /// Many arguments from a client that has not said who it is.
+    /// Too many arguments from an unauthenticated client.
     #[error("Protocol error: unauthenticated multibulk length")]
-    StrangersCount,
-    /// A long argument from a client that has not said who it is.
+    AnonymousCount,
+    /// Too long an argument from an unauthenticated client.
     #[error("Protocol error: unauthenticated bulk length")]
-    StrangersLength,
+    AnonymousLength,
 }
 
 /// Where a parser is in a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
+enum ParserState {
     /// At its first byte.
     Begin,
     /// At the length of an argument; this many are to come.
@@ -76,7 +76,7 @@ enum State {
     Argument { left: u64, bytes: usize },
 }
 
-/// What stands where a count or a length belongs.
+/// The content of a count or length line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Number {
     Is(u64),
@@ -87,31 +87,31 @@ enum Number {
 /// Finds requests in the bytes of one connection.
 #[derive(Debug)]
 pub struct Parser {
-    state: State,
+    state: ParserState,
     /// How far the request has been read.
     at: usize,
     spans: Vec<Span>,
-    /// The arguments of a line typed by hand, without their quotes.
+    /// The arguments of an inline command, without their quotes.
     typed: Vec<u8>,
     is_typed: bool,
 }
 
 impl Default for Parser {
     fn default() -> Parser {
-        Parser { state: State::Begin, at: 0, spans: Vec::new(), typed: Vec::new(), is_typed: false }
+        Parser { state: ParserState::Begin, at: 0, spans: Vec::new(), typed: Vec::new(), is_typed: false }
     }
 }
 
 impl Parser {
-    /// Looks for a request at the beginning of `bytes`, which are those of the last call and maybe more, unless that call
-    /// found a complete request: then they begin behind it.
+    /// Looks for a request at the start of `bytes`. They must be the bytes of the last call, possibly extended; after a
+    /// complete request they start after that request.
     ///
     /// # Errors
-    /// [`ProtocolError`]; the connection is to be closed.
+    /// [`ProtocolError`]; the connection must be closed.
     pub fn parse(&mut self, bytes: &[u8], trust: Trust) -> Result<Parsed, ProtocolError> {
         loop {
             match self.state {
-                State::Begin => match bytes.first() {
+                ParserState::Begin => match bytes.first() {
                     None => return Ok(Parsed::Incomplete { at_least: 1 }),
                     Some(b'*') => {
                         self.begin();
@@ -122,11 +122,11 @@ impl Parser {
                         if left == 0 {
                             return Ok(self.complete());
                         }
-                        self.state = State::Length { left };
+                        self.state = ParserState::Length { left };
                     }
                     Some(_) => return self.typed_line(bytes),
                 },
-                State::Length { left } => {
+                ParserState::Length { left } => {
                     let Some(first) = bytes.get(self.at) else {
                         return Ok(Parsed::Incomplete { at_least: self.at + 4 });
                     };
@@ -136,20 +136,20 @@ impl Parser {
                     let Some(length) = self.line_number(bytes, ProtocolError::EndlessLength)? else {
                         return Ok(Parsed::Incomplete { at_least: bytes.len() + 1 });
                     };
-                    self.state = State::Argument { left, bytes: argument_length(length, trust)? };
+                    self.state = ParserState::Argument { left, bytes: argument_length(length, trust)? };
                 }
-                State::Argument { left, bytes: length } => {
+                ParserState::Argument { left, bytes: length } => {
                     let end = self.at + length;
                     if bytes.len() < end + 2 {
                         return Ok(Parsed::Incomplete { at_least: end + 2 });
                     }
                     self.spans.push(Span { start: self.at, end });
-                    // Like Redis, the two bytes behind an argument are passed over without a look.
+                    // As in Redis, the two bytes after an argument are skipped unchecked.
                     self.at = end + 2;
                     if left == 1 {
                         return Ok(self.complete());
                     }
-                    self.state = State::Length { left: left - 1 };
+                    self.state = ParserState::Length { left: left - 1 };
                 }
             }
         }
@@ -160,7 +160,7 @@ impl Parser {
         Request::new(if self.is_typed { &self.typed } else { bytes }, &self.spans)
     }
 
-    /// What the places of the arguments take in memory: more than the request itself when they are short.
+    /// The memory of the argument ranges, which exceeds the request itself when arguments are short.
     pub fn held_bytes(&self) -> usize {
         self.spans.capacity() * size_of::<Span>()
     }
@@ -168,7 +168,7 @@ impl Parser {
     /// Gives back memory that an unusual request took.
     pub fn shrink(&mut self) {
         const USUAL_ARGUMENTS: usize = 1024;
-        if self.state == State::Begin && self.spans.capacity() > USUAL_ARGUMENTS {
+        if self.state == ParserState::Begin && self.spans.capacity() > USUAL_ARGUMENTS {
             self.spans = Vec::new();
             self.typed = Vec::new();
         }
@@ -181,11 +181,12 @@ impl Parser {
     }
 
     fn complete(&mut self) -> Parsed {
-        self.state = State::Begin;
+        self.state = ParserState::Begin;
         Parsed::Complete { length: self.at }
     }
 
-    /// The number of the line at `at`, behind its first byte, and moves behind that line. `None` while the line has no end.
+    /// Parses the number after the first byte of the line at `at`, and advances past that line. `None` while the line
+    /// is incomplete.
     fn line_number(&mut self, bytes: &[u8], endless: ProtocolError) -> Result<Option<Number>, ProtocolError> {
         let line = bytes.get(self.at + 1..).unwrap_or_default();
         let mut number = 0u64;
@@ -218,7 +219,7 @@ impl Parser {
         }
     }
 
-    /// A request as a person types it: words with blanks between them, in quotes where they hold some.
+    /// Parses an inline command: words separated by spaces, and quoted if they contain any.
     fn typed_line(&mut self, bytes: &[u8]) -> Result<Parsed, ProtocolError> {
         let Some(end) = memchr::memchr(b'\n', bytes) else {
             if bytes.len() > limits::LINE_BYTES_MAX {
@@ -253,8 +254,8 @@ fn argument_count(count: Number, trust: Trust) -> Result<u64, ProtocolError> {
     match count {
         Number::BelowZero => Ok(0),
         Number::Is(count) if count > limits::ARGUMENTS_MAX => Err(ProtocolError::ArgumentCount),
-        Number::Is(count) if trust == Trust::Stranger && count > limits::STRANGERS_ARGUMENTS_MAX => {
-            Err(ProtocolError::StrangersCount)
+        Number::Is(count) if trust == Trust::Anonymous && count > limits::ANONYMOUS_ARGUMENTS_MAX => {
+            Err(ProtocolError::AnonymousCount)
         }
         Number::Is(count) => Ok(count),
         Number::Bad => Err(ProtocolError::ArgumentCount),
@@ -266,13 +267,13 @@ fn argument_length(length: Number, trust: Trust) -> Result<usize, ProtocolError>
     if length > limits::ARGUMENT_BYTES_MAX {
         return Err(ProtocolError::ArgumentLength);
     }
-    if trust == Trust::Stranger && length > limits::STRANGERS_ARGUMENT_BYTES_MAX {
-        return Err(ProtocolError::StrangersLength);
+    if trust == Trust::Anonymous && length > limits::ANONYMOUS_ARGUMENT_BYTES_MAX {
+        return Err(ProtocolError::AnonymousLength);
     }
     usize::try_from(length).map_err(|_| ProtocolError::ArgumentLength)
 }
 
-/// Adds the first word of `text` to `out` and returns what stands behind it; `None` when its quotes do not end.
+/// Appends the first word of `text` to `out` and returns the rest; `None` if its quotes are unbalanced.
 fn typed_word<'a>(text: &'a [u8], out: &mut Vec<u8>) -> Option<&'a [u8]> {
     let mut rest = text;
     loop {
@@ -336,7 +337,7 @@ fn single_quoted<'a>(text: &'a [u8], out: &mut Vec<u8>) -> Option<&'a [u8]> {
     }
 }
 
-/// A closing quote stands at the end of its word.
+/// A closing quote must end its word.
 fn ends_word(rest: &[u8]) -> Option<&[u8]> {
     rest.first().is_none_or(u8::is_ascii_whitespace).then_some(rest)
 }

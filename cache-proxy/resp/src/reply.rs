@@ -1,12 +1,12 @@
-//! Replies to bytes, in the protocol that the client has chosen.
+//! Writes replies in the protocol version that the client has chosen.
 //!
-//! The shapes that only RESP3 has (maps, sets, doubles, booleans) are lowered for clients of RESP2 as Redis does it.
+//! Types that only RESP3 has (maps, sets, doubles, booleans) are converted for RESP2 clients as Redis does.
 
 use crate::limits::UNCHARGED_REPLY_BYTES;
 use crate::number::format_float;
 use basics::Reservation;
 
-/// Which shapes a client understands.
+/// The protocol version of a client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Protocol {
     /// RESP2: what a client speaks until it says otherwise.
@@ -16,7 +16,7 @@ pub enum Protocol {
     Three,
 }
 
-/// Why data was left out of a reply, which has to be taken back then.
+/// Why data was omitted from a reply, which must then be rolled back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cut {
     /// It would be longer than [`Reply::limit`] allows.
@@ -32,25 +32,25 @@ pub struct Reply<'a> {
     protocol: Protocol,
     /// The buffer takes no data beyond this size.
     most: usize,
-    /// Up to this size nothing has to be asked or reserved.
+    /// Up to this size no check or reservation is needed.
     free: usize,
     memory: Option<&'a mut Reservation>,
     cut: Option<Cut>,
 }
 
-/// What stands around data at most: its mark, its length and two line ends.
+/// The largest framing around data: its type byte, its length and two line ends.
 const FRAME_BYTES: usize = 32;
 
 /// From this length on, moving a buffer is charged to the memory budget, and is done as seldom as possible.
 const LONG_BUFFER_BYTES: usize = 1024 * 1024;
 
 impl<'a> Reply<'a> {
-    /// Replies in this protocol, behind what is in the buffer.
+    /// Appends replies in this protocol to the buffer.
     pub fn new(out: &'a mut Vec<u8>, protocol: Protocol) -> Reply<'a> {
         Reply { out, protocol, most: usize::MAX, free: usize::MAX, memory: None, cut: None }
     }
 
-    /// The same, and what the buffer holds is charged to `memory` when it grows long.
+    /// Like [`Reply::new`], but charges the buffer to `memory` when it grows large.
     pub fn charged(out: &'a mut Vec<u8>, protocol: Protocol, memory: &'a mut Reservation) -> Reply<'a> {
         let held = usize::try_from(memory.bytes()).unwrap_or(usize::MAX);
         let free = held.min(out.capacity()).max(UNCHARGED_REPLY_BYTES);
@@ -62,8 +62,8 @@ impl<'a> Reply<'a> {
         self.protocol
     }
 
-    /// Leaves out data that would make the buffer larger than this. What is there then is no reply; see [`Reply::cut`].
-    /// `usize::MAX` is for replies that must be told, whether there is memory for them or not.
+    /// Omits data that would grow the buffer beyond this size. The content is then not a valid reply; see
+    /// [`Reply::cut`]. `usize::MAX` is for replies that must be sent whether or not there is memory for them.
     pub fn limit(&mut self, most: usize) {
         self.most = most;
         self.free = self.free.min(most);
@@ -74,7 +74,7 @@ impl<'a> Reply<'a> {
         self.cut
     }
 
-    /// Makes room for so many bytes of data, or notes why there is none.
+    /// Reserves space for `more` bytes of data, or records why there is none.
     #[cold]
     fn extend(&mut self, more: usize) -> bool {
         if self.cut.is_some() {
@@ -116,12 +116,12 @@ impl<'a> Reply<'a> {
         self.out.len()
     }
 
-    /// Takes back what was written behind `position`.
+    /// Discards what was written after `position`.
     pub fn rewind(&mut self, position: usize) {
         self.out.truncate(position);
     }
 
-    /// A short text that is no data: `OK`.
+    /// Writes a simple string, such as `OK`.
     pub fn simple(&mut self, text: &str) {
         self.line(b'+', text);
     }
@@ -149,7 +149,7 @@ impl<'a> Reply<'a> {
         self.out.extend_from_slice(b"\r\n");
     }
 
-    /// How many of something.
+    /// Writes a count as an integer.
     pub fn count(&mut self, count: usize) {
         self.integer(i64::try_from(count).unwrap_or(i64::MAX));
     }
@@ -159,7 +159,7 @@ impl<'a> Reply<'a> {
         self.integer(i64::from(is_so));
     }
 
-    /// Data.
+    /// Writes a bulk string.
     pub fn bulk(&mut self, bytes: &[u8]) {
         if bytes.len() > self.free.saturating_sub(self.out.len()) && !self.extend(bytes.len()) {
             return;
@@ -169,14 +169,14 @@ impl<'a> Reply<'a> {
         self.out.extend_from_slice(b"\r\n");
     }
 
-    /// A whole number as data.
+    /// Writes an integer as a bulk string.
     pub fn bulk_integer(&mut self, number: i64) {
         let mut text = Vec::with_capacity(20);
         push_integer(&mut text, number);
         self.bulk(&text);
     }
 
-    /// Data, or nothing.
+    /// Writes a bulk string, or null.
     pub fn bulk_or_null(&mut self, bytes: Option<&[u8]>) {
         match bytes {
             Some(bytes) => self.bulk(bytes),
@@ -184,7 +184,7 @@ impl<'a> Reply<'a> {
         }
     }
 
-    /// Nothing, where data was asked for.
+    /// Writes null in place of a bulk string.
     pub fn null(&mut self) {
         self.out.extend_from_slice(match self.protocol {
             Protocol::Two => b"$-1\r\n",
@@ -192,7 +192,7 @@ impl<'a> Reply<'a> {
         });
     }
 
-    /// Nothing, where a list was asked for.
+    /// Writes null in place of an array.
     pub fn null_array(&mut self) {
         self.out.extend_from_slice(match self.protocol {
             Protocol::Two => b"*-1\r\n",
@@ -218,12 +218,12 @@ impl<'a> Reply<'a> {
         self.header(if self.protocol == Protocol::Two { b'*' } else { b'~' }, count);
     }
 
-    /// Begins a message of `count` replies that nobody asked for at this moment.
+    /// Begins a push message of `count` elements.
     pub fn push(&mut self, count: usize) {
         self.header(if self.protocol == Protocol::Two { b'*' } else { b'>' }, count);
     }
 
-    /// A number with a fraction: a score.
+    /// Writes a double, such as a score.
     pub fn double(&mut self, number: f64) {
         let text = format_float(number);
         match self.protocol {
@@ -232,7 +232,7 @@ impl<'a> Reply<'a> {
         }
     }
 
-    /// Text for people: `INFO`.
+    /// Writes a verbatim string, as for `INFO`.
     pub fn verbatim(&mut self, text: &str) {
         if self.protocol == Protocol::Two {
             return self.bulk(text.as_bytes());

@@ -1,6 +1,6 @@
-//! Finds where replies end, without reading them: what a proxy needs to know whose they are.
+//! Finds where replies end without parsing them, so that a proxy can match them to requests.
 //!
-//! Bytes are looked at once, in whatever pieces they come, and none are kept.
+//! Each byte is examined once, however the input is split, and none is kept.
 
 /// What was found at the beginning of some bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -9,31 +9,31 @@ pub struct Scanned {
     pub length: usize,
     /// Whether it ends there.
     pub is_complete: bool,
-    /// The first byte of the reply: `-` for an error, `>` for a message that nobody asked for.
+    /// The first byte of the reply: `-` for an error, `>` for a push message.
     pub mark: u8,
 }
 
-/// Bytes that are no reply.
+/// The bytes are not a valid reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("what came is no reply of Redis")]
+#[error("the data is not a valid Redis reply")]
 pub struct NoReply;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
+enum ScannerState {
     /// At the first byte of a value.
     Mark,
-    /// In a line that stands for itself.
+    /// In a single-line value.
     Line,
-    /// In the line of a length or count, behind this mark.
+    /// In a length or count line that began with this type byte.
     Number { mark: u8, number: u64, is_negative: bool },
-    /// In bytes that are passed over.
+    /// In payload bytes, which are skipped.
     Bytes(u64),
 }
 
 /// Where the replies of one connection begin and end.
 #[derive(Debug)]
 pub struct ReplyScanner {
-    state: State,
+    state: ScannerState,
     /// Values that are left of this reply.
     left: u64,
     mark: u8,
@@ -41,68 +41,68 @@ pub struct ReplyScanner {
 
 impl Default for ReplyScanner {
     fn default() -> ReplyScanner {
-        ReplyScanner { state: State::Mark, left: 0, mark: 0 }
+        ReplyScanner { state: ScannerState::Mark, left: 0, mark: 0 }
     }
 }
 
 impl ReplyScanner {
-    /// Whether no reply has begun that has not ended.
+    /// Whether no reply is partly scanned.
     pub fn is_between_replies(&self) -> bool {
-        self.state == State::Mark && self.left == 0
+        self.state == ScannerState::Mark && self.left == 0
     }
 
-    /// Looks at the next bytes, up to the end of a reply. Those behind it are for the next call.
+    /// Scans the next bytes, up to the end of a reply. Later bytes are for the next call.
     ///
     /// # Errors
-    /// When they are no reply; the connection is of no use then.
+    /// When they are not a valid reply; the connection is then unusable.
     pub fn scan(&mut self, bytes: &[u8]) -> Result<Scanned, NoReply> {
         let mut at = 0;
         while let Some(byte) = bytes.get(at) {
             match self.state {
-                State::Mark => {
+                ScannerState::Mark => {
                     at += 1;
                     if self.left == 0 {
                         (self.left, self.mark) = (1, *byte);
                     }
                     self.state = match byte {
-                        b'+' | b'-' | b':' | b'_' | b'#' | b',' | b'(' => State::Line,
+                        b'+' | b'-' | b':' | b'_' | b'#' | b',' | b'(' => ScannerState::Line,
                         b'$' | b'=' | b'!' | b'*' | b'%' | b'~' | b'>' | b'|' => {
-                            State::Number { mark: *byte, number: 0, is_negative: false }
+                            ScannerState::Number { mark: *byte, number: 0, is_negative: false }
                         }
                         _ => return Err(NoReply),
                     };
                 }
-                State::Line => match memchr::memchr(b'\n', bytes.get(at..).unwrap_or_default()) {
+                ScannerState::Line => match memchr::memchr(b'\n', bytes.get(at..).unwrap_or_default()) {
                     None => at = bytes.len(),
                     Some(end) => {
                         at += end + 1;
                         self.end_value(0);
                     }
                 },
-                State::Number { mark, number, is_negative } => {
+                ScannerState::Number { mark, number, is_negative } => {
                     at += 1;
                     match byte {
                         b'0'..=b'9' => {
                             let number = number.checked_mul(10).and_then(|ten| ten.checked_add(u64::from(byte - b'0')));
                             let number = number.filter(|number| *number < 1 << 40).ok_or(NoReply)?;
-                            self.state = State::Number { mark, number, is_negative };
+                            self.state = ScannerState::Number { mark, number, is_negative };
                         }
-                        b'-' => self.state = State::Number { mark, number, is_negative: true },
+                        b'-' => self.state = ScannerState::Number { mark, number, is_negative: true },
                         b'\r' => {}
                         b'\n' => self.end_number(mark, number, is_negative),
                         _ => return Err(NoReply),
                     }
                 }
-                State::Bytes(left) => {
+                ScannerState::Bytes(left) => {
                     let here = u64::try_from(bytes.len() - at).unwrap_or(u64::MAX).min(left);
                     at += usize::try_from(here).unwrap_or(usize::MAX);
-                    self.state = State::Bytes(left - here);
+                    self.state = ScannerState::Bytes(left - here);
                     if here == left {
                         self.end_value(0);
                     }
                 }
             }
-            if self.state == State::Mark && self.left == 0 {
+            if self.state == ScannerState::Mark && self.left == 0 {
                 return Ok(Scanned { length: at, is_complete: true, mark: self.mark });
             }
         }
@@ -114,13 +114,13 @@ impl ReplyScanner {
             return self.end_value(0);
         }
         match mark {
-            // The line end behind the bytes is passed over with them.
-            b'$' | b'=' | b'!' => self.state = State::Bytes(number + 2),
+            // The line end after the payload is skipped with it.
+            b'$' | b'=' | b'!' => self.state = ScannerState::Bytes(number + 2),
             b'%' => self.end_value(number * 2),
             b'|' => {
-                // Attributes stand before the value that they belong to, which is still to come.
+                // Attributes precede their value, which is still to come.
                 self.left += number * 2;
-                self.state = State::Mark;
+                self.state = ScannerState::Mark;
             }
             _ => self.end_value(number),
         }
@@ -129,7 +129,7 @@ impl ReplyScanner {
     /// One value has ended, or begun with `inner` ones.
     fn end_value(&mut self, inner: u64) {
         self.left = self.left.saturating_sub(1).saturating_add(inner);
-        self.state = State::Mark;
+        self.state = ScannerState::Mark;
     }
 }
 

@@ -1,15 +1,15 @@
-//! A request: the name of a command and its arguments, each a place in the bytes that they arrived in.
+//! A request: a command name and its arguments, each a range of the bytes that they arrived in.
 
-/// Where an argument lies in its buffer.
+/// The range of an argument in its buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Span {
     /// Its first byte.
     pub start: usize,
-    /// Behind its last byte.
+    /// One past its last byte.
     pub end: usize,
 }
 
-/// A request whose bytes belong to somebody else. The first argument is the name of the command.
+/// A request that borrows its bytes. The first argument is the name of the command.
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
     bytes: &'a [u8],
@@ -17,12 +17,12 @@ pub struct Request<'a> {
 }
 
 impl<'a> Request<'a> {
-    /// Arguments that lie at these places.
+    /// Creates a request from these argument ranges.
     pub fn new(bytes: &'a [u8], spans: &'a [Span]) -> Request<'a> {
         Request { bytes, spans }
     }
 
-    /// How many arguments there are, the name among them.
+    /// The number of arguments, including the name.
     pub fn len(&self) -> usize {
         self.spans.len()
     }
@@ -32,18 +32,18 @@ impl<'a> Request<'a> {
         self.spans.is_empty()
     }
 
-    /// The argument at a place; the name is at 0.
+    /// The argument at an index; the name is at 0.
     pub fn get(&self, index: usize) -> Option<&'a [u8]> {
         let span = self.spans.get(index)?;
         self.bytes.get(span.start..span.end)
     }
 
-    /// The argument at a place that the arity of the command promises; empty when it is not there.
+    /// The argument at an index that the command's arity guarantees; empty if it is missing.
     pub fn arg(&self, index: usize) -> &'a [u8] {
         self.get(index).unwrap_or_default()
     }
 
-    /// The arguments from a place on.
+    /// The arguments from an index on.
     pub fn from(
         &self,
         index: usize,
@@ -75,7 +75,7 @@ impl OwnedRequest {
     /// A request of these arguments.
     pub fn of<'a>(arguments: impl IntoIterator<Item = &'a [u8], IntoIter: Clone>) -> OwnedRequest {
         let arguments = arguments.into_iter();
-        // A buffer that grows behind a long value would copy that value again.
+        // Growing the buffer after a long value would copy that value again.
         let bytes = Vec::with_capacity(arguments.clone().map(<[u8]>::len).sum());
         let mut owned = OwnedRequest { bytes, spans: Vec::with_capacity(arguments.size_hint().0) };
         arguments.for_each(|argument| owned.push(argument));

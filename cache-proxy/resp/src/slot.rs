@@ -1,4 +1,4 @@
-//! Which of the 16,384 slots of a cluster a key lies in.
+//! Maps a key to one of the 16,384 slots of a cluster.
 
 /// How many slots a cluster has.
 pub const SLOTS: u16 = 16_384;
@@ -23,7 +23,7 @@ static TABLE: [u16; 256] = {
     table
 };
 
-/// The slot of a key. Of a key with braces only what stands in the first pair counts, so that keys can share a slot.
+/// The slot of a key. If the key has braces, only the text in the first pair is hashed, so that keys can share a slot.
 pub fn slot_of(key: &[u8]) -> u16 {
     crc(tag(key)) % SLOTS
 }

@@ -29,7 +29,7 @@ impl Reads {
         Reads([group("_all", String::new())].into_iter().chain(namespaces).collect())
     }
 
-    /// The place of the namespace that a key belongs to; 0 when to none.
+    /// The index of the namespace that a key belongs to; 0 for none.
     pub(crate) fn group_of(&self, key: &[u8]) -> u8 {
         let place = self.0.iter().skip(1).position(|group| key.starts_with(&group.prefix));
         place.and_then(|place| u8::try_from(place + 1).ok()).unwrap_or(0)

@@ -1,5 +1,4 @@
-//! How many requests may be sent again: a tenth of what is answered, so that a server that comes back is not met by twice its
-//! work.
+//! The retry budget: a tenth of the answered requests, so that a recovering server does not get twice its load.
 
 use crate::limits::{RETRIES_ALWAYS, RETRY_WINDOW};
 use std::sync::{Mutex, PoisonError};

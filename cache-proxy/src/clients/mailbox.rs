@@ -1,7 +1,7 @@
-//! What others have for a client: messages, news of changed keys, the reply that it waits for.
+//! Messages waiting for a client: published messages, invalidations, and the reply that it is blocked on.
 //!
-//! It is filled while the engine is locked, and emptied into the replies of the client while the engine is locked, so a
-//! client hears everything in the order in which it happened. What waits here is charged to the memory budget.
+//! The mailbox is filled and emptied into the client's replies while the engine is locked, so a client gets everything
+//! in the order in which it happened. Its contents are charged to the memory budget.
 
 use crate::limits::{MAIL_BYTES_MAX, UNCHARGED_BYTES};
 use basics::{MemoryBudget, Reservation};
@@ -52,7 +52,8 @@ impl Mailbox {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds a message. When the client has not read too many, or there is no memory for them, its connection ends.
+    /// Adds a message. If the client has too many unread ones, or there is no memory for them, its connection is
+    /// closed.
     pub(crate) fn put(&self, message: &PushMessage, budget: &MemoryBudget) {
         let mut inner = self.lock();
         if inner.is_closed {
@@ -71,7 +72,7 @@ impl Mailbox {
         wake(inner);
     }
 
-    /// Ends the connection as soon as it looks.
+    /// Closes the connection when it next polls the mailbox.
     pub(crate) fn close(&self) {
         let mut inner = self.lock();
         inner.is_closed = true;

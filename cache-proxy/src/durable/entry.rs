@@ -1,6 +1,6 @@
-//! One entry of the log of durable namespaces, as docs/formats/cache-entry.md draws it.
+//! One entry in the log of durable namespaces; see docs/formats/cache-entry.md.
 //!
-//! What is too long for one entry of the log lies in several that follow each other; see [`pieces`] and [`Joiner`].
+//! Data that is too long for one log entry is split across consecutive ones; see [`pieces`] and [`Joiner`].
 
 use basics::TenantName;
 use bytes::Bytes;
@@ -13,7 +13,7 @@ const FIRST_PIECE: u8 = 2;
 const NEXT_PIECE: u8 = 3;
 const LAST_PIECE: u8 = 4;
 
-/// A key and its state, as it stands in an entry.
+/// A key and its state, as stored in an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Kept {
     pub(crate) tenant: TenantName,
@@ -54,7 +54,7 @@ pub(crate) fn pieces(body: Bytes, most: usize) -> Vec<(u8, Bytes)> {
 /// Why there is no entry to read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NotWhole {
-    /// Its other pieces follow. When they do not, it was never answered with yes.
+    /// More pieces follow. If they do not, the entry was never acknowledged.
     GoesOn,
     /// A kind that this version does not know, or a piece without its beginning.
     Unknown,
@@ -89,7 +89,7 @@ impl Joiner {
     }
 }
 
-/// The keys of an entry; `None` for bytes that are none.
+/// The keys of an entry; `None` if the bytes are invalid.
 pub(crate) fn decode(body: &[u8]) -> Option<Vec<Kept>> {
     let (version, mut rest) = body.split_first()?;
     if *version != VERSION {

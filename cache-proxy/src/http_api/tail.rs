@@ -41,7 +41,7 @@ async fn tail(context: RequestContext, Parameters(parameters): Parameters<TailPa
     let given = |text: Option<String>| text.filter(|text| !text.is_empty());
     let command = given(parameters.command).map(|name| name.to_ascii_lowercase());
     if let Some(name) = command.as_ref().filter(|name| Command::find(name.as_bytes()).is_none()) {
-        return Err(ApiError::invalid(format_args!("{name:?} is no command of Redis 7.0")));
+        return Err(ApiError::invalid(format_args!("{name:?} is not a command of Redis 7.0")));
     }
     context.admit_to_all_keys()?;
     let filter = Filter { service: given(parameters.service), namespace: given(parameters.namespace), command };

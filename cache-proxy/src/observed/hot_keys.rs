@@ -1,7 +1,7 @@
-//! The keys of a backend that are asked for most, found in bounded memory.
+//! Finds a backend's most requested keys in bounded memory.
 //!
-//! One request in some is counted. When there are too many keys, each loses one count and those without any go (Misra and Gries,
-//! 1982): a key that has more than its share of all requests is never lost. Old counts fade.
+//! A sample of the requests is counted. When there are too many keys, each loses one count and those at zero are
+//! removed (Misra and Gries, 1982), so a key with more than its share of all requests is never lost. Old counts decay.
 
 use crate::limits::{HOT_KEY_BYTES_MAX, HOT_KEYS_FADE, HOT_KEYS_MAX, HOT_KEYS_SAMPLED};
 use std::collections::HashMap;
@@ -39,7 +39,7 @@ impl HotKeys {
         counts.keys.insert(key.into(), 1);
     }
 
-    /// The keys that are asked for most, with about how often that was of late.
+    /// The most requested keys, with their approximate recent counts.
     pub(crate) fn most(&self, most: usize, now: Instant) -> Vec<(Vec<u8>, u64)> {
         let mut counts = self.lock();
         counts.fade(now);
@@ -57,7 +57,7 @@ impl HotKeys {
 }
 
 impl Counts {
-    /// What was asked for a while ago counts half, and half of that later.
+    /// Halves the counts for each half-life that has passed.
     fn fade(&mut self, now: Instant) {
         let since = *self.faded.get_or_insert(now);
         let times = now.saturating_duration_since(since).as_secs() / HOT_KEYS_FADE.as_secs();

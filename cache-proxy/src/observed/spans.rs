@@ -1,7 +1,8 @@
-//! Spans of commands: one in many, and those that failed or were slow. They show the cache among what services call, with its
-//! times.
+//! Spans of commands: a sample, plus those that failed or were slow. They show the cache and its latency among what
+//! services call.
 //!
-//! The protocol of Redis carries no trace, so a span of it begins one. Over HTTP it stands in the trace of the caller.
+//! The Redis protocol carries no trace context, so its spans start new traces. Over HTTP a span joins the caller's
+//! trace.
 
 use super::{Outcome, Seen};
 use crate::limits::NOTABLE_SPANS_PER_SECOND;
@@ -14,7 +15,7 @@ use tokio::time::Instant;
 pub(super) struct Spans {
     server: String,
     clock: Arc<dyn Clock>,
-    /// Spans of the second at hand that were made because their commands failed or were slow.
+    /// Spans created in the current second because their commands failed or were slow.
     notable: Mutex<(Option<Instant>, u32)>,
 }
 
@@ -23,7 +24,7 @@ impl Spans {
         Spans { server, clock, notable: Mutex::default() }
     }
 
-    /// Whether there may be one more span of a command that failed or was slow. When a backend is away, all do.
+    /// Whether one more failed or slow command may get a span. When a backend is down, all commands fail.
     pub(super) fn has_room(&self, now: Instant) -> bool {
         let mut notable = self.notable.lock().unwrap_or_else(PoisonError::into_inner);
         if notable.0.is_none_or(|since| now.saturating_duration_since(since) >= Duration::from_secs(1)) {

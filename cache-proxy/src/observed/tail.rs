@@ -1,8 +1,8 @@
-//! What clients ask at this moment, for those who look: a line for each command, or for as many as a person can read.
+//! The live tail of commands: one line per command, or as many as a person can read.
 //!
 //! Always true:
-//! - nobody who looks is waited for: what is too much for one is left out and counted;
-//! - a command is shown only to those who may see its tenant.
+//! - a viewer is never waited for: lines that it cannot take are dropped and counted;
+//! - a command is shown only to viewers that may see its tenant.
 
 use super::{Outcome, Seen};
 use crate::limits::{TAIL_LINES_PER_SECOND, TAIL_LINES_WAITING, TAILS_MAX};
@@ -19,13 +19,13 @@ use std::task::{Context, Poll};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::Instant;
 
-/// Which commands somebody wants to see.
+/// The commands that a viewer wants to see.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Filter {
     pub(crate) service: Option<String>,
     /// What the key begins with, before its first colon.
     pub(crate) namespace: Option<String>,
-    /// In small letters.
+    /// In lower case.
     pub(crate) command: Option<String>,
 }
 
@@ -40,12 +40,12 @@ impl Filter {
     }
 }
 
-/// Somebody who looks.
+/// A client of the tail.
 struct Viewer {
     caller: Caller,
     filter: Filter,
     lines: Sender<Bytes>,
-    /// Lines that may be sent at once, and since when that is so.
+    /// Lines that may be sent at once, and when that was computed.
     allowance: (f64, Instant),
     left_out: u64,
 }
@@ -61,12 +61,12 @@ impl Tail {
         Tail { clock, count: AtomicUsize::new(0), viewers: Mutex::default() }
     }
 
-    /// Whether anybody looks.
+    /// Whether there is any viewer.
     pub(crate) fn is_on(&self) -> bool {
         self.count.load(Ordering::Relaxed) > 0
     }
 
-    /// Begins to show commands to a caller; `None` when too many look already.
+    /// Starts showing commands to a caller; `None` if there are too many viewers.
     pub(crate) fn begin(&self, caller: &Caller, filter: Filter) -> Option<Lines> {
         let mut viewers = self.lock();
         viewers.retain(|viewer| !viewer.lines.is_closed());
@@ -102,14 +102,14 @@ impl Tail {
         self.settle(viewers);
     }
 
-    /// Takes leave of those who have gone, and of those who may not look any longer.
+    /// Removes viewers that have disconnected or lost their permission.
     pub(crate) fn close_revoked(&self) {
         let mut viewers = self.lock();
         viewers.retain(|viewer| viewer.caller.may_still(Scope::Cache));
         self.settle(viewers);
     }
 
-    /// Ends it for everybody.
+    /// Ends the tail for all viewers.
     pub(crate) fn end(&self) {
         let mut viewers = self.lock();
         viewers.clear();

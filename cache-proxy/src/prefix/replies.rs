@@ -4,7 +4,7 @@ use super::{KeysIn, Prefix};
 use resp::{ReplyScanner, parse_integer};
 
 impl Prefix {
-    /// Takes the prefix off the keys in whole replies. What is no reply is passed on as it is.
+    /// Removes the prefix from the keys in whole replies. Invalid data is passed on unchanged.
     pub(crate) fn take_off(&self, keys: &KeysIn, replies: &[u8]) -> Vec<u8> {
         let mut walk = Walk { prefix: &self.0, rest: replies, out: Vec::with_capacity(replies.len()) };
         while !walk.rest.is_empty() {
@@ -49,7 +49,7 @@ impl<'a> Walk<'a> {
         Some(())
     }
 
-    /// The first word of a message says where its channels stand.
+    /// The first word of a message determines the positions of its channels.
     fn message(&mut self) -> Option<()> {
         let count = self.open()?;
         let kind = if count > 0 { self.text() } else { None };
@@ -57,7 +57,7 @@ impl<'a> Walk<'a> {
             let is_list = self.rest.first() == Some(&b'*');
             let inner = match (kind, place) {
                 (Some(b"message" | b"smessage" | b"pmessage"), 1) | (Some(b"pmessage"), 2) => KeysIn::Itself,
-                // A client of RESP2 hears of changed keys by a message whose text is a list of them.
+                // A RESP2 client gets invalidations as a message whose payload is a list of keys.
                 (Some(b"message"), 2) if is_list => KeysIn::Each,
                 (Some(b"invalidate"), 1) => KeysIn::Each,
                 (Some(word), 1) if word.ends_with(b"subscribe") => KeysIn::Itself,

@@ -261,7 +261,7 @@ impl ClientState {
             }
         }
         match version.as_deref() {
-            _ if self.identity.trust == Trust::Stranger => error(self.identity.no_entry),
+            _ if self.identity.trust == Trust::Anonymous => error(self.identity.no_entry),
             None | Some(b"2" | b"3") => Plan::Hello { version, request: encode(words) },
             Some(_) => error("NOPROTO unsupported protocol version"),
         }

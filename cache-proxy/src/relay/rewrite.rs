@@ -4,7 +4,7 @@ use crate::prefix::{KeysIn, Prefix};
 use resp::{parse_integer, parse_unsigned};
 use std::sync::Arc;
 
-/// Where a scan over several servers is: the place of the server stands above this many bits of the cursor.
+/// In the cursor of a cluster scan, the server's index is stored above this many bits.
 const CURSOR_BITS: u32 = 48;
 
 /// How a reply is rewritten, or those of all nodes of a cluster.
@@ -22,7 +22,7 @@ pub(crate) enum Rewrite {
     },
     /// The cursor of a server becomes one of the cluster.
     Scan { place: usize, servers: usize },
-    /// A server of a cluster says that it is one, and clients would look for the others.
+    /// A cluster node reports cluster mode, which would make clients look for the other nodes.
     Alone,
     /// The keys in it have a prefix that their service knows nothing of.
     Prefixed { prefix: Arc<Prefix>, keys: KeysIn, first: Option<Box<Rewrite>> },
@@ -44,7 +44,7 @@ impl Rewrite {
         Rewrite::Join { left, how, first: None, error: None, sum: 0, items: Vec::new(), count: 0 }
     }
 
-    /// Takes a whole reply; returns that for the client when it was the last.
+    /// Takes a whole reply; after the last one, returns the reply for the client.
     pub(crate) fn take(&mut self, reply: &[u8]) -> Option<Vec<u8>> {
         match self {
             Rewrite::Join { left, how, first, error, sum, items, count } => {
@@ -95,13 +95,13 @@ impl Rewrite {
     }
 }
 
-/// The server that a cursor of the cluster stands at, and the cursor there.
+/// The server that a cluster cursor points to, and that server's cursor.
 pub(crate) fn cursor_of(text: &[u8]) -> Option<(usize, u64)> {
     let cursor = parse_unsigned(text)?;
     Some((usize::try_from(cursor >> CURSOR_BITS).ok()?, cursor & ((1 << CURSOR_BITS) - 1)))
 }
 
-/// Puts the place of the server into the cursor of a reply; at its end the next server begins.
+/// Adds the server's index to the cursor of a reply; when its scan ends, the next server's begins.
 fn scanned(reply: &[u8], place: usize, servers: usize) -> Vec<u8> {
     const WRONG: &[u8] = b"-ERR a server of the cluster answered SCAN with a cursor that cannot be passed on\r\n";
     if reply.first() == Some(&b'-') {
@@ -124,7 +124,7 @@ fn scanned(reply: &[u8], place: usize, servers: usize) -> Vec<u8> {
     [head, format!("\n${}\r\n{text}\r\n", text.len()).as_bytes(), rest].concat()
 }
 
-/// Says "standalone" where a server says "cluster". Lengths stand before the texts, so they are told anew.
+/// Replaces "cluster" with "standalone", and rewrites the length prefixes.
 fn alone(reply: &[u8]) -> Vec<u8> {
     const MODE: &[u8] = b"$7\r\ncluster\r\n";
     if let Some(place) = reply.windows(MODE.len()).position(|part| part == MODE) {

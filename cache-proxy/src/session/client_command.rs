@@ -1,4 +1,4 @@
-//! `CLIENT`: names, the list of connections, and news of changed keys for clients that keep values themselves.
+//! `CLIENT`: names, the list of connections, and tracking for client-side caching.
 
 use super::Session;
 use super::client_name;
@@ -22,34 +22,34 @@ pub(super) enum Mute {
     Skip,
 }
 
-/// Which of the keys that a client reads it wants to be told of.
+/// Which of the keys that a client reads are tracked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-enum Wish {
+enum TrackingMode {
     #[default]
     None,
     All,
-    /// Those behind `CLIENT CACHING YES`.
+    /// Those read after `CLIENT CACHING YES`.
     Chosen,
-    /// All but those behind `CLIENT CACHING NO`.
+    /// All except those read after `CLIENT CACHING NO`.
     AllButChosen,
 }
 
-/// The wish of a client, and what `CLIENT CACHING` said of the next command.
+/// A client's tracking mode, and what `CLIENT CACHING` set for the next command.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Caching {
-    wish: Wish,
+    wish: TrackingMode,
     next: Option<bool>,
 }
 
 impl Caching {
-    /// Tells whether the keys of this command are noted. What was said of the next command counts once; for a transaction it
-    /// counts for all of it.
+    /// Tells whether this command's keys are tracked. `CLIENT CACHING` applies to one command, or to a whole
+    /// transaction.
     pub(super) fn next_is_tracked(self) -> bool {
         match self.wish {
-            Wish::None => false,
-            Wish::All => true,
-            Wish::Chosen => self.next == Some(true),
-            Wish::AllButChosen => self.next != Some(false),
+            TrackingMode::None => false,
+            TrackingMode::All => true,
+            TrackingMode::Chosen => self.next == Some(true),
+            TrackingMode::AllButChosen => self.next != Some(false),
         }
     }
 
@@ -107,7 +107,7 @@ impl Session {
             (b"kill", 3..) => self.kill(cache, request, reply),
             (b"reply", 3) => self.set_mute(request.arg(2), reply),
             (b"no-evict" | b"no-touch", 3) => {
-                // Connections are never evicted here, and a look that counts for nothing is not told apart.
+                // Connections are never evicted here, and reads that leave use counts untouched are not distinguished.
                 reply.ok();
                 Ok(())
             }
@@ -239,7 +239,7 @@ impl Session {
         if !is_on && !request.arg(2).eq_ignore_ascii_case(b"off") {
             return Err("ERR syntax error".to_owned());
         }
-        let (mut settings, mut wish, mut place) = (TrackingSettings::default(), Wish::All, 3);
+        let (mut settings, mut wish, mut place) = (TrackingSettings::default(), TrackingMode::All, 3);
         while let Some(word) = request.get(place) {
             let value = request.get(place + 1);
             match (word.to_ascii_lowercase().as_slice(), value) {
@@ -256,8 +256,8 @@ impl Session {
                 }
                 (b"bcast", _) => settings.is_broadcast = true,
                 (b"noloop", _) => settings.is_without_own = true,
-                (b"optin", _) if wish != Wish::AllButChosen => wish = Wish::Chosen,
-                (b"optout", _) if wish != Wish::Chosen => wish = Wish::AllButChosen,
+                (b"optin", _) if wish != TrackingMode::AllButChosen => wish = TrackingMode::Chosen,
+                (b"optout", _) if wish != TrackingMode::Chosen => wish = TrackingMode::AllButChosen,
                 (b"optin" | b"optout", _) => {
                     return Err("ERR You can't specify both OPTIN mode and OPTOUT mode".to_owned());
                 }
@@ -268,7 +268,7 @@ impl Session {
         if !settings.is_broadcast && !settings.prefixes.is_empty() {
             return Err("ERR PREFIX option requires BCAST mode to be enabled".to_owned());
         }
-        if settings.is_broadcast && wish != Wish::All {
+        if settings.is_broadcast && wish != TrackingMode::All {
             return Err("ERR OPTIN and OPTOUT are not compatible with BCAST".to_owned());
         }
         if is_on {
@@ -288,13 +288,13 @@ impl Session {
             return Err("ERR syntax error".to_owned());
         }
         match (self.caching.wish, is_yes) {
-            (Wish::Chosen, true) | (Wish::AllButChosen, false) => {
+            (TrackingMode::Chosen, true) | (TrackingMode::AllButChosen, false) => {
                 self.caching.next = Some(is_yes);
                 self.caching_is_fresh = true;
                 reply.ok();
                 Ok(())
             }
-            (Wish::None, _) => {
+            (TrackingMode::None, _) => {
                 Err("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled".to_owned())
             }
             (_, true) => Err("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.".to_owned()),
@@ -302,7 +302,7 @@ impl Session {
         }
     }
 
-    /// What was said of the next command is over behind it, unless that began a transaction.
+    /// `CLIENT CACHING` expires after the next command, unless that began a transaction.
     pub(super) fn end_caching(&mut self) {
         if !std::mem::take(&mut self.caching_is_fresh) && self.transaction.is_none() {
             self.caching.forget_next();
@@ -348,8 +348,8 @@ impl Session {
         if let Some(settings) = settings {
             let more = [
                 (settings.is_broadcast, "bcast"),
-                (self.caching.wish == Wish::Chosen, "optin"),
-                (self.caching.wish == Wish::AllButChosen, "optout"),
+                (self.caching.wish == TrackingMode::Chosen, "optin"),
+                (self.caching.wish == TrackingMode::AllButChosen, "optout"),
                 (self.caching.next == Some(true), "caching-yes"),
                 (self.caching.next == Some(false), "caching-no"),
                 (settings.is_without_own, "noloop"),

@@ -1,5 +1,5 @@
-//! `INFO`: what a server says of itself, in the lines that clients and dashboards of Redis read. Counts are those of the caller's
-//! tenant, and of all for an administrator.
+//! `INFO`: server information in the format that Redis clients and dashboards read. Counts are those of the caller's
+//! tenant, or of all tenants for an administrator.
 
 use crate::cache::Cache;
 use crate::metrics::Figures;

@@ -1,6 +1,7 @@
-//! Who a client is and how it wants to be spoken to: `HELLO`, `AUTH`, `SELECT`, `RESET`, and the small talk around them.
+//! Authentication and connection setup: `HELLO`, `AUTH`, `SELECT`, `RESET`, and related commands.
 //!
-//! A login stands between two turns, since it may lead to the engine of another tenant, and a wrong password waits for its answer.
+//! A login happens between two turns, because it may switch to another tenant's engine, and the reply to a wrong
+//! password is delayed.
 
 use super::{Next, Session};
 use crate::cache::Cache;
@@ -13,7 +14,7 @@ use resp::{Command, Protocol, Reply, Request, Trust, parse_integer};
 use service::Caller;
 use std::sync::Arc;
 
-/// What `HELLO` announces. Clients that keep values themselves ask for 7.4 at least.
+/// The version that `HELLO` announces. Clients with client-side caching require at least 7.4.
 pub(super) const HELLO_VERSION: &str = "7.4.0";
 
 const NOT_CONFIGURED: &str = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?";
@@ -40,7 +41,7 @@ impl Session {
             }
             Ok(Command::Reset) => {
                 self.reset(cache).await;
-                // Behind this reply, a message would pass for the reply to the next command.
+                // After this reply, a message would be mistaken for the reply to the next command.
                 out.take_mail(&self.client.mailbox);
                 out.reply(self.caller.protocol).simple("RESET");
             }
@@ -84,7 +85,7 @@ impl Session {
             }
             Command::Select => self.select(request, &mut reply),
             Command::Client => self.run_client_command(cache, turn, request, &mut reply),
-            // The others are logins, and are not put off in a transaction.
+            // The others are logins, which are not queued in a transaction.
             _ => reply.error("ERR Command not allowed inside a transaction"),
         }
         Next::GoOn
@@ -119,7 +120,7 @@ impl Session {
         }
     }
 
-    /// Takes a password for what it is: a token.
+    /// Authenticates a password as a token.
     async fn take_password(&mut self, cache: &Cache, user: &[u8], password: &[u8]) -> Result<(), &'static str> {
         if !cache.auth.is_configured() {
             // Redis without a password takes any for the default user, and none without a name.
@@ -159,14 +160,14 @@ impl Session {
         if *name == self.tenant.name {
             return;
         }
-        // What it listened to and watched belongs to the tenant it was.
+        // Its subscriptions and watches belong to its previous tenant.
         self.tenant.forget(self.client.id);
         (self.subscriptions, self.watched) = (0, 0);
         self.tenant = cache.tenants.get(name);
         self.client.facts().subscriptions = 0;
     }
 
-    /// Begins anew, as if the client had just connected.
+    /// Resets the session, as if the client had just connected.
     async fn reset(&mut self, cache: &Cache) {
         self.transaction = None;
         self.tenant.forget(self.client.id);
@@ -175,7 +176,7 @@ impl Session {
         self.mute = Default::default();
         self.set_protocol(Protocol::Two).await;
         if cache.auth.is_configured() {
-            self.identity.trust = Trust::Stranger;
+            self.identity.trust = Trust::Anonymous;
             self.identity.rules = None;
             self.client.facts().tenant = None;
         }
@@ -232,7 +233,7 @@ impl Session {
                 return Err(format!("ERR Syntax error in HELLO option '{}'", String::from_utf8_lossy(word)));
             }
         }
-        if self.identity.trust == Trust::Stranger {
+        if self.identity.trust == Trust::Anonymous {
             let refusal = if self.identity.no_entry == NO_AUTH { HELLO_FIRST } else { self.identity.no_entry };
             return Err(refusal.to_owned());
         }

@@ -1,4 +1,4 @@
-//! `MULTI` to `EXEC`: commands are checked and kept, then run with nobody else's between them.
+//! `MULTI` to `EXEC`: commands are checked and queued, then run with no other client's commands in between.
 
 use super::{Next, Session};
 use crate::cache::Cache;
@@ -24,7 +24,7 @@ pub(super) struct Transaction {
     pub(super) is_spoiled: bool,
 }
 
-/// Commands that are not put off.
+/// Commands that are not queued.
 pub(super) fn runs_at_once(command: Command) -> bool {
     matches!(
         command,
@@ -32,7 +32,7 @@ pub(super) fn runs_at_once(command: Command) -> bool {
     )
 }
 
-/// Whether a short request can make the commands behind it long: it puts a large value under another name, or adds listeners.
+/// Whether a short request can make later commands long: it puts a large value under another name, or adds subscribers.
 fn spoils_estimates(command: Command) -> bool {
     use Command::{
         Config, Copy, Lcs, Move, Psubscribe, Rename, Renamenx, Restore, Select, Setrange, Sort, SortRo, Swapdb,
@@ -62,7 +62,7 @@ impl Session {
         effort
     }
 
-    /// Keeps a command until `EXEC`.
+    /// Queues a command until `EXEC`.
     pub(super) fn put_off(&mut self, command: Command, request: &Request<'_>, out: &mut Output) -> Next {
         let Some(transaction) = &mut self.transaction else { return Next::GoOn };
         let mut reply = out.reply(self.caller.protocol);

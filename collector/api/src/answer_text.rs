@@ -1,9 +1,11 @@
-//! The text of a large answer: written in chunks, each charged to the memory of queries until the socket has taken it.
+//! The text of a large answer, written in chunks. Each is charged to the query memory until it is written to the
+//! socket.
 //!
 //! Always true:
-//! - a chunk is reserved before it is allocated, and given back when the last holder of its bytes lets go, which is the
-//!   server when it has handed them to the system;
-//! - what does not fit is taken back whole: the text never ends within a piece that [`AnswerText::piece`] refused.
+//! - a chunk is reserved before it is allocated, and released when the server, its last holder, has passed it to the
+//!   operating system;
+//! - a piece that does not fit is rolled back whole: the text never ends within a piece that [`AnswerText::piece`]
+//!   refused.
 //!
 //! Start at [`AnswerText::piece`].
 
@@ -72,7 +74,7 @@ impl<'a> AnswerText<'a> {
         if let Some(last) = self.chunks.last_mut() {
             last.bytes.truncate(last_bytes);
         }
-        // The only error that writing has is ours.
+        // Writing can only fail because we stopped it.
         Err(self.stopped.take().unwrap_or(Stopped::Memory))
     }
 
@@ -83,14 +85,14 @@ impl<'a> AnswerText<'a> {
         Ok(self.into_answer(JSON, String::new()))
     }
 
-    /// The text and its end as an answer. The end is short, and there is always room for it.
+    /// Turns the text and its ending into an answer. The ending is short and always fits.
     pub(crate) fn into_answer(self, content_type: &'static str, end: String) -> Answer {
         let last = (!end.is_empty()).then(|| Bytes::from(end));
         let chunks = self.chunks.into_iter().map(Bytes::from_owner).chain(last).collect();
         Answer { status: StatusCode::OK, content_type, chunks }
     }
 
-    /// The chunks alone, for texts that are sent in several answers' stead.
+    /// Returns only the chunks, for texts that are streamed in several steps.
     pub(crate) fn into_chunks(self) -> VecDeque<Bytes> {
         self.chunks.into_iter().map(Bytes::from_owner).collect()
     }

@@ -1,6 +1,6 @@
 //! `POST /api/v1/backup`: a copy of all data, made on the collector's own disk.
 //!
-//! The caller names no place: a path that comes over a network would let any token holder write wherever the process can.
+//! The caller cannot choose the path: that would let any token holder write wherever the process can.
 
 use crate::error::ApiError;
 use crate::routes::{Access, ApiState, Routes};
@@ -16,7 +16,7 @@ use service::telemetry::AUDIT_TARGET;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long what was acknowledged may take to get into the store. Records are searchable within a tenth of a second.
+/// How long acknowledged data may take to reach the store. Records are searchable within a tenth of a second.
 const STORED_WITHIN: Duration = Duration::from_secs(10);
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -92,7 +92,7 @@ fn refused(error: &BackupError) -> ApiError {
         BackupError::Busy | BackupError::Replaying | BackupError::NameTaken { .. } => {
             ApiError::new(ErrorClass::Overloaded, error.to_string())
         }
-        // Their words name paths.
+        // Their messages contain file paths.
         BackupError::Metrics(_) | BackupError::Store(_) | BackupError::Log(_) | BackupError::Disk { .. } => {
             ApiError::new(ErrorClass::Unavailable, "the backup could not be written; the log of the process says why")
         }

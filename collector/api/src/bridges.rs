@@ -1,13 +1,14 @@
-//! Forwards what the pages Caches and Queues ask to the cache-proxies and queue-bridges of this installation.
+//! Forwards requests of the Caches and Queues pages to the cache-proxies and queue-bridges of this installation.
 //!
-//! The page talks to the collector alone. Its questions about caches and queues go on to the bridges that the configuration
-//! names, or to those that run in the same process, and nowhere else.
+//! The page talks only to the collector. Its requests about caches and queues go to the configured bridges, or to those
+//! in the same process, and nowhere else.
 //!
 //! Always true:
-//! - a request chooses a bridge by its name in a fixed list, and one of a few questions; no part of an address is taken from it;
-//! - a bridge that is reached over the network judges the caller again, by the token that came with the request; a certificate
-//!   cannot be passed on, so its holder is told to show a token as well;
-//! - a bridge that is away, slow, or says too much is an answer that names it.
+//! - a request selects a bridge by name from a fixed list, and one of a few operations; no part of an address comes
+//!   from the request;
+//! - a remote bridge authorises the caller again, with the request's token; a certificate cannot be forwarded, so its
+//!   holder is told to send a token as well;
+//! - if a bridge is down, slow or answers too much, the error names it.
 //!
 //! Start at [`Bridges::answer`].
 
@@ -31,7 +32,9 @@ use http_body_util::BodyExt;
 use operations::BridgeList;
 use serde_json::Value;
 use service::server::collect;
-use service::{Body, BodyLimits, BoxError, Caller, CollectError, Neighbour, ResponseBody, ShownCredential, full, paid};
+use service::{
+    Body, BodyLimits, BoxError, Caller, CollectError, LocalService, ResponseBody, ShownCredential, full, paid,
+};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,9 +42,9 @@ use std::time::Duration;
 const DEADLINE: Duration = Duration::from_secs(10);
 /// Longest answer: a page of dead letters with their payloads in base64.
 const ANSWER_BYTES_MAX: u64 = 24 * 1024 * 1024;
-/// Requests under way, each with a connection of its own; one more is refused with a hint. One tenant has half.
+/// Concurrent requests, each with its own connection; one more is refused with a hint. One tenant may use half.
 const REQUESTS_MAX: usize = 64;
-/// The names that stand for bridges in the same process.
+/// The name of a bridge in the same process.
 const BESIDE: &str = "local";
 
 const CACHES: &str = "/api/v1/caches";
@@ -71,7 +74,7 @@ struct Bridge {
 
 /// How a bridge is reached.
 enum Transport {
-    Beside(Neighbour),
+    Beside(LocalService),
     Remote(Box<RemoteBridge>),
 }
 
@@ -84,13 +87,13 @@ pub struct Bridges {
     requests: Arc<Slots>,
 }
 
-/// Bridges of one kind: those that the configuration names, and the one in the same process, which stands in when it names none.
+/// Bridges of one kind: the configured ones, or the one in the same process if none is configured.
 #[derive(Default)]
 pub struct BridgesOfKind {
     /// By the names of the configuration.
     pub named: Vec<(String, RemoteBridge)>,
     /// In the same process.
-    pub beside: Option<Neighbour>,
+    pub beside: Option<LocalService>,
 }
 
 impl BridgesOfKind {
@@ -108,7 +111,7 @@ impl BridgesOfKind {
 }
 
 impl Bridges {
-    /// The list that holds as long as the process. Answers on their way take up to a quarter of `budget`.
+    /// Creates the list, which is fixed for the life of the process. In-flight answers use up to a quarter of `budget`.
     pub fn new(caches: BridgesOfKind, queues: BridgesOfKind, budget: MemoryBudget) -> Bridges {
         let memory = Arc::new(Shares::new(budget.share(budget.limit_bytes() / 4)));
         let requests = Arc::new(Slots::new(REQUESTS_MAX, REQUESTS_MAX / 2));
@@ -130,7 +133,7 @@ impl Bridges {
         kind_of(path).is_some()
     }
 
-    /// Answers a request whose caller was judged: the list of bridges, or what one of them says.
+    /// Answers an authorised request with the list of bridges, or with one bridge's reply.
     pub async fn answer(&self, request: Request<Body>) -> Response<ResponseBody> {
         self.forward(request).await.unwrap_or_else(|error| {
             let response = error.into_response();
@@ -167,7 +170,7 @@ impl Bridges {
         judge(kind, &bridge.name, told, shows_token)
     }
 
-    /// The whole answer of a bridge.
+    /// Sends a request to a bridge and reads its whole reply.
     async fn ask(
         &self,
         bridge: &Bridge,
@@ -194,7 +197,7 @@ impl Bridges {
     }
 }
 
-/// What a bridge said.
+/// The reply of a bridge.
 struct BridgeReply {
     status: StatusCode,
     /// Charged until it is sent on.
@@ -234,7 +237,7 @@ impl BridgeFailure {
                 ApiError::new(ErrorClass::Overloaded, "the memory of this process is used up; try again later")
             }
             BridgeFailure::TooMany => {
-                ApiError::new(ErrorClass::Overloaded, "many requests wait for bridges; try again")
+                ApiError::new(ErrorClass::Overloaded, "too many requests are waiting for bridges; try again")
             }
             BridgeFailure::Unclear => ApiError::new(ErrorClass::Invalid, "this request cannot be forwarded"),
             BridgeFailure::TooLarge => ApiError::new(ErrorClass::TooLarge, "this request is too large to be forwarded"),
@@ -242,7 +245,7 @@ impl BridgeFailure {
     }
 }
 
-/// Passes an answer on, and a refusal in the form of this API.
+/// Forwards a reply, and converts a refusal to the error format of this API.
 fn judge(kind: Kind, name: &str, told: BridgeReply, shows_token: bool) -> Result<Response<ResponseBody>, ApiError> {
     let BridgeReply { status, body } = told;
     if status.is_success() {
@@ -288,14 +291,14 @@ fn no_page() -> ApiError {
     ApiError::new(ErrorClass::NotFound, "there is no such page; /api/v1/openapi.json lists what there is")
 }
 
-/// The kind that a path is about, and what stands behind it.
+/// The kind of bridge that a path names, and the rest of the path.
 fn kind_of(path: &str) -> Option<(Kind, &str)> {
     let found = [(Kind::Cache, CACHES), (Kind::Queue, QUEUES)];
     let mut found = found.into_iter().filter_map(|(kind, begin)| Some((kind, path.strip_prefix(begin)?)));
     found.find(|(_, rest)| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// Where a bridge answers a question; `None` for what the page does not ask.
+/// The bridge's path for a request; `None` for requests that the page does not make.
 fn question_of(kind: Kind, method: &Method, question: &str) -> Option<String> {
     let segments: Vec<&str> = question.split('/').collect();
     if !segments.iter().all(|segment| is_name(segment)) {
@@ -311,7 +314,7 @@ fn question_of(kind: Kind, method: &Method, question: &str) -> Option<String> {
     }
 }
 
-/// As topics and subscriptions are called: nothing that leads out of a path.
+/// Tells whether a segment is a valid topic or subscription name, which cannot escape a path.
 fn is_name(segment: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
     segment.bytes().next().is_some_and(|byte| byte.is_ascii_alphanumeric()) && segment.bytes().all(is_allowed)

@@ -7,12 +7,12 @@ use model::{Amount, Field, Record, Signal, Value};
 use query::Cell;
 use serde_json::Value as Json;
 
-/// What is done with texts that a spreadsheet would take for formulas.
+/// How texts that a spreadsheet would run as formulas are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Csv {
-    /// They get a `'` before them, which spreadsheets take for the mark of a text.
+    /// They are prefixed with `'`, which marks text in spreadsheets.
     ForSpreadsheets,
-    /// They stand as they are, for programs.
+    /// They are unchanged, for programs.
     Raw,
 }
 
@@ -88,10 +88,10 @@ fn text_of(value: &Value) -> String {
     text
 }
 
-/// Spreadsheets run what begins with one of these; those of East Asia know them in full width too.
+/// Spreadsheets run cells that begin with one of these; East Asian versions also accept the full-width forms.
 const FORMULA_SIGNS: &[char] = &['=', '+', '-', '@', '\t', '\r', '\n', '＝', '＋', '－', '＠'];
 
-/// Numbers such as `-5` and `+1.5` are no formulas.
+/// Numbers such as `-5` and `+1.5` are not formulas.
 fn is_formula(field: &str) -> bool {
     let is_number = || field.bytes().all(|byte| b"0123456789.+-eE".contains(&byte)) && field.parse::<f64>().is_ok();
     field.starts_with(FORMULA_SIGNS) && !is_number()
@@ -106,7 +106,7 @@ fn line(fields: impl Iterator<Item = String>, form: Csv) -> String {
         if place > 0 {
             out.push(',');
         }
-        // A line that begins with a hash could be taken for the one that says what is missing.
+        // A line that begins with a hash could be mistaken for the `# cut short` line.
         let needs_quotes = field.contains([',', '"', '\n', '\r']) || place == 0 && field.starts_with('#');
         if needs_quotes {
             out.push('"');

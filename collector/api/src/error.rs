@@ -58,7 +58,7 @@ impl ApiError {
         self.class
     }
 
-    /// Who must act, and what they read: for errors in another frame.
+    /// Returns the class and the message, for errors in another envelope.
     pub(crate) fn into_parts(self) -> (ErrorClass, String) {
         (self.class, self.error.message)
     }
@@ -69,7 +69,7 @@ impl ApiError {
         error
     }
 
-    /// A mistake in the query text, with its place.
+    /// A mistake in the query text, with its position.
     pub(crate) fn query(mistake: &SearchLangError) -> ApiError {
         let mut error = ApiError::new(mistake.class(), mistake.message.clone());
         error.error.parameter = Some("q");

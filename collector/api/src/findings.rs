@@ -10,7 +10,7 @@ use crate::render::{self, AnyRecord, LogRecord};
 use crate::routes::Routes;
 use crate::services::NodeKindName;
 use crate::work::Effort;
-use insights::{FindingsRequest, Shared};
+use insights::{FindingsRequest, SharedValue};
 use model::TimeRange;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ use service::openapi::{Example, Operation};
 struct FindingsParams {
     #[serde(flatten)]
     time: RangeParams,
-    /// Most findings of each kind; the clearest are kept.
+    /// Maximum findings of each kind; the clearest are kept.
     #[schemars(with = "Option<usize>", range(min = 1, max = FINDINGS_MAX), extend("default" = FINDINGS_DEFAULT))]
     limit: Option<String>,
     /// Adds `explain` to the answer: what was skipped and why, and what was read.
@@ -218,7 +218,7 @@ fn pattern(pattern: &insights::NewPattern) -> NewPattern<'_> {
     }
 }
 
-fn shared(shared: &Shared) -> SharedAttribute<'_> {
+fn shared(shared: &SharedValue) -> SharedAttribute<'_> {
     SharedAttribute { field: &shared.field, value: &shared.value, records: shared.records, of: shared.of }
 }
 

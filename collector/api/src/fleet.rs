@@ -1,6 +1,6 @@
-//! `GET /metrics/fleet`: the newest value of each series that services have sent, for any Prometheus to scrape.
+//! `GET /metrics/fleet`: the latest value of each series that services have sent, for any Prometheus to scrape.
 //!
-//! It takes turns with the queries and does not stand behind them: a scraper waits for some seconds and then has a gap.
+//! It takes turns with queries instead of queueing behind them: a scraper waits only a few seconds, and then has a gap.
 
 use crate::answer_text::AnswerText;
 use crate::error::ApiError;
@@ -18,7 +18,7 @@ use service::Scope;
 use service::openapi::Operation;
 use std::io::Write;
 
-/// Prometheus and what scrapes like it say how long they wait. People do not, and see each value as it is.
+/// Prometheus and compatible scrapers send their timeout in this header. People do not, and see each value unchanged.
 const SCRAPER: &str = "x-prometheus-scrape-timeout-seconds";
 
 pub(crate) fn declare(routes: &mut Routes) {

@@ -1,7 +1,7 @@
-//! The query API of Jaeger (`/api/services`, `/api/traces`, `/api/dependencies`), so that Grafana's data source for Jaeger and
-//! other tools work on the spans here. Its times and durations are microseconds.
+//! The query API of Jaeger (`/api/services`, `/api/traces`, `/api/dependencies`), so that Grafana's Jaeger data source
+//! and other tools work on these spans. Its times and durations are microseconds.
 //!
-//! What a trace looks like there is told in [`render`].
+//! [`render`] describes its trace format.
 
 mod render;
 
@@ -29,7 +29,7 @@ use std::collections::HashSet;
 use std::io::Write;
 use std::time::Duration;
 
-/// How far back names of services and operations are looked for, and traces when the caller does not say.
+/// How far back service and operation names are searched, and the default for traces.
 const LOOK_BACK: Duration = Duration::from_secs(24 * 3600);
 
 /// The envelope of every answer of Jaeger's API.
@@ -96,14 +96,14 @@ fn envelope<T>(data: Vec<T>, cut_short: Option<CutShort>) -> Envelope<T> {
 
 fn envelope_end(total: usize, cut_short: Option<CutShort>) -> EnvelopeEnd {
     let errors = cut_short.map(|reason| {
-        let msg = format!("the answer is not whole ({}); ask again, or for a shorter time", reason.name());
+        let msg = format!("the answer is incomplete ({}); try again, or use a shorter time range", reason.name());
         [JaegerError { code: StatusCode::SERVICE_UNAVAILABLE.as_u16(), msg }]
     });
     EnvelopeEnd { errors, limit: 0, offset: 0, total }
 }
 
-/// Writes traces whole, as many as there is memory for: each is read when the one before it is text. `None` when none of them
-/// has a span.
+/// Writes whole traces, as many as fit in memory: each is read after the previous one was serialized. `None` when none
+/// of them has a span.
 fn write_traces(
     question: &Question<'_>,
     snapshot: &Snapshot,
@@ -191,7 +191,7 @@ fn operations(question: &Question<'_>, params: OperationsParams) -> Result<Answe
     question.json(&envelope(shown.collect(), answer.cut_short))
 }
 
-/// What `GET /api/traces` takes. Others that clients send are passed over, as Jaeger does.
+/// The parameters of `GET /api/traces`. Unknown ones are ignored, as in Jaeger.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 struct TracesParams {
     service: Option<String>,
@@ -251,7 +251,7 @@ fn one(question: &Question<'_>, id: String) -> Result<Answer, ApiError> {
     written.ok_or_else(|| ApiError::new(ErrorClass::NotFound, format!("there is no trace {id}")))
 }
 
-/// What `GET /api/dependencies` takes.
+/// The parameters of `GET /api/dependencies`.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 struct DependenciesParams {
     /// Milliseconds since 1970.

@@ -1,4 +1,4 @@
-//! `GET /api/v1/traces/{trace_id}/journey`: the way of a request, place by place, through traces that link to each other too.
+//! `GET /api/v1/traces/{trace_id}/journey`: the path of a request, step by step, including linked traces.
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
@@ -10,7 +10,7 @@ use crate::routes::{Access, ApiState, Routes};
 use crate::traces::parse_trace_id;
 use axum::extract::{Path, State};
 use basics::{ErrorClass, Timestamp};
-use insights::{Step, journey};
+use insights::{RequestStep, journey};
 use model::{AddedAttribute, Record, TimeRange, TraceId, Value};
 use query::{QueryError, QueryGuard, TracesOrder, TracesRequest};
 use schemars::JsonSchema;
@@ -118,7 +118,7 @@ fn follow(question: &Question<'_>, trace_id: String) -> Result<Answer, ApiError>
     question.json(&Journey { traces: shown })
 }
 
-/// How long after a trace others are looked for that link to it.
+/// How far past the end of a trace to search for traces that link to it.
 const AFTER: std::time::Duration = std::time::Duration::from_secs(24 * 3_600);
 
 /// The traces that spans of this one are linked to.
@@ -159,7 +159,7 @@ fn one(
     }))
 }
 
-fn shown(step: Step, start: Timestamp, whole: i64) -> JourneyStep {
+fn shown(step: RequestStep, start: Timestamp, whole: i64) -> JourneyStep {
     // Durations of traces are far below 2^53 nanoseconds, which is 104 days.
     let share = if whole > 0 { step.own_nanos as f64 / whole as f64 } else { 0.0 };
     JourneyStep {

@@ -90,7 +90,7 @@ pub(crate) fn text_pairs(pairs: &[(String, String)]) -> Labels<'_> {
 
 /// Converts a duration to milliseconds, rounded to the microsecond.
 pub(crate) fn milliseconds(time: Duration) -> f64 {
-    // Divided, not multiplied: the nearest number to three decimals has no more when it is written.
+    // Dividing gives the double nearest to three decimals, so no further digits are printed; multiplying does not.
     (time.as_secs_f64() * 1e6).round() / 1e3
 }
 

@@ -1,14 +1,14 @@
-//! HTTP out: the native search API, the ledger, the status page's data.
+//! The HTTP query API: the native search API, the ledger, and the status page's data.
 //!
-//! This crate translates parameters into questions, and answers into JSON. What a question means is said in
-//! `search-lang` and `model`, how it is answered in `query`. It never reaches the write-ahead log.
+//! This crate translates parameters into queries, and results into JSON. `search-lang` and `model` define what a query
+//! means, and `query` executes it. This crate never accesses the write-ahead log.
 //!
 //! Always true:
-//! - a question is read, answered and written on a thread of queries, never on the event loop; it takes turns with others, and stops
-//!   soon after its caller has gone;
-//! - the text of an answer is charged to the memory of queries until the socket has taken it;
-//! - an answer that is not whole says so in `cut_short`;
-//! - a mistake is answered with its place in the text and, where one is near, a suggestion.
+//! - a query is parsed, executed and serialized on a query thread, never on the event loop; it takes turns with others,
+//!   and stops soon after its caller disconnects;
+//! - the text of an answer is charged to the query memory until it is written to the socket;
+//! - an incomplete answer says so in `cut_short`;
+//! - a mistake is reported with its position in the text and, if there is a close match, a suggestion.
 //!
 //! Start at [`Api`]; [`operations`] lists what it answers.
 

@@ -18,7 +18,7 @@ pub(crate) const BUCKETS_MAX: u32 = 10_000;
 pub(crate) const BUCKETS_DEFAULT: u32 = 60;
 /// Largest request body of a search; the query text itself is limited by the language.
 pub(crate) const BODY_BYTES_MAX: usize = 64 * 1024;
-/// Largest form of Prometheus' API: a query may have 64 KiB, and three bytes stand for one that no address may have.
+/// Largest form for Prometheus' API: a query may have 64 KiB, and percent-encoding can triple it.
 pub(crate) const FORM_BYTES_MAX: usize = 256 * 1024;
 /// Parameters of a request to Prometheus' API; more are refused. An empty one takes 50 times its text.
 pub(crate) const PARAMETERS_MAX: usize = 1_000;
@@ -26,26 +26,27 @@ pub(crate) const PARAMETERS_MAX: usize = 1_000;
 pub(crate) const MESSAGE_BYTES_MAX: usize = 2 * 1024;
 /// The text of an answer is written, charged and sent in chunks of this size.
 pub(crate) const CHUNK_BYTES: usize = 64 * 1024;
-/// What searches may hold of the memory of queries, in quarters; the rest is there for the texts of their answers.
+/// Quarters of the query memory that searches may hold; the rest is for the texts of their answers.
 pub(crate) const SEARCH_QUARTERS: u64 = 3;
-/// What texts that wait for slow readers may hold of it, in quarters; the rest is there for the next searches.
+/// Quarters of the query memory that texts waiting for slow readers may hold; the rest is for the next searches.
 pub(crate) const TEXT_QUARTERS: u64 = 2;
 const _: () = assert!(SEARCH_QUARTERS < 4 && TEXT_QUARTERS < 4);
-/// What a question is charged for while it waits, beside its own text: its connection, its parameters, its entry in the queue. How many
-/// may wait is limited by this alone; one more is refused with a hint.
+/// The charge for a waiting query besides its text: its connection, parameters and queue entry. Only this limits how
+/// many may wait; one more is refused with a hint.
 pub(crate) const WAITING_BYTES: u64 = 4 * 1024;
-/// The text of a waiting question is held as it came, as parameters, and twice as the key that finds equal questions.
+/// Copies of a waiting query's text: as received, as parameters, and twice as the key that finds equal queries.
 pub(crate) const WAITING_TEXT_COPIES: u64 = 4;
-/// How often a question is tried when others have the memory that it needs. Then it is cut short or refused.
+/// Attempts of a query while others hold the memory that it needs. After that it is cut short or refused.
 pub(crate) const TRIES_MAX: u32 = 5;
-/// Questions whose work has begun: each has a thread, and what it has gathered. Others wait, and no tenant has more than half.
+/// Queries that have started: each holds a thread and its partial results. Others wait, and no tenant has more than
+/// half.
 pub(crate) const QUESTIONS_BEGUN_MAX: usize = 256;
 // Backups and changes of views take threads too.
 const _: () = assert!(QUESTIONS_BEGUN_MAX * 2 <= service::limits::BACKGROUND_THREADS_MAX);
 /// An equal question is answered together with one that has waited at most this long, so most of its timeout is left.
 pub(crate) const JOIN_WITHIN: Duration = Duration::from_secs(1);
 
-/// Most steps of a range of metrics, as Prometheus has it: no screen has more columns.
+/// Most steps of a metrics range, as in Prometheus: no screen has more columns.
 pub(crate) const RANGE_STEPS_MAX: i64 = 11_000;
 /// Steps of a range when the caller names none.
 pub(crate) const STEPS_USUAL: i64 = 240;
@@ -55,32 +56,32 @@ pub(crate) const LOOKBACK_MS: i64 = 300_000;
 /// How long a scrape may take; scrapers wait for ten seconds unless told otherwise.
 pub(crate) const SCRAPE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Fields in one answer when the caller names no limit, and at most.
+/// Default number of fields in one answer.
 pub(crate) const FIELDS_DEFAULT: usize = 500;
-/// See [`FIELDS_DEFAULT`].
+/// Maximum number of fields in one answer.
 pub(crate) const FIELDS_MAX: usize = 10_000;
-/// Records that fields are counted over when the caller does not say: some tenths of a second.
+/// Default number of records sampled for fields, which takes a few tenths of a second.
 pub(crate) const FIELDS_SAMPLE_DEFAULT: usize = 20_000;
-/// Most of them.
+/// Maximum number of records sampled for fields.
 pub(crate) const FIELDS_SAMPLE_MAX: usize = 1_000_000;
 /// Values of a field when the caller names no limit.
 pub(crate) const VALUES_DEFAULT: usize = 10;
-/// Patterns in one answer when the caller names no limit, and at most: each has a record and a trend.
+/// Default number of patterns in one answer. Each has a record and a trend.
 pub(crate) const PATTERNS_DEFAULT: usize = 20;
-/// See [`PATTERNS_DEFAULT`].
+/// Maximum number of patterns in one answer.
 pub(crate) const PATTERNS_MAX: usize = 500;
 /// Buckets of a trend when the caller names none.
 pub(crate) const PATTERN_BUCKETS_DEFAULT: u32 = 30;
 /// Most buckets of a trend.
 pub(crate) const PATTERN_BUCKETS_MAX: u32 = 500;
-/// Records on either side of one when the caller does not say, and at most.
+/// Default number of context records on each side.
 pub(crate) const CONTEXT_DEFAULT: usize = 10;
-/// See [`CONTEXT_DEFAULT`].
+/// Maximum number of context records on each side.
 pub(crate) const CONTEXT_MAX: usize = 1_000;
 
-/// Traces in one answer when the caller names no limit, and at most.
+/// Default number of traces in one answer.
 pub(crate) const TRACES_DEFAULT: usize = 20;
-/// See [`TRACES_DEFAULT`].
+/// Maximum number of traces in one answer.
 pub(crate) const TRACES_MAX: usize = 1_000;
 /// Most spans of a trace in one answer; of a longer one the oldest are missing, and the answer says so.
 pub(crate) const TRACE_SPANS_MAX: usize = 50_000;
@@ -89,49 +90,50 @@ pub(crate) const LINKED_TRACES_MAX: usize = 5;
 /// Most log records that are shown with a trace.
 pub(crate) const TRACE_LOGS_MAX: usize = 5_000;
 
-/// Findings of each kind in one answer when the caller names no limit, and at most: each is counted by itself.
+/// Default number of findings of each kind in one answer.
 pub(crate) const FINDINGS_DEFAULT: usize = 10;
-/// See [`FINDINGS_DEFAULT`].
+/// Maximum number of findings of each kind in one answer.
 pub(crate) const FINDINGS_MAX: usize = 50;
 
-/// Fields of a question that are looked for when nothing was found; no more than a question has conditions that are counted.
+/// Fields of a query that are checked when nothing was found; at most the number of conditions that are counted.
 pub(crate) const UNKNOWN_FIELDS_MAX: usize = 8;
 
-/// Clients that follow at once; one more is refused with a hint.
+/// Concurrent tail clients; one more is refused with a hint.
 pub(crate) const TAIL_CLIENTS_MAX: usize = 64;
-/// Those of one tenant, so that no tenant takes all places.
+/// Tail clients per tenant, so that no tenant takes all slots.
 pub(crate) const TAIL_CLIENTS_PER_TENANT_MAX: usize = 32;
 const _: () = assert!(TAIL_CLIENTS_PER_TENANT_MAX < TAIL_CLIENTS_MAX);
-/// How often each of them looks for what arrived.
+/// How often each tail client polls for new records.
 pub(crate) const TAIL_INTERVAL: Duration = Duration::from_millis(200);
-/// Longest time for one look. What could not be looked through by then is left out, and the client is told.
+/// Longest time for one poll. Records not scanned by then are skipped, and the client is told.
 pub(crate) const TAIL_ROUND_MAX: Duration = Duration::from_secs(5);
 /// After this much silence a comment is sent, to keep proxies and clients connected.
 pub(crate) const TAIL_QUIET_MAX: Duration = Duration::from_secs(10);
-/// Most records that one look gives.
+/// Most records that one poll returns.
 pub(crate) const TAIL_RECORDS: usize = 500;
 /// When more records than this wait for a client, the older ones are left out, and the client is told how many.
 pub(crate) const TAIL_BACKLOG_RECORDS: usize = 10_000;
-/// A chunk of a stream ends behind the record that reaches this size.
+/// A chunk of a stream ends after the record that reaches this size.
 pub(crate) const TAIL_CHUNK_BYTES: usize = 256 * 1024;
 
 /// Exports that are being read; one more is refused with a hint. Each may hold the text of two steps.
 pub(crate) const EXPORTS_MAX: usize = 64;
-/// Those of one tenant, so that no tenant takes all places.
+/// Exports per tenant, so that no tenant takes all slots.
 pub(crate) const EXPORTS_PER_TENANT_MAX: usize = 16;
 const _: () = assert!(EXPORTS_PER_TENANT_MAX < EXPORTS_MAX);
 /// An export is made in steps. The first has this much text, so that it starts at once, and each next one twice as much as the one before.
 pub(crate) const EXPORT_FIRST_STEP_BYTES: usize = CHUNK_BYTES;
-/// Longest text of a step, unless memory is short: each reads its row groups anew, and a slow reader lets one wait.
+/// Longest text of a step, unless memory is short: each step rereads its row groups, and a slow reader keeps one
+/// waiting.
 pub(crate) const EXPORT_STEP_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// How long an export waits for memory before it is cut short.
 pub(crate) const EXPORT_PATIENCE: Duration = Duration::from_secs(10);
-/// Between two looks for it.
+/// Pause between two attempts to get that memory.
 pub(crate) const EXPORT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Changes of views that wait for the disk, each on a thread; one more is refused with a hint. One tenant has half.
 pub(crate) const VIEW_CHANGES_MAX: usize = 64;
-/// Longest name of a saved view, in characters: it stands in one line of a list.
+/// Longest name of a saved view, in characters: it must fit on one line of a list.
 pub(crate) const VIEW_NAME_CHARS_MAX: usize = 100;
 /// Longest address of a saved view. Browsers and proxies take addresses of 8 KiB.
 pub(crate) const VIEW_PATH_BYTES_MAX: usize = 8 * 1024;

@@ -21,10 +21,10 @@ use service::openapi::{Example, Operation};
 struct ContextParams {
     /// The `id` of the record.
     id: Option<String>,
-    /// Most records before it.
+    /// Maximum number of records before it.
     #[schemars(with = "Option<usize>", range(max = CONTEXT_MAX), extend("default" = CONTEXT_DEFAULT))]
     before: Option<String>,
-    /// Most records after it.
+    /// Maximum number of records after it.
     #[schemars(with = "Option<usize>", range(max = CONTEXT_MAX), extend("default" = CONTEXT_DEFAULT))]
     after: Option<String>,
     /// `stream`: only records with the same resource and scope.

@@ -1,7 +1,8 @@
-//! `POST /api/v1/logs/delete` and `/api/v1/spans/delete`: records that match are hidden at once and removed from disk afterwards.
+//! `POST /api/v1/logs/delete` and `/api/v1/spans/delete`: matching records are hidden at once and removed from disk
+//! later.
 //!
-//! Always true: without `partial` either all that match are deleted or none is. What was done, by whom, for which query
-//! stands in the log of the process.
+//! Always true: without `partial`, either all matches are deleted or none is. The process log records what was deleted,
+//! by whom, and for which query.
 
 use crate::error::ApiError;
 use crate::json::{CutShortReason, Time, milliseconds};
@@ -72,7 +73,7 @@ struct DeleteAnswer {
     took_ms: f64,
 }
 
-/// Who deletes what.
+/// A delete request and its caller.
 struct Deletion {
     signal: Signal,
     query: String,
@@ -178,7 +179,7 @@ fn request_of(params: &DeleteParams, present: Present) -> Result<MatchingRequest
     Ok(MatchingRequest { filter: parse_filter(&params.q, present)?, range, records_max })
 }
 
-/// Looks for what matches, and hides it.
+/// Finds the matching records and hides them.
 fn delete(
     store: &Arc<RecordStore>,
     tenant: TenantId,
@@ -258,7 +259,7 @@ impl Deletion {
             StoreError::TooManyHidden { .. } | StoreError::TooManyDeleted { .. } => {
                 ApiError::new(error.class(), format!("nothing was deleted: {error}"))
             }
-            // Its words name paths.
+            // Its message contains file paths.
             _ => {
                 let message = "the delete could not be written to disk; the log of the process says why. Nothing is \
                                hidden yet; ask again";

@@ -1,14 +1,14 @@
-//! `GET /api/v1/logs/export`: everything that matches, newest first, as NDJSON or CSV.
+//! `GET /api/v1/logs/export`: all matching records, newest first, as NDJSON or CSV.
 //!
-//! An export is made in steps. Each is a question like any other, with a turn, a snapshot and a time limit of its own, and goes on where
-//! the one before it ended. The next one begins when the reader has taken most of what there is: one that reads slowly holds some text,
-//! but no thread, no turn, and nothing that keeps old parts from being removed.
+//! An export runs in steps. Each is an ordinary query with its own turn, snapshot and time limit, and continues where
+//! the previous one ended. The next step starts when the client has read most of the text: a slow client holds some
+//! text, but no thread, no turn, and nothing that keeps old parts from being removed.
 //!
 //! Always true:
 //! - records come in exact order, each once;
-//! - an export that ends before its end says so: NDJSON in its last line, which always has the key `summary`, CSV in a
-//!   last line that begins with `# cut short`; and one whose work failed breaks off;
-//! - one whose token no longer permits it ends with the step that is being made.
+//! - an incomplete export says so: NDJSON in its last line, which always has the key `summary`, CSV in a last line that
+//!   begins with `# cut short`; a failed export aborts the response;
+//! - if its token no longer permits it, an export ends after the current step.
 //!
 //! Start at [`by_get`]; one step is [`Export::step`].
 
@@ -63,7 +63,7 @@ impl Exports {
         }
         self.slots.take(tenant).ok_or_else(|| {
             let message = format!(
-                "{EXPORTS_MAX} exports run at most, {EXPORTS_PER_TENANT_MAX} of one tenant; try again when one has ended"
+                "at most {EXPORTS_MAX} exports can run at once, {EXPORTS_PER_TENANT_MAX} per tenant; try again when one has ended"
             );
             ApiError::new(ErrorClass::Overloaded, message)
         })
@@ -78,7 +78,7 @@ struct ExportParams {
     q: String,
     #[serde(flatten)]
     time: RangeParams,
-    /// Most records; all when absent.
+    /// Maximum number of records; all when absent.
     #[schemars(with = "Option<u64>", range(min = 1))]
     limit: Option<String>,
     /// `next` of an export or a search, to continue after it.
@@ -233,21 +233,21 @@ struct Export {
     has_begun: bool,
     /// How much text the next step may have.
     step_bytes: usize,
-    /// What an answer lacks that goes on all the same.
+    /// Why the export is incomplete although it continues.
     flaw: Option<CutShort>,
-    /// How long no step came forward.
+    /// How long no step has made progress.
     waited: Duration,
 }
 
-/// What a step brought.
-struct Made {
+/// The text of a step, and the rest of the export.
+struct StepOutput {
     chunks: VecDeque<Bytes>,
-    /// `None` when all was said.
+    /// `None` when the export has ended.
     rest: Option<Export>,
 }
 
-/// What the work of a step came to.
-struct Step {
+/// The result of a step's query.
+struct StepResult {
     chunks: VecDeque<Bytes>,
     taken: u64,
     scanned: u64,
@@ -256,7 +256,7 @@ struct Step {
 }
 
 impl Export {
-    async fn step(mut self) -> Result<Made, ExportFailed> {
+    async fn step(mut self) -> Result<StepOutput, ExportFailed> {
         if self.state.exports.stop.is_requested() {
             return Ok(self.ended(VecDeque::new(), Some("stopping")));
         }
@@ -267,14 +267,14 @@ impl Export {
         let before = self.request.before;
         let step = match self.run().await {
             Ok(step) => step,
-            // There was no turn or no memory for it: the next one may have them.
+            // No turn or memory was available; the next step may get them.
             Err(error) if error.class().is_retryable() => {
                 let cut_short = Some(CutShort::Memory);
-                Step { chunks: VecDeque::new(), taken: 0, scanned: 0, cut_short, next: before }
+                StepResult { chunks: VecDeque::new(), taken: 0, scanned: 0, cut_short, next: before }
             }
             Err(_) => return Err(ExportFailed),
         };
-        let Step { chunks, taken, scanned, cut_short, next } = step;
+        let StepResult { chunks, taken, scanned, cut_short, next } = step;
         self.has_begun |= !chunks.is_empty();
         (self.records, self.scanned) = (self.records + taken, self.scanned + scanned);
         if self.records >= self.limit {
@@ -299,11 +299,11 @@ impl Export {
             self.waited += EXPORT_PAUSE;
             tokio::time::sleep(EXPORT_PAUSE).await;
         }
-        Ok(Made { chunks, rest: Some(self) })
+        Ok(StepOutput { chunks, rest: Some(self) })
     }
 
     /// Makes the text of the next records, up to the size of a step.
-    async fn run(&self) -> Result<Step, ApiError> {
+    async fn run(&self) -> Result<StepResult, ApiError> {
         let pool = &self.state.pool;
         let memory = pool.export_memory(self.access.tenant());
         let tenant = self.state.ingest.tenants().find(self.access.tenant());
@@ -333,14 +333,14 @@ impl Export {
             let cut_short = answer.cut_short.or(is_refused.then_some(CutShort::Memory));
             // A header alone would come again with the next step.
             let chunks = if taken > 0 || answer.next.is_none() { text.into_chunks() } else { VecDeque::new() };
-            Ok::<_, ApiError>(Step { chunks, taken, scanned: answer.scanned, cut_short, next: answer.next })
+            Ok::<_, ApiError>(StepResult { chunks, taken, scanned: answer.scanned, cut_short, next: answer.next })
         };
-        // A part of something long does not go before short questions.
+        // A step of a long export does not overtake short queries.
         pool.run(Asker { worked: LONG, ..pool.asker(self.access.tenant()) }, work).await
     }
 
-    /// The last text, with the end behind it.
-    fn ended(self, mut chunks: VecDeque<Bytes>, cut_short: Option<&'static str>) -> Made {
+    /// The last text, followed by the ending.
+    fn ended(self, mut chunks: VecDeque<Bytes>, cut_short: Option<&'static str>) -> StepOutput {
         let next = cut_short.and(self.request.before).map(|position| position.to_string());
         let end = match (self.format, cut_short) {
             (Format::Ndjson, _) => {
@@ -357,7 +357,7 @@ impl Export {
         if !end.is_empty() {
             chunks.push_back(end.into());
         }
-        Made { chunks, rest: None }
+        StepOutput { chunks, rest: None }
     }
 }
 
@@ -371,7 +371,7 @@ fn row_text(format: Format, row: &ExportRow) -> String {
 }
 
 /// A step that is being made.
-type NextStep = Pin<Box<dyn Future<Output = Result<Made, ExportFailed>> + Send>>;
+type NextStep = Pin<Box<dyn Future<Output = Result<StepOutput, ExportFailed>> + Send>>;
 
 /// The text as it is made.
 struct ExportBody {
@@ -380,7 +380,7 @@ struct ExportBody {
     has_failed: bool,
 }
 
-/// The work of a step failed; that stands in the log.
+/// A step failed; the process log has the reason.
 #[derive(Debug, thiserror::Error)]
 #[error("the export failed")]
 struct ExportFailed;
@@ -396,7 +396,7 @@ impl http_body::Body for ExportBody {
             && let Poll::Ready(made) = step.as_mut().poll(ctx)
         {
             self.has_failed = made.is_err();
-            let Made { chunks, rest } = made.unwrap_or(Made { chunks: VecDeque::new(), rest: None });
+            let StepOutput { chunks, rest } = made.unwrap_or(StepOutput { chunks: VecDeque::new(), rest: None });
             self.step = rest.map(|rest| -> NextStep { Box::pin(rest.step()) });
             self.ready.extend(chunks);
         }

@@ -22,7 +22,7 @@ struct ValuesParams {
     field: Option<String>,
     #[serde(flatten)]
     question: QuestionParams,
-    /// Most values in the answer.
+    /// Maximum number of values in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = ROWS_MAX), extend("default" = VALUES_DEFAULT))]
     limit: Option<String>,
 }
@@ -62,7 +62,7 @@ fn values(question: &Question<'_>, params: ValuesParams) -> Result<Answer, ApiEr
     let field = params::field("field", params.field.as_deref(), question.state.store.signal())?;
     let Selection { present, filter, range, is_explained, .. } = question.select(&params.question)?;
     let limit = number("limit", params.limit.as_deref(), 1..=ROWS_MAX, VALUES_DEFAULT)?;
-    // One more than is shown tells whether there are more.
+    // Asking for one extra value shows whether there are more.
     let count = u32::try_from(limit).unwrap_or(u32::MAX).saturating_add(1);
     let pipes = vec![Pipe::Top { count, field: field.clone() }];
     let request = PipelineRequest { filter, pipes, range, rows_max: limit, now: present.now };

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 struct FieldsParams {
     #[serde(flatten)]
     question: QuestionParams,
-    /// Most fields in the answer.
+    /// Maximum number of fields in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = FIELDS_MAX), extend("default" = FIELDS_DEFAULT))]
     limit: Option<String>,
     /// How many of the newest matching records are sampled.

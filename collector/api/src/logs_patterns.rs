@@ -21,7 +21,7 @@ use service::openapi::{Example, Operation};
 struct PatternsParams {
     #[serde(flatten)]
     question: QuestionParams,
-    /// Most patterns in the answer.
+    /// Maximum number of patterns in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = PATTERNS_MAX), extend("default" = PATTERNS_DEFAULT))]
     limit: Option<String>,
     /// The width of a trend's buckets, such as `5m`; at most 500 fit in the range. When absent, the range is divided into

@@ -153,7 +153,7 @@ fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
     number("limit", text, 1..=ROWS_MAX, ROWS_DEFAULT)
 }
 
-/// What came out, and why nothing did, when that was asked.
+/// The result and, if requested, why it is empty.
 struct Answered {
     answer: PipelineAnswer,
     nothing: Option<Nothing>,

@@ -30,7 +30,8 @@ use std::time::Duration;
 pub(crate) struct SearchParams {
     #[serde(flatten)]
     pub(crate) question: QuestionParams,
-    /// Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent.
+    /// Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
+    /// absent.
     #[serde(default, deserialize_with = "text_or_number")]
     #[schemars(with = "Option<usize>", range(min = 1))]
     pub(crate) limit: Option<String>,
@@ -194,7 +195,7 @@ pub(crate) fn accepts_ndjson(headers: &HeaderMap) -> bool {
     accept.split(',').any(|kind| kind.trim().starts_with(NDJSON))
 }
 
-/// What was found, and how far the store went when it was.
+/// The result, and the store's newest sequence at that time.
 struct Answered {
     answer: query::SearchAnswer,
     newest_sequence: Option<u64>,

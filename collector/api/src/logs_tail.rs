@@ -1,12 +1,12 @@
 //! `GET /api/v1/logs/tail`: records as they arrive, as server-sent events.
 //!
-//! Every client looks at the store by itself, a few times a second, for what came behind the last sequence that it was
-//! given. The store's writer knows nothing of clients and never waits for one. What came meanwhile to a client that reads
-//! slowly is given in later answers, or, when it is too much, left out and counted.
+//! Each client polls the store a few times a second for records after the last sequence it received. The store's writer
+//! knows nothing of clients and never waits for one. A slow client gets its backlog in later polls or, if it is too
+//! large, the excess is skipped and counted.
 //!
 //! Always true:
-//! - a record that matches is given once or counted as missed, whatever is sealed or merged meanwhile;
-//! - a client holds no snapshot and no text while it waits, and no thread; its looks take turns with the queries of all tenants;
+//! - a matching record is sent once or counted as missed, whatever is sealed or merged meanwhile;
+//! - a waiting client holds no snapshot, text or thread; its polls take turns with the queries of all tenants;
 //! - a stream ends when the process stops or its token no longer permits it, with an event that says so.
 //!
 //! Start at [`by_get`]; one step of a stream is [`Follower::next`].
@@ -43,7 +43,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-/// The clients that follow.
+/// The connected tail clients.
 pub(crate) struct Tails {
     slots: Arc<Slots>,
     stop: Shutdown,
@@ -54,14 +54,14 @@ impl Tails {
         Tails { slots: Arc::new(Slots::new(TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX)), stop }
     }
 
-    /// Takes a client in, or says why not.
+    /// Admits a client, or says why not.
     fn admit(&self, tenant: &TenantName) -> Result<Slot, ApiError> {
         if self.stop.is_requested() {
             return Err(ApiError::new(ErrorClass::Unavailable, "the collector is stopping; try again soon"));
         }
         self.slots.take(tenant).ok_or_else(|| {
             let message = format!(
-                "{TAIL_CLIENTS_MAX} clients follow at most, {TAIL_CLIENTS_PER_TENANT_MAX} of one tenant; close one, or ask /api/v1/logs/search with after"
+                "at most {TAIL_CLIENTS_MAX} clients can follow at once, {TAIL_CLIENTS_PER_TENANT_MAX} per tenant; close one, or poll /api/v1/logs/search with after"
             );
             ApiError::new(ErrorClass::Overloaded, message)
         })
@@ -120,7 +120,7 @@ async fn by_get(
 ) -> Result<Response, ApiError> {
     access.require(Scope::Query)?;
     let params = given(params)?;
-    // A browser that connects again says by itself how far it came; that is later than what the page once asked for.
+    // A reconnecting browser sends its last position, which is later than the one the page first asked for.
     let last_event = headers.get("last-event-id").map(|value| value.to_str().unwrap_or("not text"));
     let start = match (last_event.filter(|id| !id.is_empty()), params.after.as_deref()) {
         (Some(id), _) => Start::Behind(sequence("Last-Event-ID", id)?),
@@ -132,7 +132,7 @@ async fn by_get(
     let (text, present) = (params.q, state.present(None)?);
     let read = move |guard: &QueryGuard| {
         let (filter, regex_bytes) = (parse_filter(&text, present)?, search_lang::regex_bytes(&text, present));
-        // Refused here, since a stream whose looks never get their memory would stay silent.
+        // Refused here, because a stream whose polls never get their memory would stay silent.
         hold_regexes(&guard.for_series(), regex_bytes).map(|()| (filter, regex_bytes))
     };
     let (filter, regex_bytes) = state.pool.run(state.pool.asker(access.tenant()), read).await?;
@@ -151,7 +151,7 @@ async fn by_get(
     let headers = [
         (header::CONTENT_TYPE, EVENT_STREAM),
         (header::CACHE_CONTROL, "no-store"),
-        // Proxies in front are not to collect events.
+        // Tells proxies not to buffer events.
         (header::HeaderName::from_static("x-accel-buffering"), "no"),
     ];
     Ok((headers, body).into_response())
@@ -164,7 +164,7 @@ fn sequence(name: &'static str, text: &str) -> Result<u64, ApiError> {
 /// Where a stream begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Start {
-    /// Behind what is stored when the stream begins.
+    /// After the newest record stored when the stream begins.
     Now,
     /// With the first record that is stored.
     First,
@@ -179,7 +179,7 @@ struct Follower {
     access: Access,
     slot: Slot,
     filter: Arc<Filter>,
-    /// Reserved during each look.
+    /// Reserved during each poll.
     regex_bytes: usize,
     start: Start,
     after: Option<u64>,
@@ -188,9 +188,9 @@ struct Follower {
     has_ended: bool,
 }
 
-/// What a look brought.
-enum Look {
-    /// Records of the time before a restart are being read back.
+/// The result of a poll.
+enum TailPoll {
+    /// Records from before a restart are being replayed.
     Replaying,
     Begun {
         after: Option<u64>,
@@ -216,20 +216,20 @@ impl Follower {
                 return Some(self.ended("stopping"));
             }
             let look = self.look().await;
-            // Asked behind the look, which may have waited for those of others.
+            // Checked after the poll, which may have waited for other queries.
             if !self.access.may_still(Scope::Query) {
                 self.access.tell_revoked("live tail");
                 return Some(self.ended("revoked"));
             }
             match look {
-                Look::Replaying => {}
-                Look::Begun { after } => {
+                TailPoll::Replaying => {}
+                TailPoll::Begun { after } => {
                     self.after = after;
                     self.start = Start::Past;
                     let shown = after.map(|after| after.to_string());
                     return Some((self, event(after, &Event::Begin { after: shown }).into()));
                 }
-                Look::Arrived { text, next, has_more } => {
+                TailPoll::Arrived { text, next, has_more } => {
                     self.after = next;
                     if let Some(text) = text {
                         self.quiet = Duration::ZERO;
@@ -260,7 +260,7 @@ impl Follower {
         (self, text.into())
     }
 
-    async fn look(&self) -> Look {
+    async fn look(&self) -> TailPoll {
         let tenant = self.state.ingest.tenants().find(&self.slot.tenant);
         let (store, start, after) = (self.state.store.clone(), self.start, self.after);
         let pool = &self.state.pool;
@@ -271,8 +271,8 @@ impl Follower {
             hold_regexes(&regexes, regex_bytes).map(|()| look(&store, tenant, start, after, &filter, memory, guard))
         };
         let asker = Asker { within: TAIL_ROUND_MAX, ..pool.asker(&self.slot.tenant) };
-        // What there was no turn for is looked at with the next one.
-        let nothing = |_| Look::Arrived { text: None, next: self.after, has_more: false };
+        // If there is no turn now, the next poll covers these records.
+        let nothing = |_| TailPoll::Arrived { text: None, next: self.after, has_more: false };
         pool.run(asker, work).await.unwrap_or_else(nothing)
     }
 }
@@ -285,17 +285,19 @@ fn look(
     filter: &Filter,
     memory: MemoryBudget,
     guard: &QueryGuard,
-) -> Look {
+) -> TailPoll {
     let snapshot = snapshot_of(store, tenant);
     if snapshot.is_replaying() || store.is_replaying() {
-        return Look::Replaying;
+        return TailPoll::Replaying;
     }
     let newest = newest_sequence(&snapshot);
     match start {
-        Start::Now => return Look::Begun { after: newest },
-        Start::First => return Look::Begun { after: None },
-        // What is not stored yet cannot have been seen: another store was meant, or all that was in it is gone.
-        Start::Behind(after) => return Look::Begun { after: newest.map(|newest| after.min(newest)).or(Some(after)) },
+        Start::Now => return TailPoll::Begun { after: newest },
+        Start::First => return TailPoll::Begun { after: None },
+        // The client cannot have seen an unstored sequence: it meant another store, or this one has lost all its data.
+        Start::Behind(after) => {
+            return TailPoll::Begun { after: newest.map(|newest| after.min(newest)).or(Some(after)) };
+        }
         Start::Past => {}
     }
     let request =
@@ -303,16 +305,16 @@ fn look(
     match query::tail(&snapshot, &request, guard) {
         Ok(answer) => arrived(answer, memory),
         // The client has gone, or the filter failed this time: the stream keeps its position.
-        Err(_) => Look::Arrived { text: None, next: after, has_more: false },
+        Err(_) => TailPoll::Arrived { text: None, next: after, has_more: false },
     }
 }
 
 /// Writes what arrived as events, as much as one chunk takes.
-fn arrived(answer: TailAnswer, memory: MemoryBudget) -> Look {
+fn arrived(answer: TailAnswer, memory: MemoryBudget) -> TailPoll {
     let mut text = Text { bytes: Vec::new(), memory: memory.try_reserve(0) };
     if let Some(reason) = answer.cut_short {
         text.put(&event(answer.next, &Event::Missed { reason: reason.name(), records: None }));
-        return Look::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more };
+        return TailPoll::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more };
     }
     if answer.has_damage {
         text.put(&event(None, &Event::Missed { reason: CutShort::Damaged.name(), records: None }));
@@ -325,16 +327,16 @@ fn arrived(answer: TailAnswer, memory: MemoryBudget) -> Look {
         let sequence = record.position.sequence;
         let shown = format!("id: {sequence}\ndata: {}\n\n", text_of(&render::record(record)));
         if !text.put(&shown) {
-            // There is no memory for it now. It comes with the next look, or is counted when that is too late.
+            // There is no memory for it now. The next poll sends it or, if that is too late, counts it as missed.
             let before = index.checked_sub(1).and_then(|before| answer.records.get(before));
             let next = before.map_or(sequence.checked_sub(1), |before| Some(before.position.sequence));
-            return Look::Arrived { text: text.into_bytes(), next, has_more: false };
+            return TailPoll::Arrived { text: text.into_bytes(), next, has_more: false };
         }
         if text.bytes.len() >= TAIL_CHUNK_BYTES && index < last {
-            return Look::Arrived { text: text.into_bytes(), next: Some(sequence), has_more: true };
+            return TailPoll::Arrived { text: text.into_bytes(), next: Some(sequence), has_more: true };
         }
     }
-    Look::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more }
+    TailPoll::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more }
 }
 
 /// Formats an event; `id` is the sequence up to which its reader is then complete.

@@ -1,10 +1,10 @@
-//! The fields that a question names, for telling which of them no record has.
+//! The fields that a query names, for reporting those that no record has.
 //!
-//! Only attributes and parts of bodies: every other field is one that records may lack, and none that could be mistyped.
+//! Only attributes and parts of bodies are collected: other fields may be absent from records, but cannot be mistyped.
 
 use model::{Field, Filter, Pipe, StatFunction, StatGroup, TextTarget};
 
-/// The fields that a filter asks for. What it denies is left out: no record is missing for the want of that.
+/// The fields that a filter requires. Negated ones are omitted, since their absence excludes no record.
 pub(crate) fn of_filter(filter: &Filter, fields: &mut Vec<Field>) {
     match filter {
         Filter::And(parts) | Filter::Or(parts) => parts.iter().for_each(|part| of_filter(part, fields)),
@@ -25,8 +25,7 @@ pub(crate) fn of_filter(filter: &Filter, fields: &mut Vec<Field>) {
     }
 }
 
-/// The fields of records that pipes ask for: up to the first pipe that makes fields of its own, behind which a name may
-/// be one of those.
+/// The record fields that pipes use, up to the first pipe that creates fields: later names may refer to those.
 pub(crate) fn of_pipes(pipes: &[Pipe]) -> Vec<Field> {
     let mut fields = Vec::new();
     for pipe in pipes {

@@ -3,7 +3,7 @@
 use crate::json::{CutShortReason, Time};
 use crate::limits::UNKNOWN_FIELDS_MAX;
 use crate::named_fields;
-use insights::{Counted, Near, NothingAnswer, NothingRequest};
+use insights::{CountedFilter, Near, NothingAnswer, NothingRequest};
 use model::{Field, Filter, Signal, TimeRange, Value};
 use query::{Cell, PipelineAnswer, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest};
 use schemars::JsonSchema;
@@ -55,7 +55,7 @@ struct UnknownField {
     near: Vec<Box<str>>,
 }
 
-/// Looks into a search that was answered with nothing.
+/// Diagnoses a search that found nothing.
 pub(crate) fn look(
     snapshot: &Snapshot,
     filter: &Filter,
@@ -71,8 +71,7 @@ pub(crate) fn look(
     Ok(told(&answer, unknown, snapshot.signal()))
 }
 
-/// Looks into an answer of pipes in which nothing stands where something was asked for; `None` when there is nothing to
-/// tell.
+/// Diagnoses a piped query with no rows or an empty column; `None` when there is nothing to report.
 pub(crate) fn look_behind_pipes(
     snapshot: &Snapshot,
     request: &PipelineRequest,
@@ -83,7 +82,7 @@ pub(crate) fn look_behind_pipes(
         return Ok(None);
     }
     let PipelineRequest { filter, range, .. } = request;
-    // What pipes passed over before they counted is not what the query did not find.
+    // Records that pipes filtered out before counting still matched the query.
     if answer.matched == 0 && !has_match(snapshot, filter, *range, guard)? {
         return look(snapshot, filter, *range, guard).map(Some);
     }
@@ -104,11 +103,11 @@ fn has_gap(rows: &PipelineRows) -> bool {
 
 fn has_match(snapshot: &Snapshot, filter: &Filter, range: TimeRange, guard: &QueryGuard) -> Result<bool, QueryError> {
     let request = SearchRequest { filter: filter.clone(), range, limit: 1, before: None, after_sequence: None };
-    // One that was not seen to its end may have one.
+    // A search that was cut short may have missed a match.
     query::search(snapshot, &request, guard).map(|answer| !answer.records.is_empty() || answer.cut_short.is_some())
 }
 
-/// Those of these fields that no record of the range has, as far as that was seen in time, with what is near to each.
+/// The given fields that no record in the range has, as far as was checked in time, each with similar names.
 fn unknown_fields(
     snapshot: &Snapshot,
     mut fields: Vec<Field>,
@@ -132,7 +131,7 @@ fn unknown_fields(
 
 fn told(answer: &NothingAnswer, unknown_fields: Vec<UnknownField>, signal: Signal) -> Nothing {
     let text = |filter: &Filter| search_lang::render(filter, signal);
-    let counted = |counted: &Counted| CountedQuery {
+    let counted = |counted: &CountedFilter| CountedQuery {
         is_more: counted.is_more,
         matched: counted.records,
         q: text(&counted.filter),

@@ -105,8 +105,8 @@ pub(crate) fn parse_filter(text: &str, present: Present) -> Result<Filter, ApiEr
     search_lang::parse(text, present).map_err(|mistake| ApiError::query(&mistake))
 }
 
-/// The range of a question: `since`, or `start` and `end`, or the last hour. Without an end it is open: records
-/// that are a little ahead of our clock belong to what is newest.
+/// The range of a query: `since`, or `start` and `end`, or the last hour. Without an end it is open, so that records
+/// slightly ahead of our clock are included.
 pub(crate) fn parse_range(
     since: Option<&str>,
     start: Option<&str>,
@@ -146,7 +146,7 @@ pub(crate) fn is_json(headers: &HeaderMap) -> bool {
     value.split(';').next().unwrap_or("").trim().eq_ignore_ascii_case("application/json")
 }
 
-/// A whole number between two others, or what holds without one.
+/// Parses a whole number within bounds, or returns the default.
 pub(crate) fn number(
     name: &'static str,
     text: Option<&str>,
@@ -161,7 +161,7 @@ pub(crate) fn number(
     })
 }
 
-/// What a question is read with.
+/// The context in which a query is parsed.
 pub(crate) fn present(now: Timestamp, signal: Signal, zone: Option<&str>) -> Result<Present, ApiError> {
     let Some(text) = zone else { return Ok(Present { signal, ..Present::from(now) }) };
     let zone = Zone::parse(text).ok_or_else(|| {
@@ -173,7 +173,7 @@ pub(crate) fn present(now: Timestamp, signal: Signal, zone: Option<&str>) -> Res
     Ok(Present { now, zone, signal })
 }
 
-/// True or false.
+/// Parses a boolean parameter.
 pub(crate) fn flag(name: &'static str, text: Option<&str>) -> Result<bool, ApiError> {
     match text {
         None | Some("false") => Ok(false),

@@ -1,10 +1,10 @@
-//! The query API of Prometheus (`/api/v1/query`, `/api/v1/labels` and others, also under `/prometheus`), so that Grafana's data
-//! source and every other tool that asks a Prometheus works on the metrics here.
+//! The query API of Prometheus (`/api/v1/query`, `/api/v1/labels` and others, also under `/prometheus`), so that
+//! Grafana's data source and any other Prometheus client work on these metrics.
 //!
 //! Always true:
 //! - answers and errors use Prometheus' envelope, wherever the request is refused;
-//! - times are in seconds, values are texts, and labels stand in the order of their names;
-//! - an answer that is not whole is an error, and says which limit it met.
+//! - times are in seconds, values are strings, and labels are sorted by name;
+//! - an incomplete answer is an error that names the limit it reached.
 //!
 //! Start at [`declare`].
 
@@ -31,7 +31,7 @@ use service::openapi::Operation;
 
 pub(crate) use error::PrometheusError;
 
-/// Answers a question of this API, whose errors have its frame too.
+/// Answers a query of this API, with errors in Prometheus' envelope too.
 async fn ask(
     state: &ApiState,
     access: &Access,

@@ -1,12 +1,12 @@
-//! Where questions are answered: on threads of their own that take turns, with a ceiling on memory and time.
+//! Runs queries on dedicated threads that take turns, with limits on memory and time.
 //!
 //! Always true:
-//! - the time limit of a question starts when it is asked, so that a caller's patience is counted whole;
-//! - how many may wait is limited by the memory that those who wait take, and by that time;
-//! - no tenant has so much of the memory that a small question of another one finds none;
-//! - a question that lacked memory only because others were under way starts over behind them.
+//! - a query's time limit starts when it arrives, so it covers the caller's whole wait;
+//! - the number of waiting queries is limited by the memory they hold, and by that time limit;
+//! - no tenant holds so much memory that another tenant's small query gets none;
+//! - a query that lacked memory only because others were running restarts after them.
 //!
-//! Start at [`QueryPool::run`], and at [`QueryPool::answer`] for what several callers may ask at once.
+//! Start at [`QueryPool::run`], and at [`QueryPool::answer`] for queries that several callers may share.
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
@@ -45,7 +45,7 @@ pub(crate) struct QueryPool {
 pub(crate) struct Asker<'a> {
     pub(crate) tenant: &'a TenantName,
     pub(crate) within: Duration,
-    /// How long its earlier questions took: a part of a long answer does not go before short ones.
+    /// How long its earlier queries took, so that a step of a long answer does not overtake short queries.
     pub(crate) worked: Duration,
 }
 
@@ -59,10 +59,10 @@ struct Begun {
     memory: MemoryBudget,
 }
 
-type Unbegun = Mutex<HashMap<(TenantName, String), Arc<Together>>>;
+type Unbegun = Mutex<HashMap<(TenantName, String), Arc<SharedQuery>>>;
 
 /// A question that several callers wait for.
-struct Together {
+struct SharedQuery {
     number: u64,
     asked: Duration,
     /// Changed under the lock of all that have not begun.
@@ -73,20 +73,21 @@ struct Together {
     is_answered: watch::Receiver<bool>,
 }
 
-/// An answer until the last caller has it. The thread that made it may still hold this, and not the answer.
+/// Holds an answer until the last caller has taken it. The thread that produced it may still hold this slot, but not
+/// the answer.
 type Answered = Mutex<Option<Result<Answer, ApiError>>>;
 
 impl Begun {
     fn guard(&self, memory: MemoryBudget) -> QueryGuard {
         let guard = QueryGuard::new(self.clock.clone(), self.deadline, self.is_cancelled.clone(), memory);
-        guard.with_crew(Arc::new(Helpers(self.question.clone())))
+        guard.with_worker_pool(Arc::new(Helpers(self.question.clone())))
     }
 
-    /// Does `work`, and again when it was refused memory that it would get alone. Parked questions keep their memory, so the many
-    /// questions of a board may not fit together although each of them does.
+    /// Runs `work`, and retries if it was refused memory that it would get alone. Parked queries keep their memory, so
+    /// a dashboard's queries may not fit together although each fits alone.
     fn retrying<T>(&self, work: impl Fn(&QueryGuard) -> T) -> T {
         let alone = SharedBytes { limit: self.memory.limit_bytes(), used: 0 }.room_for(0);
-        // Later a new try would hardly end in time, and a part of an answer is better than none.
+        // A later retry would hardly finish in time, and a partial answer is better than none.
         let half_time = self.deadline - self.deadline.saturating_sub(self.clock.monotonic()) / 2;
         let mut tries = 0;
         loop {
@@ -130,7 +131,8 @@ impl QueryPool {
         self.export_memory.of(tenant)
     }
 
-    /// Longest text of a step of an export: all that a tenant may have at once find room, with another step on its way.
+    /// Longest text of an export step, such that all of a tenant's concurrent exports fit, each with another step in
+    /// flight.
     pub(crate) fn export_step_bytes(&self) -> usize {
         let share = self.export_memory.whole.limit_bytes() / (EXPORTS_PER_TENANT_MAX as u64 * 4);
         usize::try_from(share).unwrap_or(usize::MAX).clamp(CHUNK_BYTES, EXPORT_STEP_BYTES_MAX)
@@ -159,7 +161,7 @@ impl QueryPool {
             drop(sender.send(work(&begun.guard(begun.memory.clone()))));
         });
         let number = self.enter(asker, 0, &is_cancelled, work)?;
-        let _leave = Leave { turns: &self.turns, number, is_cancelled };
+        let _leave = CancelOnDrop { turns: &self.turns, number, is_cancelled };
         let answer = match tokio::time::timeout(asker.within, &mut receiver).await {
             Ok(answer) => answer,
             Err(_) if self.turns.leave(number) => return Err(no_turn()),
@@ -169,8 +171,9 @@ impl QueryPool {
         answer.map_err(|_| panicked())?.map_err(E::into)
     }
 
-    /// The same for a question whose answer is text. `question` has all that the answer depends on: equal ones that a tenant asks before
-    /// the work begins are answered together, so each answer is of a time after its caller asked. `work` may run more than once.
+    /// Like [`QueryPool::run`], for a query whose answer is text. `question` must contain everything the answer depends
+    /// on: equal queries that a tenant sends before the work starts share one answer, so no answer predates its
+    /// request. `work` may run more than once.
     pub(crate) async fn answer(
         &self,
         tenant: &TenantName,
@@ -178,7 +181,7 @@ impl QueryPool {
         work: impl Fn(&QueryGuard) -> Result<Answer, ApiError> + Send + 'static,
     ) -> Result<Answer, ApiError> {
         let together = self.join(tenant, question, work)?;
-        let _caller = OneOfThem { pool: self, together: &together };
+        let _caller = SharedQueryCaller { pool: self, together: &together };
         let mut is_answered = together.is_answered.clone();
         let wait = async {
             let is_answered = is_answered.wait_for(|is_answered| *is_answered).await.is_ok();
@@ -190,7 +193,7 @@ impl QueryPool {
             Ok(answer) => answer,
             Err(_) if !together.has_begun.load(Ordering::Acquire) => Err(no_turn()),
             Err(_) => {
-                // If it is parked it goes next, and ends with what it has.
+                // If it is parked it runs next, and ends with its partial result.
                 self.turns.leave(together.number);
                 wait.await
             }
@@ -202,7 +205,7 @@ impl QueryPool {
         tenant: &TenantName,
         question: String,
         work: impl Fn(&QueryGuard) -> Result<Answer, ApiError> + Send + 'static,
-    ) -> Result<Arc<Together>, ApiError> {
+    ) -> Result<Arc<SharedQuery>, ApiError> {
         let (now, key) = (self.clock.monotonic(), (tenant.clone(), question));
         let mut unbegun = lock(&self.unbegun);
         if let Some(known) = unbegun.get(&key).filter(|known| now.saturating_sub(known.asked) < JOIN_WITHIN) {
@@ -226,10 +229,11 @@ impl QueryPool {
             *lock(&place) = Some(made);
             sender.send_replace(true);
         });
-        // It cannot begin before it is among the others: their lock is held.
+        // It cannot start before it is registered, because the registry's lock is held.
         let number = self.enter(self.asker(tenant), text_bytes, &is_cancelled, work)?;
         let callers = AtomicUsize::new(1);
-        let together = Arc::new(Together { number, asked: now, callers, has_begun, is_cancelled, answer, is_answered });
+        let together =
+            Arc::new(SharedQuery { number, asked: now, callers, has_begun, is_cancelled, answer, is_answered });
         unbegun.insert(key, together.clone());
         Ok(together)
     }
@@ -257,26 +261,26 @@ impl QueryPool {
 }
 
 /// Ends a question when its caller's request is dropped, which is what a closed connection does.
-struct Leave<'a> {
+struct CancelOnDrop<'a> {
     turns: &'a Turns,
     number: u64,
     is_cancelled: Arc<AtomicBool>,
 }
 
-impl Drop for Leave<'_> {
+impl Drop for CancelOnDrop<'_> {
     fn drop(&mut self) {
         self.is_cancelled.store(true, Ordering::Release);
         self.turns.leave(self.number);
     }
 }
 
-/// One of the callers of a question. When the last one goes, it ends.
-struct OneOfThem<'a> {
+/// One of the callers that share a query. The query ends when the last one leaves.
+struct SharedQueryCaller<'a> {
     pool: &'a QueryPool,
-    together: &'a Arc<Together>,
+    together: &'a Arc<SharedQuery>,
 }
 
-impl Drop for OneOfThem<'_> {
+impl Drop for SharedQueryCaller<'_> {
     fn drop(&mut self) {
         let mut unbegun = lock(&self.pool.unbegun);
         if self.together.callers.fetch_sub(1, Ordering::AcqRel) > 1 {

@@ -1,7 +1,7 @@
-//! What every question of a caller has in common: who may ask, where its work is done, and how its answer is written.
+//! What all queries share: authorisation, where they run, and how their answers are written.
 //!
-//! On the event loop only parameters are taken apart. Reading the text of a query, looking, and writing the answer is work of a
-//! query thread, whose time is limited and shared.
+//! The event loop only splits parameters. Parsing the query, executing it and writing the answer happen on a query
+//! thread, whose time is limited and shared.
 //!
 //! Start at [`add_question`] and [`ApiState::ask`].
 
@@ -33,7 +33,7 @@ pub(crate) const QUESTION_ERRORS: &[u16] = &[400, 413, 503];
 
 /// A question while it is worked on.
 pub(crate) struct Question<'g> {
-    /// Of the signal that it is about.
+    /// The state for the signal being queried.
     pub(crate) state: ApiState,
     /// `None` for a tenant that never sent anything.
     pub(crate) tenant: Option<TenantId>,

@@ -48,7 +48,7 @@ pub(crate) type Routes = service::openapi::Routes<ApiState>;
 pub struct SignalStore {
     /// The store that is asked.
     pub store: Arc<RecordStore>,
-    /// The way in, whose ledger is shown.
+    /// Its ingestion, whose ledger is shown.
     pub ingest: Arc<Ingest>,
     /// The retention, for estimating when the disk is full.
     pub retention: RetentionSettings,
@@ -68,7 +68,7 @@ pub struct ApiState {
     pub(crate) backup: Option<Arc<DataBackup>>,
     pub(crate) metrics: Option<Arc<FleetMetrics>>,
     pub(crate) series: Option<Arc<MetricStore>>,
-    /// The way in of metrics.
+    /// The ingestion of metrics.
     pub(crate) metrics_ingest: Option<Arc<Ingest>>,
     pub(crate) rules: Option<Arc<RuleBook>>,
     pub(crate) alert_receivers: AlertReceivers,
@@ -125,7 +125,7 @@ impl ApiState {
         ApiState { store, ingest, ..self.clone() }
     }
 
-    /// What a question is read with; `zone` as the caller wrote it.
+    /// The context in which a query is parsed; `zone` as the caller wrote it.
     pub(crate) fn present(&self, zone: Option<&str>) -> Result<Present, ApiError> {
         present(self.clock.now(), self.store.signal(), zone)
     }
@@ -142,7 +142,7 @@ impl ApiState {
         ApiState { metrics: Some(metrics), ..self }
     }
 
-    /// The same, with the history of metrics and the way in to it.
+    /// Adds the history of metrics and their ingestion.
     #[must_use]
     pub fn with_series(self, series: Arc<MetricStore>, ingest: Arc<Ingest>) -> ApiState {
         ApiState { series: Some(series), metrics_ingest: Some(ingest), ..self }
@@ -180,7 +180,7 @@ impl Api {
         Api { stop: state.stop.clone(), router: router.with_state(state) }
     }
 
-    /// Ends the answers that go on for as long as their readers like, and takes no more of them: the first step of a stop.
+    /// Ends open-ended responses and refuses new ones: the first step of a shutdown.
     pub fn end_streams(&self) {
         self.stop.request();
     }
@@ -267,7 +267,7 @@ async fn wrong_method() -> ApiError {
     ApiError::new(ErrorClass::Invalid, "this page does not take that method; /api/v1/openapi.json says which")
 }
 
-/// Who asks. A request that carries no caller gets nowhere.
+/// The caller of a request. A request without one is refused.
 pub(crate) struct Access(Caller);
 
 impl Access {
@@ -279,12 +279,12 @@ impl Access {
         self.0.scopes.has(scope)
     }
 
-    /// Whether the credential permits it still, now that an answer has gone on for a while.
+    /// Whether the credential still permits it, for long-running answers.
     pub(crate) fn may_still(&self, scope: Scope) -> bool {
         self.0.may_still(scope)
     }
 
-    /// Passes when the credential permits it still, now that the request has been read.
+    /// Fails unless the credential still permits it after the request has been read.
     pub(crate) fn require_still(&self, scope: Scope) -> Result<(), ApiError> {
         if self.may_still(scope) {
             return Ok(());
@@ -292,7 +292,7 @@ impl Access {
         Err(ApiError::new(ErrorClass::Forbidden, "the credential no longer permits this"))
     }
 
-    /// Tells the operator that an answer was ended because its token went.
+    /// Logs that an answer was ended because its token was revoked.
     pub(crate) fn tell_revoked(&self, answer: &'static str) {
         let Caller { tenant, name, peer, .. } = &self.0;
         tracing::info!(target: AUDIT_TARGET, answer, caller = &**name, %tenant, %peer, "ended: the token no longer permits it");

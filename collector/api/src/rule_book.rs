@@ -7,23 +7,23 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// The rules of all groups as they were after the last evaluation.
 #[derive(Debug)]
 pub struct RuleBook {
-    /// Whose metrics they are about: alerts name labels and values of them.
+    /// The tenant whose metrics they cover: alerts reveal its labels and values.
     tenant: TenantName,
     groups: Mutex<Arc<Vec<GroupView>>>,
 }
 
 impl RuleBook {
-    /// Without any, about the metrics of a tenant.
+    /// Creates an empty set of rules for a tenant's metrics.
     pub fn new(tenant: TenantName) -> RuleBook {
         RuleBook { tenant, groups: Mutex::default() }
     }
 
-    /// Shows what there is now.
+    /// Replaces the state with the latest evaluation.
     pub fn set(&self, groups: Vec<GroupView>) {
         *self.groups.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(groups);
     }
 
-    /// What a tenant may see: all, or nothing when they are about another one.
+    /// The groups that a tenant may see: all, or none if they belong to another tenant.
     pub(crate) fn groups(&self, asker: &TenantName) -> Arc<Vec<GroupView>> {
         if *asker != self.tenant {
             return Arc::default();

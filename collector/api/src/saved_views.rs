@@ -1,4 +1,4 @@
-//! `/api/v1/views`: names for addresses of the page, kept for everybody of a tenant.
+//! `/api/v1/views`: named addresses of the page, shared within a tenant.
 //!
 //! The scope `query` may also save, rename and delete: a view is a shared bookmark, and reveals no data.
 
@@ -118,7 +118,8 @@ async fn change(
     name: ViewName,
     alter: impl FnOnce(&ViewStore, &TenantName) -> Result<Views, ViewError> + Send + 'static,
 ) -> Result<Answer, ApiError> {
-    let busy = || ApiError::new(ErrorClass::Overloaded, "many changes of views wait for the disk; try again");
+    let busy =
+        || ApiError::new(ErrorClass::Overloaded, "too many changes of views are waiting for the disk; try again");
     let (store, slot) = (store_of(state)?, state.view_changes.take(access.tenant()).ok_or_else(busy)?);
     let task = state.pool.threads().spawn(move || {
         let outcome = alter(&store, &slot.tenant).map(drop);

@@ -14,10 +14,10 @@ use basics::TenantName;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// How long a question works before others get its turn, if any wait. One that is done by then is short: it goes before those that
-/// have worked so long already.
+/// How long a query runs before yielding its turn to waiting ones. Queries that have run for less go before those that
+/// have used a whole slice.
 pub(crate) const SLICE: Duration = Duration::from_millis(10);
-/// Beyond this a question is long: what it has worked more does not count against it.
+/// Beyond this a query counts as long, and further run time does not lower its priority.
 pub(crate) const LONG: Duration = Duration::from_millis(500);
 /// Every n-th turn of a tenant goes to its oldest question, however long that has run.
 const OLDEST_EVERY: u32 = 4;
@@ -76,7 +76,7 @@ impl<W> Scheduler<W> {
         self.tenants[index].waiting.push(waiting);
     }
 
-    /// A turn is over, and its question is not: it waits for the next one, and its tenant goes behind the others.
+    /// Requeues a query whose turn has ended, and moves its tenant behind the others.
     pub(crate) fn wait_again(&mut self, tenant: &TenantName, waiting: Waiting<W>) {
         self.give_back(tenant);
         let index = self.index_of(tenant);
@@ -115,7 +115,7 @@ impl<W> Scheduler<W> {
             return None;
         }
         let is_spare = self.working == self.turns;
-        // One tenant may begin as many as it leaves to others, so a tenant without any can always begin one.
+        // A tenant may start only as many queries as it leaves to others, so a tenant with none can always start one.
         let left = self.begun_max.saturating_sub(self.begun);
         let may_go = |of: &TenantQueue<W>, waiting: &Waiting<W>| waiting.has_begun || of.begun < left;
         let is_next = |of: &TenantQueue<W>| {

@@ -1,5 +1,5 @@
-//! `GET /api/v1/traces/search` and `GET /api/v1/traces/{trace_id}`: traces by what some span of them is, and one whole, with its
-//! logs.
+//! `GET /api/v1/traces/search` and `GET /api/v1/traces/{trace_id}`: traces with a matching span, and one whole trace
+//! with its logs.
 
 use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
 use crate::error::ApiError;
@@ -26,7 +26,7 @@ use std::sync::Arc;
 struct TracesParams {
     #[serde(flatten)]
     question: QuestionParams,
-    /// Most traces in the answer.
+    /// Maximum number of traces in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = TRACES_MAX), extend("default" = TRACES_DEFAULT))]
     limit: Option<String>,
     /// `slowest` returns the longest matches of the whole range.
@@ -163,7 +163,7 @@ pub(crate) fn parse_trace_id(text: &str) -> Result<TraceId, ApiError> {
     let digits = text.trim();
     let padded = if digits.is_empty() { String::new() } else { format!("{digits:0>32}") };
     padded.parse().map_err(|_| {
-        ApiError::new(ErrorClass::Invalid, format!("{text:?} is no trace id; it has up to 32 hexadecimal digits"))
+        ApiError::new(ErrorClass::Invalid, format!("{text:?} is not a trace id; an id has up to 32 hexadecimal digits"))
     })
 }
 
@@ -184,7 +184,7 @@ impl<'r> Sources<'r> {
 }
 
 /// What belongs to a trace.
-struct Whole {
+struct WholeTrace {
     spans: TraceAnswer,
     logs: TraceAnswer,
 }
@@ -205,7 +205,7 @@ fn whole(question: &Question<'_>, (trace_id, params): (String, TraceParams)) -> 
     let trace_id = parse_trace_id(&trace_id)?;
     let spans = query::trace(&snapshot_of(&state.spans.store, question.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
     let logs = query::trace(&snapshot_of(&state.logs.store, question.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
-    let whole = Whole { spans, logs };
+    let whole = WholeTrace { spans, logs };
     if whole.spans.records.is_empty() && whole.logs.records.is_empty() && whole.cut_short().is_none() {
         let message = match digits {
             // Some senders have ids of half the length.
@@ -220,7 +220,7 @@ fn whole(question: &Question<'_>, (trace_id, params): (String, TraceParams)) -> 
     write(trace_id, whole, is_compact, question.text(), || question.took_ms())
 }
 
-impl Whole {
+impl WholeTrace {
     fn cut_short(&self) -> Option<CutShort> {
         self.spans.cut_short.into_iter().chain(self.logs.cut_short).min()
     }
@@ -229,7 +229,7 @@ impl Whole {
 /// `trace`, then `spans` and `logs` by time, then everything else.
 fn write(
     trace_id: TraceId,
-    whole: Whole,
+    whole: WholeTrace,
     is_compact: bool,
     mut text: AnswerText<'_>,
     took: impl FnOnce() -> f64,

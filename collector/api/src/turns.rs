@@ -1,8 +1,8 @@
 //! Threads that work on questions, and the turns they need for it.
 //!
 //! There is one turn for each question that may run at once, and a spare. A running thread regularly checks for waiters
-//! ([`Crew::pause`], which every query guard calls), and parks until its next turn if there are any. While none wait, a question
-//! may borrow the free turns for helper threads, which yield them as soon as another question arrives.
+//! ([`WorkerPool::pause`], which every query guard calls), and parks until its next turn if there are any. While none
+//! wait, a question may borrow the free turns for helper threads, which yield them as soon as another question arrives.
 //!
 //! Always true:
 //! - a running thread holds one turn, and a parked or waiting thread holds none;
@@ -13,7 +13,7 @@
 use crate::limits::QUESTIONS_BEGUN_MAX;
 use crate::scheduler::{LONG, SLICE, Scheduler, Waiting};
 use basics::{Clock, TenantName};
-use query::{Crew, Piece};
+use query::{Job, WorkerPool};
 use service::BackgroundThreads;
 use std::cell::RefCell;
 use std::fmt;
@@ -32,7 +32,7 @@ pub(crate) struct Turns {
     clock: Arc<dyn Clock>,
 }
 
-/// What happens to one that gets a turn.
+/// How a query is started or resumed when it gets a turn.
 enum Wake {
     Begin(Arc<Question>, Work),
     GoOn(Arc<Parked>),
@@ -59,7 +59,7 @@ pub(crate) struct Question {
 struct Turn {
     question: Arc<Question>,
     since: Duration,
-    /// Of a thread that helps: its question goes on without it.
+    /// Set for a helper thread: its query continues without it.
     is_lent: bool,
 }
 
@@ -86,8 +86,8 @@ impl Turns {
         &self.threads
     }
 
-    /// Has `work` done when its turn comes. One that `worked` before, in other questions, waits behind those that did not. The number is
-    /// for [`Turns::leave`].
+    /// Runs `work` when its turn comes. A caller that already `worked` in earlier queries waits behind those that did
+    /// not. Returns the number for [`Turns::leave`].
     pub(crate) fn ask(
         self: &Arc<Turns>,
         tenant: &TenantName,
@@ -106,7 +106,7 @@ impl Turns {
 
     /// Cancels a question. Returns true if its work had not begun; then it never will.
     pub(crate) fn leave(&self, number: u64) -> bool {
-        // What it holds goes when the lock is free again.
+        // Its contents are dropped after the lock is released.
         let left = self.change(|scheduler| scheduler.leave(number));
         left.is_some()
     }
@@ -149,7 +149,7 @@ impl Question {
         HeldTurn
     }
 
-    /// Notes work until now, and gives all that there was.
+    /// Records the run time up to now, and returns the total.
     fn note_worked(&self, since: Duration, now: Duration) -> Duration {
         let more = micros(now.saturating_sub(since));
         Duration::from_micros(self.worked_micros.fetch_add(more, Ordering::Relaxed).saturating_add(more))
@@ -169,7 +169,7 @@ impl Question {
 }
 
 impl Turn {
-    /// Lets others go first, if it is their time.
+    /// Yields the turn if others are due.
     fn pause(&mut self, now: Duration) {
         let turns = &self.question.turns;
         let is_over = self.is_lent || now.saturating_sub(self.since) >= SLICE;
@@ -203,11 +203,11 @@ fn without_turn<T>(work: impl FnOnce() -> T) -> T {
     result
 }
 
-/// A question as its own guard knows it.
+/// The handle through which a query's guard pauses and gets helper threads.
 #[derive(Debug)]
 pub(crate) struct Helpers(pub(crate) Arc<Question>);
 
-impl Crew for Helpers {
+impl WorkerPool for Helpers {
     fn free(&self, most: usize) -> usize {
         let scheduler = self.0.turns.scheduler.lock().unwrap_or_else(PoisonError::into_inner);
         most.min(1 + scheduler.free())
@@ -217,10 +217,10 @@ impl Crew for Helpers {
         TURN.with_borrow_mut(|turn| turn.iter_mut().for_each(|turn| turn.pause(now)));
     }
 
-    fn run<'a>(&self, pieces: Vec<Piece<'a>>) {
+    fn run<'a>(&self, pieces: Vec<Job<'a>>) {
         let mut pieces = pieces.into_iter();
         let Some(own) = pieces.next() else { return };
-        let others: Vec<Mutex<Option<Piece<'a>>>> = pieces.map(|piece| Mutex::new(Some(piece))).collect();
+        let others: Vec<Mutex<Option<Job<'a>>>> = pieces.map(|piece| Mutex::new(Some(piece))).collect();
         let question = &self.0;
         thread::scope(|scope| {
             let mut helpers = Vec::new();
@@ -242,7 +242,7 @@ impl Crew for Helpers {
                 }
             }
             own();
-            // Those that no thread was free for.
+            // Runs the items for which no thread was free.
             others.iter().for_each(do_once);
             if helpers.iter().all(thread::ScopedJoinHandle::is_finished) {
                 return;
@@ -255,7 +255,7 @@ impl Crew for Helpers {
     }
 }
 
-fn do_once(piece: &Mutex<Option<Piece<'_>>>) {
+fn do_once(piece: &Mutex<Option<Job<'_>>>) {
     let piece = piece.lock().unwrap_or_else(PoisonError::into_inner).take();
     if let Some(piece) = piece {
         piece();

@@ -1,9 +1,9 @@
-//! Saved views on disk: for each tenant, names for addresses of the page. The format is drawn in docs/formats/views.md.
+//! Saved views on disk: each tenant's named addresses of the page. docs/formats/views.md describes the format.
 //!
 //! Always true:
-//! - a view is durable before its caller hears yes, and the views before it are never half replaced;
+//! - a view is durable before it is acknowledged, and earlier views are never half replaced;
 //! - an address leads into the page and nowhere else, even if the file was tampered with;
-//! - a damaged file costs the saved views, not the start: it is left as it is, and every call says what to do.
+//! - a damaged file disables saved views but not start-up: it is left unchanged, and every call says what to do.
 //!
 //! Start at [`ViewStore::save`].
 
@@ -19,7 +19,7 @@ const FORMAT: StateFormat =
 /// Where the page lives.
 const PAGE: &str = "/ui/";
 
-/// What a person calls a view: up to 100 characters that can be seen.
+/// The name of a view: up to 100 visible characters.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ViewName(Box<str>);
 
@@ -77,13 +77,13 @@ pub(crate) enum ViewError {
     Path,
     #[error("there is a view named {0:?} already; choose another name, or replace that view")]
     NameTaken(String),
-    #[error("there is no view named {0:?}; somebody may have renamed or deleted it")]
+    #[error("there is no view named {0:?}; it may have been renamed or deleted")]
     NotFound(String),
     #[error("{VIEWS_PER_TENANT_MAX} views are saved, the most a tenant can have; delete one first")]
     TooMany,
-    #[error("the saved views of all tenants fill the {VIEWS_BYTES_MAX} bytes they may take; delete some first")]
+    #[error("the saved views of all tenants have reached their limit of {VIEWS_BYTES_MAX} bytes; delete some first")]
     Full,
-    /// The file of an earlier life cannot be read.
+    /// The file from a previous run cannot be read.
     #[error(
         "the saved views cannot be read: {0}. Restore the file `views` in the data directory from a backup, or remove it, \
          and start the collector again"
@@ -123,7 +123,7 @@ pub struct ViewStore {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     views: Mutex<Result<Arc<AllViews>, ViewError>>,
-    /// Held over a write, so that two changes at once become one after the other. Reads never wait for it.
+    /// Held during a write to serialize changes. Reads never wait for it.
     writing: Mutex<()>,
 }
 
@@ -232,7 +232,7 @@ fn parse(bytes: &[u8]) -> Result<AllViews, ViewError> {
     let count = input.u32().ok_or_else(|| damaged("the file is cut short"))?;
     let mut all = AllViews::new();
     for _ in 0..count {
-        let mut next = || input.text().ok_or_else(|| damaged("an entry is cut short or no text"));
+        let mut next = || input.text().ok_or_else(|| damaged("an entry is truncated or not UTF-8"));
         let (tenant, name, path) = (next()?, next()?, next()?);
         let tenant = match tenant {
             "_self" => TenantName::self_tenant(),

@@ -1,4 +1,4 @@
-//! Topics and subscriptions: made, changed, shown, moved, deleted.
+//! Creates, changes, shows, seeks and deletes topics and subscriptions.
 
 use crate::QueueError;
 use crate::clocks::Now;
@@ -9,15 +9,15 @@ use crate::message::Message;
 use crate::name::Name;
 use crate::pull::SubscriptionNumber;
 use crate::settings::{SubscriptionSettings, TopicSettings};
-use crate::state::State;
+use crate::state::QueueState;
 use crate::subscription::{Subscription, SubscriptionCounts};
 use crate::topic::{Topic, TopicCounts};
 use basics::{TenantName, Timestamp};
 
-/// A topic, to look at.
+/// A read-only view of a topic.
 #[derive(Debug, Clone)]
 pub struct TopicView {
-    /// Whose.
+    /// The tenant that owns it.
     pub tenant: TenantName,
     /// Its name.
     pub name: Name,
@@ -37,7 +37,7 @@ pub struct TopicView {
     pub subscriptions: Vec<SubscriptionView>,
 }
 
-/// A subscription, to look at.
+/// A read-only view of a subscription.
 #[derive(Debug, Clone)]
 pub struct SubscriptionView {
     /// Its name.
@@ -48,42 +48,42 @@ pub struct SubscriptionView {
     pub created_at: Timestamp,
     /// Its cursor.
     pub next_sequence: u64,
-    /// Messages that are neither settled nor dead, those in flight among them. With a filter it is the most there can be.
+    /// Messages that are neither settled nor dead, including those in flight. With a filter this is an upper bound.
     pub depth: u64,
-    /// Messages in the hands of consumers.
+    /// Messages leased to consumers.
     pub in_flight: u64,
     /// Dead letters.
     pub dead: u64,
-    /// When the oldest message was published that is neither settled nor dead; in a part, up to one group earlier.
+    /// Publish time of the oldest message that is neither settled nor dead; in a part, up to one group earlier.
     pub oldest_at: Option<Timestamp>,
     /// What happened since the start.
     pub counts: SubscriptionCounts,
 }
 
-/// How much of a topic is looked at. One message always is.
+/// Limits on one page of a topic. At least one message is always returned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PageSize {
-    /// Most messages.
+    /// Maximum number of messages.
     pub messages: usize,
     /// Bytes beyond which no further message is added.
     pub bytes: u64,
 }
 
-/// Messages as they lie in a topic.
+/// One page of a topic's stored messages.
 #[derive(Debug, Clone)]
 pub struct Page {
     /// In order.
     pub messages: Vec<Message>,
-    /// The sequence of the message behind them, when there is one.
+    /// The sequence of the next message, if there is one.
     pub next: Option<u64>,
 }
 
-/// A subscription with a text of the API's.
+/// A subscription that carries a note from the API.
 #[derive(Debug, Clone)]
 pub struct NotedSubscription {
-    /// Whose.
+    /// The tenant that owns it.
     pub tenant: TenantName,
-    /// Of which topic.
+    /// Its topic.
     pub topic: Name,
     /// Its name.
     pub subscription: Name,
@@ -102,10 +102,10 @@ impl NotedSubscription {
 
 /// A place in a topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
+pub enum TopicPosition {
     /// The oldest message that is kept.
     Earliest,
-    /// Behind the newest message.
+    /// After the newest message.
     Latest,
     /// The message with this sequence.
     Sequence(u64),
@@ -132,7 +132,7 @@ fn view_of(topic: &Topic, subscription: &mut Subscription, now: Now) -> Subscrip
     }
 }
 
-impl State {
+impl QueueState {
     fn view(&mut self, topic: u32, now: Now) -> Option<TopicView> {
         let topic = self.topics.get(&topic)?;
         let mut subscriptions = Vec::with_capacity(topic.subscriptions.len());
@@ -154,7 +154,7 @@ impl State {
 }
 
 impl Engine {
-    /// The topics of a tenant, or of all. Each is shown as it was at a moment; others have their turn in between.
+    /// The topics of one tenant, or of all. Each view is consistent in itself; the lock is released between topics.
     pub fn topics(&self, tenant: Option<&TenantName>) -> Vec<TopicView> {
         let (now, mut views, mut from) = (self.shared.now(), Vec::new(), 0);
         loop {
@@ -170,7 +170,7 @@ impl Engine {
         }
     }
 
-    /// The subscriptions that have a text of the API's.
+    /// The subscriptions that carry a note from the API.
     pub fn noted_subscriptions(&self) -> Vec<NotedSubscription> {
         let state = self.shared.lock();
         let noted = state.subscriptions.iter().filter(|(_, subscription)| !subscription.settings.note.is_empty());
@@ -198,7 +198,7 @@ impl Engine {
         state.view(id, now).ok_or_else(|| QueueError::NoTopic(name.to_string()))
     }
 
-    /// Makes a topic with these settings, or gives them to the one that is there.
+    /// Creates a topic with these settings, or applies them to the existing one.
     ///
     /// # Errors
     /// When there are too many, or the log refuses.
@@ -255,11 +255,11 @@ impl Engine {
         found.ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))
     }
 
-    /// Makes a subscription with these settings whose first message is `next`, or gives them to the one that is there. A topic that
-    /// is missing is made, as a pull makes it.
+    /// Creates a subscription with these settings that starts at `next`, or applies them to the existing one. A missing
+    /// topic is created, as by a pull.
     ///
     /// # Errors
-    /// When there are too many, a setting is impossible, or the log refuses.
+    /// When there are too many, a setting is invalid, or the log refuses.
     pub fn set_subscription(
         &self,
         of: SubscriptionRef<'_>,
@@ -312,7 +312,8 @@ impl Engine {
         let found = state.subscriptions.get(&subscription);
         let (before, epoch, topic) = found.map_or((next, 0, 0), |of| (of.next, of.epoch.wrapping_add(1), of.topic));
         self.shared.change(&mut state, Edit::Seek { subscription, next, epoch }, done)?;
-        // What has expired was told, and is neither forgotten nor told again wherever the cursor stands.
+        // Expired messages were already reported: wherever the cursor moves, they are neither forgotten nor counted
+        // twice.
         let expired_from = |from| state.topics.get(&topic).map_or(0, |topic| topic.unseen_from(from, now).expired);
         let (then, from_now) = (expired_from(before), expired_from(next));
         if let Some(of) = state.subscriptions.get_mut(&subscription) {
@@ -345,22 +346,22 @@ impl Engine {
     ///
     /// # Errors
     /// When there is no such topic, or the disk fails.
-    pub fn sequence_of(&self, tenant: &TenantName, topic: &Name, place: Place) -> Result<u64, QueueError> {
+    pub fn sequence_of(&self, tenant: &TenantName, topic: &Name, place: TopicPosition) -> Result<u64, QueueError> {
         let (id, begin, end) = {
             let state = self.shared.lock();
             let id = state.topic_id(tenant, topic)?;
             let topic = state.topics.get(&id).ok_or_else(|| QueueError::NoTopic(topic.to_string()))?;
             let begin = match place {
-                Place::Time(at) => topic.before(at),
-                Place::Earliest | Place::Latest | Place::Sequence(_) => 1,
+                TopicPosition::Time(at) => topic.before(at),
+                TopicPosition::Earliest | TopicPosition::Latest | TopicPosition::Sequence(_) => 1,
             };
             (id, begin, topic.next)
         };
         match place {
-            Place::Earliest => Ok(self.fetch_from(id, 1)?.map_or(end, |message| message.sequence())),
-            Place::Latest => Ok(end),
-            Place::Sequence(sequence) => Ok(sequence.clamp(1, end)),
-            Place::Time(at) => {
+            TopicPosition::Earliest => Ok(self.fetch_from(id, 1)?.map_or(end, |message| message.sequence())),
+            TopicPosition::Latest => Ok(end),
+            TopicPosition::Sequence(sequence) => Ok(sequence.clamp(1, end)),
+            TopicPosition::Time(at) => {
                 let mut next = begin;
                 while let Some(message) = self.fetch_from(id, next)? {
                     if message.published_at() >= at {

@@ -1,33 +1,33 @@
-//! A checkpoint: recent messages move to parts, parts that nobody needs go, and the state is written anew, so that the log
-//! can forget what came before.
+//! Checkpoints: recent messages move to parts, unneeded parts are deleted and the state is rewritten, so that the log
+//! can be trimmed.
 //!
-//! The order of steps is what makes a crash at any moment harmless:
-//! 1. a mark in the log tells which messages are taken along: all before it (`messages_from`);
-//! 2. they are written to new parts, which nothing names yet;
-//! 3. the parts take their place in memory, and a second mark (`edits_from`) tells which changes are read again after a start;
-//! 4. the state is encoded piece by piece ([`crate::snapshot`]), and the log written up to the last of them;
-//! 5. the state file names the new parts, and no longer the old ones;
-//! 6. the log is trimmed, and files that are not named any more are removed.
+//! The order of the steps makes a crash at any moment harmless:
+//! 1. a mark in the log (`messages_from`) selects the messages to move: all before it;
+//! 2. they are written to new parts, which nothing references yet;
+//! 3. the parts replace them in memory, and a second mark (`edits_from`) sets where the replay of changes starts;
+//! 4. the state is encoded piece by piece ([`crate::snapshot`]), and the log is written up to the last piece;
+//! 5. the state file references the new parts instead of the old ones;
+//! 6. the log is trimmed, and unreferenced files are removed.
 //!
-//! Publishes and consumers go on meanwhile: the lock of the engine is held for one topic or some messages at a time.
+//! Publishers and consumers continue meanwhile: the engine's lock is held for one topic or a few messages at a time.
 //!
-//! A checkpoint that fails changes nothing that was durable; the next one tries again, after a pause. When only the parts of
-//! some topics cannot be written, the others go on: the messages of these few stay in memory, and the log keeps them.
+//! A failed checkpoint changes nothing that was durable, and is retried after a pause. If only some topics' parts
+//! cannot be written, the others proceed: the messages of the failed topics stay in memory and in the log.
 
 use crate::QueueError;
 use crate::clocks::Now;
+use crate::compaction::{CompactionInput, Job};
 use crate::edit::Edit;
-use crate::engine::{ENTRY_MARK, Engine, Shared};
+use crate::engine::{ENTRY_MARK, Engine, EngineShared};
 use crate::limits::{
-    FREE_BYTES_MIN, PART_BYTES, REPLAY_BYTES, RETRY_PAUSE_MAX, RETRY_PAUSE_MIN, ROOM_PAUSE, SEAL_BYTES, STATE_AGE_MAX,
-    STATE_BYTES_MAX,
+    FREE_BYTES_MIN, PART_BYTES, RECLAIM_PAUSE, REPLAY_BYTES, RETRY_PAUSE_MAX, RETRY_PAUSE_MIN, SEAL_BYTES,
+    STATE_AGE_MAX, STATE_BYTES_MAX,
 };
 use crate::message::Message;
 use crate::part::{Part, PartWriter, path_of};
 use crate::snapshot;
-use crate::state::{Remains, State};
+use crate::state::{QueueState, Remains};
 use crate::state_file::{self, Positions};
-use crate::upkeep::{Job, Judged};
 use basics::carry_on;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -37,28 +37,28 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use wal::{NewEntry, Position, WalError};
 
-/// What the thread that makes checkpoints remembers. Only it looks at this.
+/// State of the checkpoint thread, which no other thread reads.
 #[derive(Debug)]
-pub(crate) struct Upkeep {
+pub(crate) struct Maintenance {
     /// Files that the state file names until the next checkpoint is durable.
     garbage: Vec<Garbage>,
     made_at: Duration,
     /// The end of the log then.
     made_to: u64,
-    /// Where the messages begin that the state file leaves to the log.
+    /// Position of the first message that is in the log and not covered by the state file.
     messages_from: Position,
-    /// When it was last looked whether something can be freed.
+    /// Time of the last check for messages that can be freed.
     looked_at: Duration,
-    /// After a failure nothing is tried before.
+    /// Earliest time for a retry after a failure.
     retry_at: Duration,
     retry_pause: Duration,
-    /// The first of the subscriptions that were not looked at lately for what has expired.
+    /// The subscription at which the next expiry scan resumes.
     pub(crate) expiry_from: u32,
 }
 
-impl Upkeep {
-    pub(crate) fn new(messages_from: Position) -> Upkeep {
-        Upkeep {
+impl Maintenance {
+    pub(crate) fn new(messages_from: Position) -> Maintenance {
+        Maintenance {
             garbage: Vec::new(),
             made_at: Duration::ZERO,
             made_to: 0,
@@ -77,7 +77,7 @@ struct Garbage {
     is_damaged: bool,
 }
 
-/// What is to become of one topic.
+/// The checkpoint's plan for one topic.
 struct TopicPlan {
     topic: u32,
     /// Messages up to here leave the memory.
@@ -88,72 +88,72 @@ struct TopicPlan {
     frees: bool,
 }
 
-/// The same, with its new parts written.
+/// A topic's plan after its new parts were written.
 struct TopicResult {
     topic: u32,
     sealed_to: u64,
     added: Vec<Part>,
     removed: Vec<Arc<Part>>,
     dropped: Vec<Arc<Part>>,
-    /// Files that were begun.
+    /// Files that were created for it.
     begun: Vec<PathBuf>,
 }
 
 impl Engine {
-    /// Looks after the files: to be called a few times a second by one thread, which it may keep for as long as the disk
-    /// takes. Returns whether there was a checkpoint.
+    /// Maintains the files. One thread calls this a few times a second and may block on the disk. Returns whether it
+    /// made a checkpoint.
     ///
     /// # Errors
-    /// When the disk fails. Nothing is lost by it; the next call tries again.
-    pub fn keep_house(&self) -> Result<bool, QueueError> {
-        let mut upkeep = self.shared.upkeep.lock().unwrap_or_else(PoisonError::into_inner);
+    /// When the disk fails. Nothing is lost; the next call retries.
+    pub fn maintain(&self) -> Result<bool, QueueError> {
+        let mut maintenance = self.shared.maintenance.lock().unwrap_or_else(PoisonError::into_inner);
         // Two statements, so that the lock is released first.
         let remains = std::mem::take(&mut self.shared.lock().remains);
         drop(remains);
         self.limit_ids();
         // A log that refuses them may need this very checkpoint.
-        carry_on(self.store_clocks(), "the next look tries again");
-        carry_on(self.end_expired(&mut upkeep), "the next look tries again");
+        carry_on(self.store_clocks(), "the next maintenance pass retries");
+        carry_on(self.end_expired(&mut maintenance), "the next maintenance pass retries");
         if let Ok(free) = self.shared.disk.free_bytes(&self.shared.settings.dir) {
             self.shared.is_disk_full.store(free < FREE_BYTES_MIN, Ordering::Relaxed);
         }
         let steady = self.shared.clocks.monotonic();
         let log = self.shared.wal.stats();
-        let is_changed = log.next.0 != upkeep.made_to;
-        let is_old = steady.saturating_sub(upkeep.made_at) >= STATE_AGE_MAX;
+        let is_changed = log.next.0 != maintenance.made_to;
+        let is_old = steady.saturating_sub(maintenance.made_at) >= STATE_AGE_MAX;
         let recent_bytes = self.shared.lock().recent_bytes;
         let is_due = recent_bytes >= SEAL_BYTES.min(self.shared.settings.recent_bytes_max / 4)
             || log.used_bytes >= REPLAY_BYTES.min(log.limit_bytes / 2)
             || is_old;
-        if steady < upkeep.retry_at || !((is_changed && is_due) || self.can_free(&mut upkeep, steady)) {
+        if steady < maintenance.retry_at || !((is_changed && is_due) || self.can_free(&mut maintenance, steady)) {
             return Ok(false);
         }
-        upkeep.made_at = steady;
-        let outcome = self.checkpoint_with(&mut upkeep);
+        maintenance.made_at = steady;
+        let outcome = self.checkpoint_with(&mut maintenance);
         if outcome.is_ok() {
-            upkeep.retry_pause = RETRY_PAUSE_MIN;
+            maintenance.retry_pause = RETRY_PAUSE_MIN;
         } else {
-            upkeep.retry_at = steady + upkeep.retry_pause;
-            upkeep.retry_pause = (upkeep.retry_pause * 2).min(RETRY_PAUSE_MAX);
+            maintenance.retry_at = steady + maintenance.retry_pause;
+            maintenance.retry_pause = (maintenance.retry_pause * 2).min(RETRY_PAUSE_MAX);
         }
         outcome.map(|()| true)
     }
 
-    /// Looks from time to time whether messages can be freed, also when nothing was written: their retention ends by itself.
-    fn can_free(&self, upkeep: &mut Upkeep, steady: Duration) -> bool {
-        let is_wanted = self.shared.is_room_wanted.load(Ordering::Relaxed);
-        let pause = if is_wanted { ROOM_PAUSE } else { STATE_AGE_MAX };
-        if steady.saturating_sub(upkeep.looked_at) < pause {
+    /// Periodically checks whether messages can be freed, even without writes, because retention ends with time.
+    fn can_free(&self, maintenance: &mut Maintenance, steady: Duration) -> bool {
+        let is_wanted = self.shared.is_space_wanted.load(Ordering::Relaxed);
+        let pause = if is_wanted { RECLAIM_PAUSE } else { STATE_AGE_MAX };
+        if steady.saturating_sub(maintenance.looked_at) < pause {
             return false;
         }
-        upkeep.looked_at = steady;
-        self.shared.is_room_wanted.store(false, Ordering::Relaxed);
+        maintenance.looked_at = steady;
+        self.shared.is_space_wanted.store(false, Ordering::Relaxed);
         self.prune_ids();
         let ends = self.shared.lock().ends();
         self.plans(&ends).any(|plan| plan.frees)
     }
 
-    /// What is to become of each topic, as far as its messages go up to here. One topic at a time.
+    /// Plans each topic up to its given last sequence, one topic at a time.
     fn plans<'p>(&'p self, ends: &'p [(u32, u64)]) -> impl Iterator<Item = TopicPlan> + 'p {
         let is_short_of_space = {
             let state = self.shared.lock();
@@ -168,12 +168,12 @@ impl Engine {
     /// Makes a checkpoint at once.
     ///
     /// # Errors
-    /// As [`Engine::keep_house`].
+    /// As [`Engine::maintain`].
     pub fn checkpoint(&self) -> Result<(), QueueError> {
-        self.checkpoint_with(&mut self.shared.upkeep.lock().unwrap_or_else(PoisonError::into_inner))
+        self.checkpoint_with(&mut self.shared.maintenance.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn checkpoint_with(&self, upkeep: &mut Upkeep) -> Result<(), QueueError> {
+    fn checkpoint_with(&self, maintenance: &mut Maintenance) -> Result<(), QueueError> {
         let shared = &self.shared;
         let (ends, mark) = {
             let mut state = shared.lock();
@@ -186,8 +186,8 @@ impl Engine {
             match self.write_parts(plan) {
                 Ok(result) => results.push(result),
                 Err(error) => {
-                    // Its messages are nowhere but in the log.
-                    messages_from = upkeep.messages_from;
+                    // Its messages exist only in the log.
+                    messages_from = maintenance.messages_from;
                     failure = Some(error);
                 }
             }
@@ -200,7 +200,7 @@ impl Engine {
         for result in results {
             let (topic, is_dropping) = (result.topic, !result.dropped.is_empty());
             let mut state = shared.lock();
-            upkeep.garbage.extend(install(&mut state, result, dir, shared.now()));
+            maintenance.garbage.extend(install(&mut state, result, dir, shared.now()));
             let subscriptions =
                 state.topics.get(&topic).into_iter().flat_map(|topic| topic.subscriptions.values().copied());
             // Messages that waited for dropped ones may be due.
@@ -214,23 +214,23 @@ impl Engine {
         let (failed_before, mark) = {
             let mut state = shared.lock();
             let orphans = std::mem::take(&mut state.orphans);
-            upkeep.garbage.extend(orphans.iter().map(|part| garbage_of(part, dir)));
+            maintenance.garbage.extend(orphans.iter().map(|part| garbage_of(part, dir)));
             shared.note_sizes(&state);
             (state.failed_entries, shared.mark(&mut state)?)
         };
         let edits_from = wait_for(&mark)?;
         let body = snapshot::body(shared, STATE_BYTES_MAX - state_file::HEADER_BYTES as u64);
-        // What the pieces tell of has to be in the log too, all of it.
+        // Every change that the pieces reflect must also be in the log.
         let end = shared.try_log()?;
         if shared.lock().failed_entries != failed_before {
             return Err(QueueError::Refused(WalError::ReadOnly));
         }
         state_file::write(shared.disk.as_ref(), &shared.settings.dir, Positions { messages_from, edits_from }, &body)?;
-        upkeep.messages_from = messages_from;
+        maintenance.messages_from = messages_from;
         shared.wal.trim(messages_from).map_err(QueueError::Log)?;
-        self.remove_garbage(std::mem::take(&mut upkeep.garbage));
+        self.remove_garbage(std::mem::take(&mut maintenance.garbage));
         failure.map_or(Ok(()), Err)?;
-        upkeep.made_to = end.0 + 1;
+        maintenance.made_to = end.0 + 1;
         Ok(())
     }
 
@@ -293,7 +293,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Writes parts anew as one. Where a group is damaged or cannot be read, they stay as they are.
+    /// Merges parts into a new one. If a group is damaged or unreadable, they are left unchanged.
     fn rewrite(
         &self,
         parts: Vec<Arc<Part>>,
@@ -340,7 +340,7 @@ impl Engine {
         }
     }
 
-    /// Notes how far the clocks are apart, when that has changed: leases and pauses are on the steady one.
+    /// Stores the offset between the clocks if it has changed: leases and pauses use the steady clock.
     fn store_clocks(&self) -> Result<(), QueueError> {
         let mut state = self.shared.lock();
         let now = self.shared.now();
@@ -353,9 +353,9 @@ impl Engine {
 
 type Mark = Receiver<Result<Position, WalError>>;
 
-impl Shared {
-    /// Appends an entry that holds nothing; what it gives tells its position once it is durable.
-    fn mark(self: &Arc<Self>, state: &mut State) -> Result<Mark, QueueError> {
+impl EngineShared {
+    /// Appends an empty entry. The result yields its position once it is durable.
+    fn mark(self: &Arc<Self>, state: &mut QueueState) -> Result<Mark, QueueError> {
         let (sender, receiver) = sync_channel(1);
         let done = Box::new(move |outcome: Result<Position, WalError>| {
             carry_on(sender.send(outcome).map_err(|_| "gone"), "the checkpoint was given up");
@@ -364,14 +364,14 @@ impl Shared {
         Ok(receiver)
     }
 
-    /// Waits until the log has written all that it has; blocks on the disk. Gives where that ends.
+    /// Blocks until the log has written everything queued, and returns its end position.
     pub(crate) fn try_log(self: &Arc<Self>) -> Result<Position, QueueError> {
         let mark = self.mark(&mut self.lock())?;
         wait_for(&mark)
     }
 
     /// Notes what is stored, for publishes and for the memory budget.
-    pub(crate) fn note_sizes(&self, state: &State) {
+    pub(crate) fn note_sizes(&self, state: &QueueState) {
         self.stored_bytes.store(state.stored_bytes(), Ordering::Relaxed);
         self.memory.lock().unwrap_or_else(PoisonError::into_inner).shrink_to(state.recent_bytes);
     }
@@ -385,18 +385,18 @@ fn wait_for(mark: &Mark) -> Result<Position, QueueError> {
     }
 }
 
-impl State {
+impl QueueState {
     /// The last sequence of each topic.
     fn ends(&self) -> Vec<(u32, u64)> {
         self.topics.iter().map(|(id, topic)| (*id, topic.next - 1)).collect()
     }
 }
 
-/// What is to become of a topic; `None` when there is nothing to do.
-fn plan(state: &State, id: u32, sealed_to: u64, now: Now, is_short_of_space: bool) -> Option<TopicPlan> {
+/// Plans one topic; `None` when there is nothing to do.
+fn plan(state: &QueueState, id: u32, sealed_to: u64, now: Now, is_short_of_space: bool) -> Option<TopicPlan> {
     let topic = state.topics.get(&id)?;
     let subscriptions = topic.subscriptions.values().filter_map(|id| state.subscriptions.get(id)).collect();
-    let judged = Judged { topic, subscriptions, now, sealed_to, is_short_of_space };
+    let judged = CompactionInput { topic, subscriptions, now, sealed_to, is_short_of_space };
     let (jobs, messages) = judged.decide();
     let frees = messages.len() < topic.recent.partition_point(|message| message.sequence() <= sealed_to)
         || jobs.iter().any(|job| !matches!(job, Job::Rewrite { kept: None, .. }));
@@ -404,11 +404,11 @@ fn plan(state: &State, id: u32, sealed_to: u64, now: Now, is_short_of_space: boo
     (!is_idle).then_some(TopicPlan { topic: id, sealed_to, messages, jobs, frees })
 }
 
-/// Puts new parts in the place of old ones; gives the files that are not needed once the state file says the same.
-fn install(state: &mut State, result: TopicResult, dir: &Path, now: Now) -> Vec<Garbage> {
+/// Replaces old parts with new ones. Returns the files that can be deleted once the state file is updated.
+fn install(state: &mut QueueState, result: TopicResult, dir: &Path, now: Now) -> Vec<Garbage> {
     let TopicResult { topic: id, sealed_to, added, removed, dropped, .. } = result;
     let Some(topic) = state.topics.get_mut(&id) else {
-        // Deleted meanwhile, and with it what was written for it.
+        // The topic was deleted meanwhile, so its new parts are garbage.
         return added.iter().map(|part| garbage_of(part, dir)).collect();
     };
     let subscriptions: Vec<u32> = topic.subscriptions.values().copied().collect();
@@ -435,7 +435,7 @@ fn install(state: &mut State, result: TopicResult, dir: &Path, now: Now) -> Vec<
 }
 
 /// Messages that expired before the subscription looked at them.
-fn expired_of(state: &State, topic: u32, subscription: u32, now: Now) -> u64 {
+fn expired_of(state: &QueueState, topic: u32, subscription: u32, now: Now) -> u64 {
     let cursor = state.subscriptions.get(&subscription).map_or(u64::MAX, |of| of.next);
     state.topics.get(&topic).map_or(0, |topic| topic.unseen_from(cursor, now).expired)
 }
@@ -445,7 +445,7 @@ fn garbage_of(part: &Part, dir: &Path) -> Garbage {
 }
 
 /// Settles the messages of a part that was dropped, and releases those that waited for their keys.
-fn pass_over(state: &mut State, subscriptions: &[u32], part: &Part) {
+fn pass_over(state: &mut QueueState, subscriptions: &[u32], part: &Part) {
     for id in subscriptions {
         let Some(subscription) = state.subscriptions.get_mut(id) else { continue };
         let (mut open, mut keys, mut dead) = (Vec::new(), BTreeSet::new(), 0);
@@ -469,5 +469,5 @@ fn pass_over(state: &mut State, subscriptions: &[u32], part: &Part) {
     }
 }
 
-/// What is remembered between checkpoints, behind a lock that only their thread takes.
-pub(crate) type UpkeepLock = Mutex<Upkeep>;
+/// State kept between checkpoints, behind a lock that only the checkpoint thread takes.
+pub(crate) type MaintenanceLock = Mutex<Maintenance>;

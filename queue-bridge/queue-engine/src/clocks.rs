@@ -1,23 +1,23 @@
-//! The two clocks of the queue, and moments on them.
+//! The queue's two clocks, and moments on them.
 //!
-//! The wall clock is what people call the time, and jumps when somebody corrects it. The steady clock counts on evenly; it
-//! agreed with the wall clock when the queue was made. Durations are measured on the steady clock: a lease, a pause between
-//! attempts, a delay, a time to live. So a correction of the wall clock neither ends them early nor prolongs them. Moments that a
-//! publisher named, such as `deliver_at`, are moments of the wall clock.
+//! The wall clock is calendar time, and jumps when it is corrected. The steady clock advances evenly; it matched the
+//! wall clock when the queue was created. Durations use the steady clock: a lease, a pause between attempts, a delay, a
+//! time to live. A correction of the wall clock therefore neither shortens nor extends them. Times that a publisher
+//! specified, such as `deliver_at`, use the wall clock.
 //!
-//! Always true: the steady clock goes on across restarts where it stood, and never back.
+//! Always true: after a restart the steady clock resumes where it stopped, and it never goes back.
 
 use basics::{Clock, Timestamp};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A difference between the clocks that has to outlive a restart. Smaller ones are corrections by and by.
+/// The smallest clock jump that must survive a restart. Smaller ones are gradual corrections.
 const JUMP_MIN: u64 = 1_000_000_000;
 
 /// When something about a message is to happen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum When {
-    /// After so long, whatever the wall clock does.
+    /// After this duration, regardless of the wall clock.
     In(Duration),
     /// At this moment of the wall clock.
     At(Timestamp),
@@ -37,10 +37,10 @@ pub(crate) struct Now {
     pub(crate) steady: Timestamp,
 }
 
-/// How far the clocks are apart, as it is stored.
+/// The stored offset between the clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct StoredClocks {
-    /// What the steady clock is ahead of the wall clock, in nanoseconds.
+    /// How far the steady clock is ahead of the wall clock, in nanoseconds.
     pub(crate) ahead: i64,
     /// What the steady clock showed then.
     pub(crate) steady: Timestamp,
@@ -54,7 +54,7 @@ pub(crate) struct Clocks {
 }
 
 impl Moment {
-    /// Tells whether it has come.
+    /// Tells whether the moment has been reached.
     pub(crate) fn is_past(self, now: Now) -> bool {
         match self {
             Moment::Steady(at) => at <= now.steady,
@@ -62,7 +62,7 @@ impl Moment {
         }
     }
 
-    /// How long it is until then; nothing when it has come.
+    /// The time remaining until then; zero once it is reached.
     pub(crate) fn after(self, now: Now) -> Duration {
         match self {
             Moment::Steady(at) => at.since(now.steady),
@@ -81,7 +81,7 @@ impl When {
 }
 
 impl Now {
-    /// A moment of the steady clock as people call it.
+    /// Converts a moment of the steady clock to wall-clock time.
     pub(crate) fn shown(self, steady: Timestamp) -> Timestamp {
         Timestamp(steady.0.saturating_add(self.wall.0.saturating_sub(self.steady.0)))
     }
@@ -99,7 +99,7 @@ impl StoredClocks {
 }
 
 impl Clocks {
-    /// Goes on from what was stored. A wall clock that was set back meanwhile does not set the steady one back.
+    /// Resumes from the stored offset. A wall clock that was set back meanwhile does not set the steady one back.
     pub(crate) fn resume(clock: Arc<dyn Clock>, stored: StoredClocks) -> Clocks {
         let steady = Timestamp(clock.now().0.saturating_add(stored.ahead)).max(stored.steady);
         let origin = steady.saturating_sub(clock.monotonic());

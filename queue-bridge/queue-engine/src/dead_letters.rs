@@ -1,4 +1,4 @@
-//! Dead letters: looked at, sent back, deleted. They are messages of their topic like all others, and cost no copy.
+//! Lists, redrives and deletes dead letters. They remain ordinary messages of their topic and are not copied.
 
 use crate::QueueError;
 use crate::administration::PageSize;
@@ -17,20 +17,20 @@ pub struct DeadLetter {
     pub message: Message,
     /// Why it is a dead letter.
     pub reason: DeadReason,
-    /// What the last consumer said.
+    /// The error reported by the last consumer.
     pub error: String,
     /// How often it was tried.
     pub attempts: u32,
-    /// Since when.
+    /// When it became a dead letter.
     pub dead_since: Timestamp,
 }
 
-/// What was sent back.
+/// The result of a redrive.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Redriven {
     /// Dead letters that are handed out again.
     pub count: usize,
-    /// Of these, those that had a time to live, which counts no more.
+    /// How many of them had a time to live, which no longer applies.
     pub without_ttl: usize,
 }
 
@@ -81,11 +81,11 @@ impl Engine {
         Ok((letters, None))
     }
 
-    /// Hands dead letters out again, as if they had never been tried. They do not expire any more: whoever sends them back wants
-    /// them to arrive. Blocks while there are many.
+    /// Redelivers dead letters as if they had never been tried. They no longer expire, since a redrive asks for their
+    /// delivery. Blocks if there are many.
     ///
     /// # Errors
-    /// When there is no such subscription, or the log refuses; some may have been sent back then.
+    /// When there is no such subscription, or the log refuses; some may have been redriven by then.
     pub fn redrive(
         &self,
         of: SubscriptionRef<'_>,
@@ -123,7 +123,7 @@ impl Engine {
         Ok(count)
     }
 
-    /// Changes dead letters in the order of their sequences, some at a time, so that others have their turn in between.
+    /// Changes dead letters in sequence order, in batches, releasing the lock in between.
     fn change_dead(
         &self,
         of: SubscriptionRef<'_>,
@@ -148,7 +148,7 @@ impl Engine {
             let mut state = self.shared.lock();
             let id = state.subscription_id(&of)?;
             let Some(subscription) = state.subscriptions.get(&id) else { return Ok(()) };
-            // What becomes a dead letter meanwhile is for the next request.
+            // Messages that become dead letters meanwhile are left for the next request.
             let end = *end.get_or_insert_with(|| subscription.dead().last_key_value().map_or(0, |(last, _)| *last));
             let looked_at = subscription.dead().range(from..end + 1).take(CHANGED_AT_ONCE);
             let looked_at: Vec<(u64, OpenMessage)> = looked_at.map(|(at, open)| (*at, open.clone())).collect();

@@ -1,7 +1,7 @@
-//! Changes of the state, as they stand in the log and in the state file. docs/formats/queue.md draws them.
+//! State changes as stored in the log and the state file; see docs/formats/queue.md.
 //!
-//! Always true: an edit says what is so from then on, not what is to be added. So the state of any moment is what the edits
-//! up to it say, in order.
+//! Always true: an edit holds the new value, not a delta. The state at any moment is the result of applying the edits
+//! up to it in order.
 
 use crate::bytes_at::{Reader, length_u32, put_text};
 use crate::clocks::StoredClocks;
@@ -24,7 +24,7 @@ pub(crate) enum Edit {
     /// The topic is there, with these settings.
     Topic {
         id: u32,
-        /// Sequences below were given. An earlier one than known changes nothing.
+        /// All lower sequences have been assigned. A value below the known one changes nothing.
         next: u64,
         tenant: TenantName,
         name: Name,
@@ -33,7 +33,7 @@ pub(crate) enum Edit {
     },
     /// The topic and its subscriptions are gone.
     TopicGone { id: u32 },
-    /// The subscription is there, with these settings. `next` counts when it is new.
+    /// The subscription exists with these settings. `next` applies only if it is new.
     Subscription { id: u32, topic: u32, next: u64, name: Name, created_at: Timestamp, settings: SubscriptionSettings },
     /// The subscription is gone.
     SubscriptionGone { id: u32 },
@@ -49,9 +49,9 @@ pub(crate) enum Edit {
     Part(Arc<Part>),
     /// The idempotency key was used. In the state file only.
     Id { topic: u32, known: KnownId },
-    /// Ids below these were given.
+    /// All ids below these have been assigned.
     Ids { topic: u32, subscription: u32, part: u64 },
-    /// The clocks are so far apart.
+    /// The offset between the clocks.
     Clocks(StoredClocks),
 }
 

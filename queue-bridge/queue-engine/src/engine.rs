@@ -1,19 +1,19 @@
-//! The engine: what callers do, decided under one lock and durable before anybody is answered.
+//! The engine: operations are decided under one lock and are durable before they are answered.
 //!
-//! An operation decides under the lock, applies its edits and hands them to the log in the same moment, so the log holds
-//! them in the order in which they became true. Its caller is answered by a callback once they are durable. What a later
-//! operation has seen is therefore durable before its own answer.
+//! An operation decides under the lock, and applies and logs its edits in the same step, so the log holds them in the
+//! order in which they took effect. A callback answers the caller once they are durable. Anything a later operation has
+//! seen is therefore durable before its own answer.
 //!
 //! Always true:
-//! - no file is touched under the lock but the log's queue;
-//! - what the log refuses has changed nothing;
-//! - changes that the log took and failed to write are written before anything else ([`Shared::log`]), entry by entry and
-//!   in their order, so that the log tells of a moment that was, wherever it ends.
+//! - no file is touched under the lock, only the log's queue;
+//! - an operation that the log refuses changes nothing;
+//! - changes that the log accepted but failed to write are written before anything else ([`EngineShared::log`]),
+//!   entry by entry and in order, so that every prefix of the log describes a state that existed.
 //!
 //! Start at [`Engine::publish`], [`Engine::pull`] and [`Engine::settle`].
 
 use crate::QueueError;
-use crate::checkpoint::UpkeepLock;
+use crate::checkpoint::MaintenanceLock;
 use crate::clocks::{Clocks, Now};
 use crate::edit::Edit;
 use crate::limits::UNREADABLE_AFTER;
@@ -22,7 +22,7 @@ use crate::name::Name;
 use crate::open_message::OpenMessage;
 use crate::part::Part;
 use crate::settings::EngineSettings;
-use crate::state::{Next, State};
+use crate::state::{Next, QueueState};
 use crate::subscription::{Subscription, SubscriptionCounts};
 use basics::{Disk, Reservation, TenantName};
 use bytes::Bytes;
@@ -39,7 +39,7 @@ pub(crate) const ENTRY_MESSAGES: u8 = 2;
 /// Holds nothing; its position tells what came before it.
 pub(crate) const ENTRY_MARK: u8 = 3;
 
-/// Called when an operation is durable, or is not going to be.
+/// Called when an operation is durable or has failed.
 pub type WhenDurable = Box<dyn FnOnce(Result<(), QueueError>) + Send>;
 /// Called with the number of a subscription that may have messages to hand out.
 pub type OnReady = Box<dyn Fn(u32) + Send + Sync>;
@@ -47,30 +47,30 @@ pub type OnReady = Box<dyn Fn(u32) + Send + Sync>;
 /// A queue for many tenants, topics and subscriptions. Clones share it.
 #[derive(Clone)]
 pub struct Engine {
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) shared: Arc<EngineShared>,
 }
 
-pub(crate) struct Shared {
+pub(crate) struct EngineShared {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) clocks: Clocks,
     pub(crate) settings: EngineSettings,
     pub(crate) parts_dir: PathBuf,
     pub(crate) wal: Wal,
-    pub(crate) state: Mutex<State>,
+    pub(crate) state: Mutex<QueueState>,
     pub(crate) on_ready: OnReady,
     /// Too little of the disk is free for publishes.
     pub(crate) is_disk_full: AtomicBool,
-    /// A publish was refused for want of room: settled messages are to be freed soon.
-    pub(crate) is_room_wanted: AtomicBool,
-    /// Bytes of all parts, as of the last look.
+    /// A publish was refused for lack of space, so settled messages should be freed soon.
+    pub(crate) is_space_wanted: AtomicBool,
+    /// Bytes of all parts, as of the last check.
     pub(crate) stored_bytes: AtomicU64,
     /// For the messages in memory.
     pub(crate) memory: Mutex<Reservation>,
-    pub(crate) upkeep: UpkeepLock,
+    pub(crate) maintenance: MaintenanceLock,
 }
 
-impl Shared {
-    pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
+impl EngineShared {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, QueueState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -79,7 +79,7 @@ impl Shared {
     }
 
     /// Appends an entry, after the changes that the log failed to write. On an error it was not appended.
-    pub(crate) fn log(self: &Arc<Self>, state: &mut State, entry: NewEntry, done: Done) -> Result<(), QueueError> {
+    pub(crate) fn log(self: &Arc<Self>, state: &mut QueueState, entry: NewEntry, done: Done) -> Result<(), QueueError> {
         while let Some((number, edits)) = state.unwritten.pop_first() {
             let appended = self.append_edits(number, edits.clone(), Box::new(|_| ()));
             if appended.is_err() {
@@ -91,7 +91,7 @@ impl Shared {
     }
 
     /// Logs the changes of one operation. When the write fails later, they are the first thing that is written again.
-    fn log_edits(self: &Arc<Self>, state: &mut State, edits: Bytes, done: WhenDurable) -> Result<(), QueueError> {
+    fn log_edits(self: &Arc<Self>, state: &mut QueueState, edits: Bytes, done: WhenDurable) -> Result<(), QueueError> {
         let number = state.next_entry();
         let (entry, when_written) = self.entry_of_edits(number, edits, done);
         self.log(state, entry, when_written)
@@ -116,8 +116,13 @@ impl Shared {
         (entry, when_written)
     }
 
-    /// Logs a change and makes it true. On an error nothing has changed.
-    pub(crate) fn change(self: &Arc<Self>, state: &mut State, edit: Edit, done: WhenDurable) -> Result<(), QueueError> {
+    /// Logs a change and applies it. On an error nothing has changed.
+    pub(crate) fn change(
+        self: &Arc<Self>,
+        state: &mut QueueState,
+        edit: Edit,
+        done: WhenDurable,
+    ) -> Result<(), QueueError> {
         let mut bytes = Vec::new();
         edit.write(&mut bytes);
         self.log_edits(state, Bytes::from(bytes), done)?;
@@ -128,7 +133,7 @@ impl Shared {
 
 /// What one operation changes about the messages of a subscription: applied at once, logged together.
 pub(crate) struct Changes<'s> {
-    pub(crate) state: &'s mut State,
+    pub(crate) state: &'s mut QueueState,
     subscription: u32,
     bytes: Vec<u8>,
     /// Undoes the changes, when applied from the last one to the first.
@@ -137,7 +142,7 @@ pub(crate) struct Changes<'s> {
 }
 
 impl<'s> Changes<'s> {
-    pub(crate) fn new(state: &'s mut State, subscription: u32) -> Changes<'s> {
+    pub(crate) fn new(state: &'s mut QueueState, subscription: u32) -> Changes<'s> {
         let counts = state.subscriptions.get(&subscription).map(|of| of.counts).unwrap_or_default();
         Changes { state, subscription, bytes: Vec::new(), undo: Vec::new(), counts }
     }
@@ -153,7 +158,7 @@ impl<'s> Changes<'s> {
         self.make(Edit::Cursor { subscription, next }, Edit::Cursor { subscription, next: before });
     }
 
-    /// Notes what is the matter with an open message.
+    /// Records the state of an open message.
     pub(crate) fn open(&mut self, sequence: u64, message: OpenMessage) {
         let before = self.restoring(sequence);
         self.make(Edit::Open { subscription: self.subscription, sequence, message }, before);
@@ -165,7 +170,7 @@ impl<'s> Changes<'s> {
         self.make(Edit::Settled { subscription: self.subscription, sequence }, before);
     }
 
-    /// Makes what is so about a message so again.
+    /// Returns the edit that restores a message's current state.
     fn restoring(&mut self, sequence: u64) -> Edit {
         let subscription = self.subscription;
         match self.subscription().and_then(|of| of.get(sequence).cloned()) {
@@ -185,7 +190,7 @@ impl<'s> Changes<'s> {
     }
 
     /// Hands the changes to the log. When it does not take them, they are undone.
-    pub(crate) fn log(mut self, shared: &Arc<Shared>, done: WhenDurable) -> Result<(), QueueError> {
+    pub(crate) fn log(mut self, shared: &Arc<EngineShared>, done: WhenDurable) -> Result<(), QueueError> {
         let bytes = Bytes::from(std::mem::take(&mut self.bytes));
         let outcome = shared.log_edits(self.state, bytes, done);
         if outcome.is_err() {
@@ -215,7 +220,7 @@ impl UnreadGroup {
 }
 
 impl Engine {
-    /// Takes nothing more. The threads of the log write what waits, and end.
+    /// Stops accepting operations. The log's threads write what is queued and exit.
     pub fn close(&self) {
         self.shared.wal.close();
     }
@@ -230,10 +235,10 @@ impl Engine {
         self.shared.is_disk_full.load(Ordering::Relaxed)
     }
 
-    /// Reads a group into memory; blocks on the disk. A damaged one is passed over from then on.
+    /// Reads a group into memory; blocks on the disk. A damaged group is skipped from then on.
     ///
     /// # Errors
-    /// When the disk fails; the same may succeed later.
+    /// When the disk fails; a retry may succeed.
     pub fn read(&self, group: &UnreadGroup) -> Result<(), QueueError> {
         let (part, index) = (&group.part, group.index);
         match self.read_group(part, index) {
@@ -253,7 +258,7 @@ impl Engine {
         }
     }
 
-    /// Passes a group over from then on.
+    /// Marks a group as damaged, so that it is skipped.
     pub(crate) fn note_damage(&self, part: &Part, index: usize) {
         let mut state = self.shared.lock();
         if !state.is_present(part) {
@@ -266,7 +271,7 @@ impl Engine {
         }
     }
 
-    /// Reads a group from its part. When that fails for long although the disk takes writes, the place is damaged.
+    /// Reads a group from its part. If reads keep failing while the disk accepts writes, the group counts as damaged.
     pub(crate) fn read_group(&self, part: &Part, index: usize) -> Result<Vec<Message>, QueueError> {
         let outcome = part.read_group(self.shared.disk.as_ref(), &self.shared.parts_dir, index);
         let Some(group) = part.groups.get(index) else { return outcome };
@@ -298,7 +303,7 @@ impl Engine {
     }
 }
 
-impl State {
+impl QueueState {
     /// The number of a topic.
     pub(crate) fn topic_id(&self, tenant: &TenantName, name: &Name) -> Result<u32, QueueError> {
         let key = (tenant.clone(), name.clone());
@@ -313,12 +318,12 @@ impl State {
     }
 }
 
-/// Which subscription.
+/// Identifies a subscription.
 #[derive(Debug, Clone, Copy)]
 pub struct SubscriptionRef<'a> {
-    /// Whose.
+    /// The tenant that owns it.
     pub tenant: &'a TenantName,
-    /// Of which topic.
+    /// Its topic.
     pub topic: &'a Name,
     /// Its name.
     pub subscription: &'a Name,

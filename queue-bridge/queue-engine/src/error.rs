@@ -1,4 +1,4 @@
-//! Why the queue engine did not do what it was asked for.
+//! Errors of the queue engine.
 
 use crate::limits;
 use basics::{ByteSize, ErrorClass};
@@ -6,14 +6,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 use wal::WalError;
 
-/// Why the queue engine did not do what it was asked for.
+/// Why an operation of the queue engine failed.
 #[derive(Debug, thiserror::Error)]
 pub enum QueueError {
     /// There is no such topic.
-    #[error("there is no topic {0:?}; the first publish or pull makes it")]
+    #[error("there is no topic {0:?}; the first publish or pull creates it")]
     NoTopic(String),
     /// There is no such subscription.
-    #[error("the topic has no subscription {0:?}; the first pull makes it")]
+    #[error("the topic has no subscription {0:?}; the first pull creates it")]
     NoSubscription(String),
     /// There is no such message.
     #[error("there is no such message, or it is settled")]
@@ -21,18 +21,18 @@ pub enum QueueError {
     /// The request contradicts itself or a rule.
     #[error("{0}")]
     Invalid(String),
-    /// The message can never be taken.
-    #[error("a message or batch of {} is too large; at most {} are taken", ByteSize(*bytes), ByteSize(*limit_bytes))]
+    /// The message is too large to ever be accepted.
+    #[error("a message or batch of {} is too large; the limit is {}", ByteSize(*bytes), ByteSize(*limit_bytes))]
     TooLarge {
         /// Its length with headers.
         bytes: u64,
-        /// The longest that is taken.
+        /// The largest accepted length.
         limit_bytes: u64,
     },
     /// The idempotency key was used for another message.
     #[error("this idempotency key was used for a message with another body; use a new key for a new message")]
     IdReused,
-    /// A table has no room.
+    /// A table is full.
     #[error("{what} are at their limit of {limit}; delete some that are not needed")]
     TooMany {
         /// What there are too many of.
@@ -40,7 +40,7 @@ pub enum QueueError {
         /// The limit.
         limit: usize,
     },
-    /// The topic, or all topics, take the disk space they may.
+    /// The topic, or the whole queue, has reached its disk limit.
     #[error("the queue is full: {} of {} are used; settle messages, delete dead letters, or raise {key}", ByteSize(*used_bytes), ByteSize(*limit_bytes))]
     Full {
         /// Bytes stored.
@@ -53,21 +53,21 @@ pub enum QueueError {
     /// Too little disk space is free for publishes. Settling goes on.
     #[error("the disk is nearly full; publishes are refused until space is free, settling goes on")]
     DiskFull,
-    /// More was published in a moment than the disk takes.
-    #[error("recent messages take all the memory they may while the disk catches up; try again")]
+    /// Messages are being published faster than the disk can write them.
+    #[error("recent messages are at their memory limit while the disk catches up; try again")]
     Busy,
     /// The log did not take the entry: nothing has changed.
-    #[error("the write-ahead log of the queue refused")]
+    #[error("the write-ahead log of the queue refused the entry")]
     Refused(#[source] WalError),
     /// The log failed while it wrote. The message may be found after a restart, or not.
     #[error("it is not known whether the message was stored; publish it again with the same idempotency key")]
     OutcomeUnknown(#[source] WalError),
     /// Stored bytes are damaged.
-    #[error("{} is damaged: {reason}; restore the queue directory from a backup, or move it away to begin anew", path.display())]
+    #[error("{} is damaged: {reason}; restore the queue directory from a backup, or move it away to start empty", path.display())]
     Corrupt {
         /// The file.
         path: PathBuf,
-        /// What does not fit.
+        /// What is wrong with it.
         reason: &'static str,
     },
     /// Written by a newer program.
@@ -88,7 +88,7 @@ pub enum QueueError {
         action: &'static str,
         /// With which file or directory.
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
 }

@@ -1,23 +1,23 @@
-//! How many messages of a run expire when, so that depth and age are true without looking at each message.
+//! Counts a run's messages by expiry time, so that depth and age are correct without reading each message.
 //!
-//! Messages expire by time, whether somebody pulls or not. The count of those that have expired is derived: nothing is written
-//! when a message expires.
+//! Messages expire by time, with or without pulls. The expired count is derived: nothing is written when a message
+//! expires.
 //!
-//! Always true: a message never counts as expired before its time; it may count up to a sixteenth of its time to live late.
+//! Always true: a message never counts as expired early; it may count up to a sixteenth of its time to live late.
 
 use crate::clocks::{Moment, Now};
 use basics::Timestamp;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The precision of times, as a part of what a message has to live.
-const STEPS_PER_LIFE: u64 = 16;
+/// The precision of expiry times, as a fraction of the time to live.
+const STEPS_PER_TTL: u64 = 16;
 
 /// Messages by when they expire, rounded up. Those that never do are left out.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Expiries(BTreeMap<Moment, u32>);
 
-/// Consecutive messages of a topic, as far as counting them needs to know.
+/// The summary of consecutive messages of a topic that is needed to count them.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Run<'e> {
     pub(crate) first: u64,
@@ -35,9 +35,9 @@ pub(crate) struct Unseen {
 }
 
 /// The precision with which a message of this time to live is counted: a power of two in nanoseconds, by its exponent.
-pub(crate) fn precision_of(life: Duration) -> u8 {
-    let nanos = u64::try_from(life.as_nanos()).unwrap_or(u64::MAX);
-    u8::try_from((nanos / STEPS_PER_LIFE).max(1).ilog2()).expect("an exponent of 64 bits is short")
+pub(crate) fn precision_of(ttl: Duration) -> u8 {
+    let nanos = u64::try_from(ttl.as_nanos()).unwrap_or(u64::MAX);
+    u8::try_from((nanos / STEPS_PER_TTL).max(1).ilog2()).expect("an exponent of 64 bits is short")
 }
 
 impl Expiries {
@@ -74,7 +74,8 @@ impl Expiries {
 }
 
 impl Run<'_> {
-    /// The messages from a cursor on. Where the cursor stands within, those before it are taken to have expired first.
+    /// The messages from a cursor on. If the cursor is inside the run, earlier messages are assumed to have expired
+    /// first.
     pub(crate) fn unseen(self, from: u64, now: Now) -> Unseen {
         if from > self.last {
             return Unseen::default();

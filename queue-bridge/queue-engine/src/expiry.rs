@@ -1,11 +1,10 @@
-//! Ends what time has ended, whether somebody pulls or not: open messages whose time is over, and dead letters beyond what their
-//! subscription keeps. Idempotency keys are forgotten here too.
+//! Expires open messages, dead letters beyond their subscription's limits, and idempotency keys, with or without pulls.
 //!
-//! Messages that no subscription has looked at need nothing: whether they have expired follows from the time
-//! ([`crate::expiries`]), and their parts are freed once all in them have.
+//! Messages that no subscription has seen need no work: their expiry follows from the time ([`crate::expiries`]), and a
+//! part is freed once all its messages have expired.
 
 use crate::QueueError;
-use crate::checkpoint::Upkeep;
+use crate::checkpoint::Maintenance;
 use crate::clocks::Now;
 use crate::engine::{Changes, Engine};
 use crate::limits::{CHANGED_AT_ONCE, ID_BYTES, IDS_PER_TOPIC_MAX, LOOKED_AT_ONCE};
@@ -14,17 +13,17 @@ use crate::shares::fair_cut;
 use basics::TenantName;
 use std::collections::{BTreeSet, HashMap};
 
-/// Subscriptions that one call looks at. The next one goes on behind them.
+/// Subscriptions scanned per call. The next call resumes after them.
 const LOOKED_AT_MAX: usize = 40 * LOOKED_AT_ONCE;
 
 impl Engine {
-    /// Looks at some subscriptions for what has expired.
-    pub(crate) fn end_expired(&self, upkeep: &mut Upkeep) -> Result<(), QueueError> {
+    /// Scans some subscriptions for expired messages.
+    pub(crate) fn end_expired(&self, maintenance: &mut Maintenance) -> Result<(), QueueError> {
         let now = self.shared.now();
         for _ in 0..LOOKED_AT_MAX / LOOKED_AT_ONCE {
             let (found, next) = {
                 let state = self.shared.lock();
-                let mut looked_at = state.subscriptions.range(upkeep.expiry_from..);
+                let mut looked_at = state.subscriptions.range(maintenance.expiry_from..);
                 let has_expired = |of: &crate::subscription::Subscription| {
                     !of.expired(now, 1).is_empty() || !of.excess_dead(now, 1).is_empty()
                 };
@@ -35,7 +34,7 @@ impl Engine {
             for subscription in found {
                 while self.end_expired_of(subscription, now)? >= CHANGED_AT_ONCE {}
             }
-            upkeep.expiry_from = next.unwrap_or(0);
+            maintenance.expiry_from = next.unwrap_or(0);
             if next.is_none() {
                 break;
             }
@@ -84,7 +83,7 @@ impl Engine {
         }
     }
 
-    /// Ends some of what has expired; returns how many.
+    /// Removes a batch of expired messages; returns how many.
     fn end_expired_of(&self, subscription: u32, now: Now) -> Result<usize, QueueError> {
         let mut state = self.shared.lock();
         let mut changes = Changes::new(&mut state, subscription);

@@ -7,7 +7,7 @@ use crate::bytes_at::{Reader, put_text};
 use crate::limits::{FIELD_BYTES_MAX, FILTER_BYTES_MAX, FILTER_DEPTH_MAX, FILTER_NODES_MAX};
 use crate::message::Message;
 
-/// Bytes of headers that are worth a step.
+/// Header bytes that count as one step.
 const STEP_BYTES: usize = 256;
 
 /// Names and values.
@@ -31,7 +31,7 @@ pub enum Filter {
 }
 
 impl Filter {
-    /// Tells whether the message is wanted, and in how many steps that was found out. What a message lacks fits no text.
+    /// Tells whether the message matches, and how many steps that took. A missing attribute matches no text.
     pub(crate) fn admits(&self, message: &Message) -> (bool, usize) {
         let (headers, bytes) = message.texts();
         let mut steps = headers.len() + bytes / STEP_BYTES;
@@ -53,7 +53,7 @@ impl Filter {
         }
     }
 
-    /// Passes when it is within the ceilings.
+    /// Fails if the filter exceeds a limit.
     pub(crate) fn check(&self) -> Result<(), QueueError> {
         let mut nodes = 0;
         if self.is_within(FILTER_DEPTH_MAX, &mut nodes) && self.stored_len() <= FILTER_BYTES_MAX {

@@ -1,11 +1,12 @@
-//! Groups of parts that were read lately, so that consumers side by side read them once.
+//! A cache of recently read groups, so that concurrent consumers read each only once.
 
 use crate::limits::CACHE_BYTES_MAX;
 use crate::message::Message;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
-/// Groups by part and number. Beyond [`CACHE_BYTES_MAX`], or a lower ceiling where memory is short, those read first go first.
+/// Groups by part and number. Above [`CACHE_BYTES_MAX`], or a lower limit when memory is short, the oldest are evicted
+/// first.
 #[derive(Debug, Default)]
 pub(crate) struct GroupCache {
     groups: HashMap<(u64, usize), Arc<[Message]>>,
@@ -25,7 +26,7 @@ impl GroupCache {
         }
         self.in_order.push_back(((part, index), bytes));
         self.bytes += bytes;
-        // The one that was just read is kept, however long it is: somebody waits for it.
+        // The group just read is kept whatever its size, because a caller is waiting for it.
         while self.bytes > bytes_max.min(CACHE_BYTES_MAX) && self.in_order.len() > 1 {
             let Some((key, bytes)) = self.in_order.pop_front() else { break };
             self.groups.remove(&key);

@@ -1,4 +1,4 @@
-//! The idempotency keys of a topic, remembered for a window of time and to a number.
+//! The idempotency keys of a topic, bounded by age and by count.
 
 use crate::limits::{IDS_PER_TOPIC_MAX, IDS_WINDOW};
 use crate::message::Fingerprint;
@@ -13,12 +13,12 @@ pub(crate) struct KnownId {
     pub(crate) at: Timestamp,
 }
 
-/// Keys by what they are, and in the order of their use.
+/// Keys, indexed by value and in order of use.
 #[derive(Debug, Default)]
 pub(crate) struct KnownIds {
     by_id: HashMap<u128, KnownId>,
     in_order: VecDeque<(Timestamp, u128)>,
-    /// How many left the front: the place of a key, counted from the first ever, stays the same.
+    /// Keys removed from the front, so that a key's index, counted from the first ever added, is stable.
     pruned: u64,
 }
 
@@ -35,7 +35,7 @@ impl KnownIds {
         }
         self.by_id.insert(known.fingerprint.id, known);
         self.in_order.push_back((known.at, known.fingerprint.id));
-        // Two for each that comes: those whose time is over become fewer.
+        // Prunes two for each one added, so that the backlog of expired keys shrinks.
         self.prune(known.at, IDS_PER_TOPIC_MAX, 2);
     }
 
@@ -74,7 +74,7 @@ impl KnownIds {
         }
     }
 
-    /// So many keys from a place on, and the place behind them, when there is more.
+    /// Up to `count` keys from an index on, and the next index if there are more.
     pub(crate) fn some_from(&self, place: u64, count: usize) -> (impl Iterator<Item = &KnownId>, Option<u64>) {
         let at = usize::try_from(place.saturating_sub(self.pruned)).unwrap_or(usize::MAX).min(self.in_order.len());
         let end = at.saturating_add(count).min(self.in_order.len());

@@ -1,21 +1,22 @@
-//! A durable queue: topics that keep messages, subscriptions that hand them out with a lease until they are settled.
+//! A durable queue: topics store messages, and subscriptions lease them to consumers until they are settled.
 //!
-//! A publish is in the write-ahead log (`wal`) before its publisher hears yes. Recent messages are in memory too; they move
-//! to parts, which are freed or shrunk singly. A subscription is a cursor and the messages below it that are open: in
+//! A publish is in the write-ahead log (`wal`) before it is acknowledged. Recent messages are also in memory; they move
+//! to parts, which are freed or shrunk individually. A subscription is a cursor plus the open messages below it: in
 //! flight, delayed, waiting for another attempt, or dead letters.
 //!
 //! Always true:
-//! - whoever was answered finds the same after any crash: what was published is there, what was settled is gone;
-//! - what a consumer is shown was durable before, and so was its lease;
-//! - at each ceiling ([`limits`]) publishes are refused before those who settle are.
+//! - every acknowledged operation survives any crash: published messages are there, settled ones are gone;
+//! - a message and its lease are durable before a consumer sees it;
+//! - at each limit ([`limits`]) publishes are refused before settles are.
 //!
-//! Plain synchronous code: disk, time and memory are handed in, and threads are run by the front door. docs/formats/queue.md
-//! draws the files. Start at [`open`], then [`Engine::publish`] and [`Engine::pull`].
+//! Plain synchronous code: disk, time and memory are injected, and the caller runs the threads. docs/formats/queue.md
+//! describes the files. Start at [`open`], then [`Engine::publish`] and [`Engine::pull`].
 
 mod administration;
 mod bytes_at;
 mod checkpoint;
 mod clocks;
+mod compaction;
 mod dead_letters;
 mod edit;
 mod engine;
@@ -42,9 +43,8 @@ mod state;
 mod state_file;
 mod subscription;
 mod topic;
-mod upkeep;
 
-pub use administration::{NotedSubscription, Page, PageSize, Place, SubscriptionView, TopicView};
+pub use administration::{NotedSubscription, Page, PageSize, SubscriptionView, TopicPosition, TopicView};
 pub use clocks::When;
 pub use dead_letters::{DeadLetter, Redriven, Selected};
 pub use engine::{Engine, OnReady, SubscriptionRef, UnreadGroup, WhenDurable};
@@ -53,7 +53,7 @@ pub use filter::Filter;
 pub use message::{HeaderValue, Message, NewMessage};
 pub use name::Name;
 pub use open_message::DeadReason;
-pub use opening::{OpenReport, Opened, Surroundings, open};
+pub use opening::{EngineEnvironment, OpenReport, Opened, open};
 pub use publish::{Published, Verdicts, WhenPublished};
 pub use pull::{Delivery, PullRequest, Pulled, SubscriptionNumber};
 pub use receipt::Receipt;

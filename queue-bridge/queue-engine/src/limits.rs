@@ -3,14 +3,14 @@
 use basics::{KIB, MIB};
 use std::time::Duration;
 
-/// Largest payload: what RabbitMQ takes unless it is told otherwise, so that whatever it took fits here too. A larger one is
-/// refused; large objects belong into an object store, and their address into the message.
+/// Largest payload: RabbitMQ's default limit, so that anything it accepts fits here too. Larger ones are refused; large
+/// objects belong in an object store, with their address in the message.
 pub const PAYLOAD_BYTES_MAX: u64 = 16 * MIB;
 /// Names and values of all headers of a message. AMQP frames have room for 128 KiB.
 pub const HEADERS_BYTES_MAX: u64 = MIB;
 /// Largest message as it is stored: payload, headers, and room for its other fields.
 pub const MESSAGE_BYTES_MAX: u64 = PAYLOAD_BYTES_MAX + HEADERS_BYTES_MAX + 4 * KIB;
-/// Messages of one publish. The rest belongs into the next request.
+/// Messages per publish. The rest belongs in the next request.
 pub const PUBLISH_MESSAGES_MAX: usize = 10_000;
 /// Bytes of one publish: what one entry of the log takes.
 pub const PUBLISH_BYTES_MAX: u64 = 64 * MIB;
@@ -30,14 +30,14 @@ pub const OPEN_MESSAGE_BYTES: u64 = 256;
 pub const ID_BYTES: u64 = 160;
 /// Largest size of each of these three tables, however much memory there is: every checkpoint writes them.
 pub const TABLE_BYTES_MAX: u64 = 512 * MIB;
-/// The last part of the disk space and of the memory for recent messages, which is left to tenants that hold little.
+/// The last fraction of the disk space and of the memory for recent messages, reserved for tenants that hold little.
 pub const SPARE_SHARE: u64 = 16;
 /// Subscriptions of one topic. At the ceiling a new one is refused.
 pub const SUBSCRIPTIONS_PER_TOPIC_MAX: usize = 100;
 /// Messages below the cursor of one subscription that are not settled: in flight, waiting, dead. At the ceiling the
 /// subscription hands out no new message until some of them are settled or deleted.
 pub const OPEN_PER_SUBSCRIPTION_MAX: usize = 100_000;
-/// Open messages that every subscription may have, whatever the others do.
+/// Open messages guaranteed to every subscription, regardless of the others.
 pub const OPEN_SHARE: usize = 16;
 /// Dead letters of one subscription. Beyond it the oldest expire, so that they never take all the places of open messages.
 pub const DEAD_PER_SUBSCRIPTION_MAX: usize = OPEN_PER_SUBSCRIPTION_MAX / 2;
@@ -45,11 +45,11 @@ pub const DEAD_PER_SUBSCRIPTION_MAX: usize = OPEN_PER_SUBSCRIPTION_MAX / 2;
 pub const SELECTED_MAX: usize = 10_000;
 /// Longest error text that is kept with a failed message; the rest is cut.
 pub const ERROR_BYTES_MAX: usize = 256;
-/// Open messages that one operation changes under the lock before others have their turn.
+/// Open messages that one operation changes before it releases the lock.
 pub const CHANGED_AT_ONCE: usize = 1_000;
-/// Subscriptions that are looked at under the lock before others have their turn.
+/// Subscriptions that are scanned before the lock is released.
 pub const LOOKED_AT_ONCE: usize = 500;
-/// Longest text that a face keeps with a subscription.
+/// Longest note that the API can store with a subscription.
 pub const NOTE_BYTES_MAX: usize = 4 * 1024;
 
 /// How long an idempotency key is remembered.
@@ -59,8 +59,8 @@ pub const IDS_PER_TOPIC_MAX: usize = 200_000;
 
 /// Messages of one pull.
 pub const PULL_MESSAGES_MAX: usize = 1_000;
-/// Steps of one pull under the lock before others have their turn: a message that is passed over (filtered, expired, delayed) is
-/// one, and so is each header that a condition of the filter is held against.
+/// Steps of one pull before it releases the lock. Each skipped message (filtered, expired, delayed) is a step, and so
+/// is each header compared with a filter condition.
 pub const SCAN_STEPS_MAX: usize = 4_096;
 /// Longest lease.
 pub const LEASE_MAX: Duration = Duration::from_secs(12 * 3600);
@@ -80,26 +80,26 @@ pub const GROUP_BYTES: u64 = 256 * KIB;
 pub const PART_BYTES: u64 = 64 * MIB;
 /// Parts shorter than this are merged with their neighbours.
 pub const SMALL_PART_BYTES: u64 = 4 * MIB;
-/// So many small parts side by side are worth a merge.
+/// This many adjacent small parts are merged.
 pub const SMALL_PARTS_MERGED: usize = 8;
 /// Groups that are kept in memory after they were read.
 pub const CACHE_BYTES_MAX: u64 = 32 * MIB;
 
 /// Recent messages in memory beyond which they are moved to parts.
 pub const SEAL_BYTES: u64 = 64 * MIB;
-/// Log beyond which the state is written anew, so that a start has little to replay.
+/// Log size above which the state is rewritten, so that a start has little to replay.
 pub const REPLAY_BYTES: u64 = 256 * MIB;
-/// The state is written anew at this age when anything has changed, so that old files are freed.
+/// The state is rewritten at this age if anything has changed, so that old files are freed.
 pub const STATE_AGE_MAX: Duration = Duration::from_secs(300);
-/// Pause between two looks for room that a refused publish asks for.
-pub const ROOM_PAUSE: Duration = Duration::from_secs(1);
+/// Pause between two attempts to free space after a refused publish.
+pub const RECLAIM_PAUSE: Duration = Duration::from_secs(1);
 /// Pause after a checkpoint that failed. It doubles up to [`RETRY_PAUSE_MAX`].
 pub const RETRY_PAUSE_MIN: Duration = Duration::from_secs(1);
 /// Longest pause after a checkpoint that failed.
 pub const RETRY_PAUSE_MAX: Duration = Duration::from_secs(30);
-/// A group that cannot be read for so long counts as damaged, when the disk still takes writes.
+/// A group that stays unreadable this long counts as damaged, provided the disk still accepts writes.
 pub const UNREADABLE_AFTER: Duration = Duration::from_secs(60);
-/// Part of the log's budget that publishes leave to those who settle: a full queue must be able to drain.
+/// Fraction of the log's budget reserved for settles: a full queue must be able to drain.
 pub const SETTLE_SHARE: u64 = 4;
 /// Free disk space below which publishes are refused. The log goes on for settles until its own reserve.
 pub const FREE_BYTES_MIN: u64 = 256 * MIB;

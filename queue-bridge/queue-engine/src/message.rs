@@ -1,9 +1,9 @@
-//! A message as it is stored: one run of bytes, the same in the log, in memory and in a part.
+//! A stored message: one byte string, identical in the log, in memory and in a part.
 //!
-//! docs/formats/queue.md draws it. It is encoded once, by whoever publishes; the engine only fills in the topic and the
-//! sequence. Readers look fields up where they lie.
+//! docs/formats/queue.md describes it. It is encoded once, on the publisher's thread; the engine only fills in the
+//! topic and the sequence. Fields are read in place.
 //!
-//! Always true: a [`Message`] has been walked once from end to end, so its fields can be read.
+//! Always true: a [`Message`] has been validated from end to end, so its fields can be read.
 
 use crate::QueueError;
 use crate::bytes_at::{Reader, length_u32};
@@ -20,8 +20,8 @@ const FIXED_BYTES: usize = 56;
 const SEQUENCE_AT: usize = 4;
 const TOPIC_AT: usize = 12;
 const FLAG_ID_IS_KEY: u8 = 1;
-/// The message has a time before which it is not handed out, or from which on it is not. Without the flag behind, the time is one
-/// of the wall clock.
+/// The message has an earliest delivery time, or an expiry time. Without the following flag, the time is on the wall
+/// clock.
 const FLAG_DELAYED: u8 = 2;
 const FLAG_DELAYED_STEADY: u8 = 4;
 const FLAG_EXPIRES: u8 = 8;
@@ -58,9 +58,9 @@ pub struct NewMessage {
     pub headers: Vec<(String, HeaderValue)>,
     /// The payload.
     pub payload: Bytes,
-    /// Not handed out before.
+    /// The earliest delivery time.
     pub not_before: Option<When>,
-    /// Not handed out from then on. A duration begins when the message is published, whatever its delay.
+    /// The expiry time. A duration starts when the message is published, regardless of its delay.
     pub expires_at: Option<When>,
 }
 
@@ -115,7 +115,7 @@ impl NewMessage {
         let headers: usize = self.headers.iter().map(|(name, value)| 8 + name.len() + value.bytes().len()).sum();
         if headers as u64 > HEADERS_BYTES_MAX {
             let limit = ByteSize(HEADERS_BYTES_MAX);
-            return Err(QueueError::Invalid(format!("the headers of a message have at most {limit} together")));
+            return Err(QueueError::Invalid(format!("the headers of a message may total at most {limit}")));
         }
         if self.payload.len() as u64 > PAYLOAD_BYTES_MAX {
             return Err(QueueError::too_large(self.payload.len() as u64));
@@ -161,7 +161,7 @@ fn placed(when: Option<When>, now: Now, flag: u8, steady_flag: u8) -> (Timestamp
 }
 
 impl Encoded {
-    /// For messages of so many bytes together.
+    /// Allocates for messages of this total size.
     pub(crate) fn with_capacity(bytes: u64) -> Encoded {
         Encoded { bytes: Vec::with_capacity(usize::try_from(bytes).unwrap_or(0)), begins: Vec::new() }
     }
@@ -275,12 +275,12 @@ impl Message {
         (flags & flag != 0).then_some(moment)
     }
 
-    /// Not handed out before.
+    /// The earliest delivery time.
     pub(crate) fn not_before(&self) -> Option<Moment> {
         self.moment(24, FLAG_DELAYED, FLAG_DELAYED_STEADY)
     }
 
-    /// Not handed out from then on.
+    /// The expiry time.
     pub(crate) fn expires(&self) -> Option<Moment> {
         self.moment(32, FLAG_EXPIRES, FLAG_EXPIRES_STEADY)
     }

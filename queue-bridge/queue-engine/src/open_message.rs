@@ -4,14 +4,14 @@ use crate::bytes_at::{Reader, put_text};
 use crate::clocks::Moment;
 use basics::Timestamp;
 
-/// When a message is due that is handed out at once. One moment for all of them, so that they keep the order of their sequences, and
-/// come before those that waited for a time.
+/// The due time of messages that are deliverable immediately. They all share it, so that they stay in sequence order
+/// and precede those that waited for a time.
 pub(crate) const AT_ONCE: Timestamp = Timestamp::MIN;
 
 /// Why a message is a dead letter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DeadReason {
-    /// It failed as often as it may.
+    /// It used up its attempts.
     AttemptsUsed,
     /// A consumer said that no attempt will help.
     Rejected,
@@ -46,7 +46,7 @@ impl DeadReason {
     }
 }
 
-/// What is the matter with an open message.
+/// The state of an open message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OpenState {
     /// A consumer has it, until it is due.
@@ -68,7 +68,7 @@ pub(crate) struct OpenMessage {
     /// On the steady clock, unless it is scheduled.
     pub(crate) due: Timestamp,
     pub(crate) published_at: Timestamp,
-    /// Not handed out from then on. A dead letter that is sent back has no such time.
+    /// The expiry time. A redriven dead letter has none.
     pub(crate) expires: Option<Moment>,
     /// Its length.
     pub(crate) bytes: u32,
@@ -78,7 +78,7 @@ pub(crate) struct OpenMessage {
     pub(crate) deliveries: u32,
     /// Of its ordering key; 0 for none.
     pub(crate) key: u64,
-    /// What the last consumer said.
+    /// The error reported by the last consumer.
     pub(crate) error: Box<str>,
 }
 
@@ -87,7 +87,7 @@ impl OpenMessage {
         matches!(self.state, OpenState::Dead(_))
     }
 
-    /// Tells whether other messages with its key have to wait for it. One that was only scheduled is not begun.
+    /// Tells whether other messages with its key must wait for it. A message that is only scheduled has not started.
     pub(crate) fn holds_key(&self) -> bool {
         self.key != 0
             && match self.state {

@@ -4,13 +4,13 @@
 
 use crate::QueueError;
 use crate::bytes_at::Reader;
-use crate::checkpoint::Upkeep;
+use crate::checkpoint::Maintenance;
 use crate::clocks::Clocks;
 use crate::edit::Edit;
-use crate::engine::{ENTRY_EDITS, ENTRY_MARK, ENTRY_MESSAGES, Engine, OnReady, Shared};
+use crate::engine::{ENTRY_EDITS, ENTRY_MARK, ENTRY_MESSAGES, Engine, EngineShared, OnReady};
 use crate::message::Message;
 use crate::settings::EngineSettings;
-use crate::state::State;
+use crate::state::QueueState;
 use crate::state_file::{self, Positions};
 use basics::{Clock, Disk, MemoryBudget, carry_on};
 use bytes::Bytes;
@@ -20,8 +20,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use wal::{Position, ReadEntry, Recovery, SegmentPreparer, WalError, WalWriter};
 
-/// What the engine stands on.
-pub struct Surroundings {
+/// The engine's dependencies.
+pub struct EngineEnvironment {
     /// Where its files are.
     pub disk: Arc<dyn Disk>,
     /// What time it is.
@@ -40,7 +40,7 @@ pub struct Opened {
     pub engine: Engine,
     /// The writer of the log.
     pub wal_writer: WalWriter,
-    /// Who keeps files ready for it.
+    /// Prepares segment files for the log.
     pub segment_preparer: SegmentPreparer,
     /// What was found.
     pub report: OpenReport,
@@ -49,7 +49,7 @@ pub struct Opened {
 /// What was found when the queue was opened.
 #[derive(Debug, Clone)]
 pub struct OpenReport {
-    /// Of the log.
+    /// The result of the log's recovery.
     pub recovery: Recovery,
     /// Entries of the log that were read back.
     pub entries: u64,
@@ -63,8 +63,8 @@ pub struct OpenReport {
 ///
 /// # Errors
 /// When the disk fails, or the state is damaged.
-pub fn open(settings: EngineSettings, surroundings: Surroundings) -> Result<Opened, QueueError> {
-    let Surroundings { disk, clock, budget, salt_seed, on_ready } = surroundings;
+pub fn open(settings: EngineSettings, environment: EngineEnvironment) -> Result<Opened, QueueError> {
+    let EngineEnvironment { disk, clock, budget, salt_seed, on_ready } = environment;
     let parts_dir = settings.dir.join("parts");
     disk.create_dir_all(&parts_dir).map_err(QueueError::disk("create", &parts_dir))?;
     let stored = state_file::read(disk.as_ref(), &settings.dir)?;
@@ -75,8 +75,8 @@ pub fn open(settings: EngineSettings, surroundings: Surroundings) -> Result<Open
         return Err(QueueError::Corrupt { path, reason: "it is missing, and the log begins later" });
     }
     let nothing = Positions { messages_from: Position(1), edits_from: Position(1) };
-    let (mut state, positions) = stored.unwrap_or_else(|| (State::new(), nothing));
-    // Names of an earlier start may be in the system's memory only.
+    let (mut state, positions) = stored.unwrap_or_else(|| (QueueState::new(), nothing));
+    // Directory entries from the previous run may not have been synced.
     disk.sync_dir(&settings.dir).map_err(QueueError::disk("sync", &settings.dir))?;
     let (mut entries, mut lost_entries) = (0, 0);
     let mut reader = wal.replay(positions.messages_from);
@@ -94,14 +94,14 @@ pub fn open(settings: EngineSettings, surroundings: Surroundings) -> Result<Open
     drop(reader);
     wal.end_replay().map_err(QueueError::Log)?;
     let damaged_parts = compare_parts(&state, disk.as_ref(), &parts_dir)?;
-    let mut memory = budget.try_reserve(0).expect("nothing fits into any budget");
+    let mut memory = budget.try_reserve(0).expect("zero bytes fit into any budget");
     // Acknowledged messages are kept whatever the budget says; publishes wait until they are in parts.
     let is_charged = memory.try_grow_to(state.recent_bytes);
-    debug_assert!(is_charged || state.recent_bytes > 0, "nothing is always charged");
+    debug_assert!(is_charged || state.recent_bytes > 0, "charging zero bytes always succeeds");
     drop(std::mem::take(&mut state.remains));
     let clocks = Clocks::resume(clock, state.clocks);
     let stored_bytes = AtomicU64::new(state.stored_bytes());
-    let shared = Shared {
+    let shared = EngineShared {
         disk,
         clocks,
         settings,
@@ -110,18 +110,18 @@ pub fn open(settings: EngineSettings, surroundings: Surroundings) -> Result<Open
         state: Mutex::new(state),
         on_ready,
         is_disk_full: AtomicBool::new(false),
-        is_room_wanted: AtomicBool::new(false),
+        is_space_wanted: AtomicBool::new(false),
         stored_bytes,
         memory: Mutex::new(memory),
-        upkeep: Mutex::new(Upkeep::new(positions.messages_from)),
+        maintenance: Mutex::new(Maintenance::new(positions.messages_from)),
     };
     let report = OpenReport { recovery, entries, lost_entries, damaged_parts };
     let engine = Engine { shared: Arc::new(shared) };
     Ok(Opened { engine, wal_writer: writer, segment_preparer: preparer, report })
 }
 
-/// Applies an entry as far as the state lacks it; `false` when it cannot be understood.
-fn replay(state: &mut State, entry: ReadEntry, positions: Positions) -> bool {
+/// Applies an entry unless the state already has it; `false` when it cannot be decoded.
+fn replay(state: &mut QueueState, entry: ReadEntry, positions: Positions) -> bool {
     match entry.kind {
         ENTRY_MESSAGES => {
             let messages = Message::all_of(Bytes::from(entry.body));
@@ -143,7 +143,7 @@ fn replay(state: &mut State, entry: ReadEntry, positions: Positions) -> bool {
 }
 
 /// Marks parts whose files are missing or short, and removes files that the state does not name.
-fn compare_parts(state: &State, disk: &dyn Disk, dir: &Path) -> Result<Vec<String>, QueueError> {
+fn compare_parts(state: &QueueState, disk: &dyn Disk, dir: &Path) -> Result<Vec<String>, QueueError> {
     let listing = disk.list(dir).map_err(QueueError::disk("list", dir))?;
     let files: BTreeMap<&str, u64> = listing.iter().map(|entry| (entry.name.as_str(), entry.bytes)).collect();
     let (mut damaged, mut named) = (Vec::new(), BTreeSet::new());
@@ -157,7 +157,7 @@ fn compare_parts(state: &State, disk: &dyn Disk, dir: &Path) -> Result<Vec<Strin
         named.insert(name);
     }
     for name in files.keys().filter(|name| !named.contains(**name)) {
-        carry_on(disk.remove_file(&dir.join(name)), "it is no harm, and removed by a later start");
+        carry_on(disk.remove_file(&dir.join(name)), "it is harmless, and a later start removes it");
     }
     Ok(damaged)
 }

@@ -19,11 +19,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 const MAGIC: &[u8; 8] = b"OTRQPART";
 const VERSION: u32 = 1;
 const HEADER_BYTES: usize = 32;
-/// "QPRG" as it lies in the file.
+/// "QPRG" as stored in the file.
 const GROUP_MAGIC: u32 = u32::from_le_bytes(*b"QPRG");
 const GROUP_HEADER_BYTES: usize = 32;
 
-/// Where a group lies, and what is in it.
+/// A group's location and summary.
 #[derive(Debug)]
 pub(crate) struct Group {
     pub(crate) offset: u64,
@@ -36,7 +36,7 @@ pub(crate) struct Group {
     pub(crate) begins_at: Timestamp,
     pub(crate) expiries: Expiries,
     pub(crate) is_damaged: AtomicBool,
-    /// Steady time in nanoseconds of the first of the reads that failed one after the other; 0 when the last one did not.
+    /// Steady time in nanoseconds of the first of consecutive failed reads; 0 if the last read succeeded.
     pub(crate) failing_since: AtomicU64,
 }
 
@@ -110,7 +110,7 @@ impl Part {
         if let Some(messages) = read()? {
             return Ok(messages);
         }
-        read()?.ok_or(QueueError::Corrupt { path, reason: "a group of messages does not fit its checksum" })
+        read()?.ok_or(QueueError::Corrupt { path, reason: "a group of messages does not match its checksum" })
     }
 }
 

@@ -1,9 +1,9 @@
-//! Publishing: a message is in the log and synced before its publisher hears yes.
+//! Publishing: a message is in the log and synced before it is acknowledged.
 
 use crate::QueueError;
 use crate::clocks::Now;
 use crate::edit::Edit;
-use crate::engine::{ENTRY_MESSAGES, Engine, Shared};
+use crate::engine::{ENTRY_MESSAGES, Engine, EngineShared};
 use crate::ids::KnownId;
 use crate::limits::{
     DEFINITION_BYTES, DELAY_MAX, ID_BYTES, PUBLISH_BYTES_MAX, PUBLISH_MESSAGES_MAX, SETTLE_SHARE, SPARE_SHARE,
@@ -11,7 +11,7 @@ use crate::limits::{
 use crate::message::{Encoded, Fingerprint, NewMessage};
 use crate::name::Name;
 use crate::settings::{Overflow, TopicSettings};
-use crate::state::State;
+use crate::state::QueueState;
 use crate::topic::Topic;
 use basics::{TenantName, Timestamp};
 use std::collections::HashMap;
@@ -28,14 +28,14 @@ pub struct Published {
     pub is_duplicate: bool,
 }
 
-/// Of each message of a publish, in order.
+/// The outcome for each message of a publish, in order.
 pub type Verdicts = Vec<Result<Published, QueueError>>;
-/// Called when the messages are durable, or are not going to be.
+/// Called when the messages are durable or have failed.
 pub type WhenPublished = Box<dyn FnOnce(Result<Verdicts, QueueError>) + Send>;
 
 /// What is to be done about one message.
 struct Plan {
-    /// It was fit to be encoded, whatever the verdict.
+    /// It was valid and was encoded, whatever the verdict.
     is_encoded: bool,
     verdict: Result<Published, QueueError>,
     fingerprint: Option<Fingerprint>,
@@ -69,7 +69,7 @@ impl Engine {
 
         let mut state = self.shared.lock();
         let id = self.shared.topic_for(&mut state, tenant, topic, now.wall)?;
-        self.shared.check_room(&mut state, id, bytes)?;
+        self.shared.check_space(&mut state, id, bytes)?;
         let plans = plan(&state, id, checked, fingerprints, now.steady);
         self.shared.store(&mut state, id, encoded, plans, now.steady, done)
     }
@@ -77,14 +77,14 @@ impl Engine {
 
 fn check(message: &NewMessage, now: Now) -> Result<u64, QueueError> {
     if message.not_before.is_some_and(|when| when.from(now).after(now) > DELAY_MAX) {
-        return Err(QueueError::Invalid("a message may be delayed by a year at the most".to_owned()));
+        return Err(QueueError::Invalid("a message may be delayed by at most a year".to_owned()));
     }
     message.check()
 }
 
 /// Gives new messages their sequences, and finds those that are there already.
 fn plan(
-    state: &State,
+    state: &QueueState,
     topic: u32,
     checked: Vec<Result<u64, QueueError>>,
     fingerprints: Vec<Option<Fingerprint>>,
@@ -119,11 +119,11 @@ fn plan(
     checked.into_iter().zip(fingerprints).map(decide).collect()
 }
 
-impl Shared {
+impl EngineShared {
     /// The number of a topic, which is made when it is missing.
     pub(crate) fn topic_for(
         self: &Arc<Self>,
-        state: &mut State,
+        state: &mut QueueState,
         tenant: &TenantName,
         name: &Name,
         now: Timestamp,
@@ -137,7 +137,7 @@ impl Shared {
     /// Makes a topic, or changes the settings of the one that is there.
     pub(crate) fn make_topic(
         self: &Arc<Self>,
-        state: &mut State,
+        state: &mut QueueState,
         tenant: &TenantName,
         name: &Name,
         settings: TopicSettings,
@@ -154,8 +154,13 @@ impl Shared {
         Ok(id)
     }
 
-    /// Passes when the topics and subscriptions of a tenant may take `bytes` more.
-    pub(crate) fn admit_definition(&self, state: &State, tenant: &TenantName, bytes: u64) -> Result<(), QueueError> {
+    /// Fails unless a tenant's topics and subscriptions may use `bytes` more.
+    pub(crate) fn admit_definition(
+        &self,
+        state: &QueueState,
+        tenant: &TenantName,
+        bytes: u64,
+    ) -> Result<(), QueueError> {
         if state.definitions.admits(tenant, bytes, self.settings.table_bytes_max) {
             return Ok(());
         }
@@ -163,8 +168,8 @@ impl Shared {
         Err(QueueError::TooMany { what: "topics and subscriptions within memory.budget", limit })
     }
 
-    /// Passes when there is room for a publish. What settles messages has room left beyond it.
-    fn check_room(&self, state: &mut State, id: u32, bytes: u64) -> Result<(), QueueError> {
+    /// Fails unless there is space for a publish. Settles have a reserve beyond that.
+    fn check_space(&self, state: &mut QueueState, id: u32, bytes: u64) -> Result<(), QueueError> {
         let outcome = self.room(state, id, bytes);
         if let (Err(error), Some(topic)) = (&outcome, state.topics.get_mut(&id)) {
             topic.counts.refused += 1;
@@ -172,18 +177,18 @@ impl Shared {
                 if topic.settings.overflow == Overflow::Refuse {
                     topic.wanted_bytes = topic.wanted_bytes.max(bytes);
                 }
-                self.is_room_wanted.store(true, Ordering::Relaxed);
+                self.is_space_wanted.store(true, Ordering::Relaxed);
             }
         }
         outcome
     }
 
-    fn room(&self, state: &State, id: u32, bytes: u64) -> Result<(), QueueError> {
+    fn room(&self, state: &QueueState, id: u32, bytes: u64) -> Result<(), QueueError> {
         if self.is_disk_full.load(Ordering::Relaxed) {
             return Err(QueueError::DiskFull);
         }
         let Some(topic) = state.topics.get(&id) else { return Ok(()) };
-        // Of the spare part of a ceiling a tenant may hold only as much as it leaves. Topics are summed only there.
+        // A tenant may hold only as much of a limit's reserve as it leaves free. Topics are summed only in that range.
         let fits = |used: u64, limit: u64, size: fn(&Topic) -> u64| {
             let held = || state.topics.values().filter(|other| other.tenant == topic.tenant).map(size).sum::<u64>();
             limit.checked_sub(used).is_some_and(|left| left >= limit / SPARE_SHARE || left >= held() + bytes)
@@ -191,7 +196,7 @@ impl Shared {
         let recent_bytes = state.recent_bytes + bytes;
         let log = self.wal.stats();
         let has_log = log.used_bytes + bytes <= log.limit_bytes - log.limit_bytes / SETTLE_SHARE;
-        // An empty memory takes the largest publish, whatever its ceiling.
+        // With no messages in memory even the largest publish is accepted, regardless of the limit.
         let has_memory = state.recent_bytes == 0
             || fits(recent_bytes + state.new_id_count * ID_BYTES, self.settings.recent_bytes_max, |topic| {
                 topic.recent_bytes
@@ -220,7 +225,7 @@ impl Shared {
 
     fn store(
         self: &Arc<Self>,
-        state: &mut State,
+        state: &mut QueueState,
         id: u32,
         encoded: Encoded,
         plans: Vec<Plan>,
@@ -280,7 +285,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Passes when the messages that duplicates repeat were stored.
+    /// Fails unless the originals of the duplicates were stored.
     fn confirm(&self, topic: u32, ids: &[(u128, u64)]) -> Result<(), QueueError> {
         if ids.is_empty() {
             return Ok(());
@@ -301,7 +306,7 @@ impl Shared {
         let state = &mut *guard;
         state.failed_entries += 1;
         let Some(topic) = state.topics.get_mut(&undo.topic) else { return };
-        // Cursors may stand behind the messages: their sequences are not given again.
+        // Cursors may already be past the messages, so their sequences are not reused.
         let mut bytes = Vec::new();
         topic.restated(undo.topic).write(&mut bytes);
         state.unwritten.insert(undo.entry, bytes.into());

@@ -16,7 +16,7 @@ use crate::message::Message;
 use crate::open_message::{DeadReason, OpenMessage, OpenState};
 use crate::receipt::Receipt;
 use crate::settings::SubscriptionSettings;
-use crate::state::{Next, State};
+use crate::state::{Next, QueueState};
 use crate::subscription::Subscription;
 use basics::Timestamp;
 use std::time::Duration;
@@ -24,15 +24,15 @@ use std::time::Duration;
 /// What a consumer asks for.
 #[derive(Debug, Clone, Copy)]
 pub struct PullRequest {
-    /// Most messages.
+    /// Maximum number of messages.
     pub messages_max: usize,
-    /// Most bytes; one message is always handed out.
+    /// Maximum bytes; at least one message is always delivered.
     pub bytes_max: u64,
     /// How long the consumer has; `None` for what the subscription says.
     pub lease: Option<Duration>,
 }
 
-/// A message in the hands of a consumer.
+/// A message leased to a consumer.
 #[derive(Debug, Clone)]
 pub struct Delivery {
     /// What it is settled with.
@@ -41,25 +41,25 @@ pub struct Delivery {
     pub message: Message,
     /// Which attempt this is; the first is 1.
     pub attempt: u32,
-    /// Until then it is nobody else's.
+    /// The end of the lease; no other consumer gets the message before then.
     pub lease_until: Timestamp,
     /// How long it has until it expires; `None` when it does not, as after it was sent back as a dead letter.
     pub expires_in: Option<Duration>,
 }
 
-/// What a pull came to.
+/// The result of a pull.
 #[derive(Debug)]
 pub enum Pulled {
-    /// These, once the callback says that they are noted durably.
+    /// Messages that may be delivered once the callback confirms that their leases are durable.
     Messages(Vec<Delivery>),
     /// Nothing to hand out. After `next_due` there may be something again, or as soon as the engine says so.
     Nothing {
-        /// In how long the next message is due that is in flight, delayed or waits for another attempt.
+        /// Time until the next in-flight, delayed or retrying message is due.
         next_due: Option<Duration>,
     },
-    /// These are to be read first; then the pull is to be made again.
+    /// This group must be read first; then repeat the pull.
     Unread(UnreadGroup),
-    /// Many messages were passed over; the pull is to be made again.
+    /// Many messages were skipped; repeat the pull.
     Again,
 }
 
@@ -90,7 +90,7 @@ impl Engine {
     /// Makes a subscription whose cursor stands at `next`, or changes the settings of the one that is there.
     pub(crate) fn make_subscription(
         &self,
-        state: &mut State,
+        state: &mut QueueState,
         of: SubscriptionRef<'_>,
         settings: SubscriptionSettings,
         next: u64,
@@ -124,7 +124,7 @@ impl Engine {
         done: WhenDurable,
     ) -> Result<Pulled, QueueError> {
         if request.lease.is_some_and(|lease| lease.is_zero() || lease > LEASE_MAX) {
-            return Err(QueueError::Invalid("a lease takes from 1 ms to 12 hours".to_owned()));
+            return Err(QueueError::Invalid("a lease must be between 1 ms and 12 hours".to_owned()));
         }
         let now = self.shared.now();
         let mut state = self.shared.lock();
@@ -199,7 +199,8 @@ impl Selection<'_> {
             let Some(subscription) = self.changes.state.subscriptions.get(&self.id) else { return Stop::End };
             let (due, cursor) = (subscription.first_due(self.now), subscription.next);
             let open_count = subscription.open_count();
-            // Those that hold few go on, so that the dead letters of one subscription do not stop the others.
+            // Subscriptions with few open messages continue, so that one subscription's dead letters do not stop the
+            // others.
             let few = self.open_max / 4 / self.changes.state.subscriptions.len() as u64;
             let is_full = open_count >= OPEN_PER_SUBSCRIPTION_MAX
                 || (open_count >= OPEN_SHARE
@@ -251,7 +252,7 @@ impl Selection<'_> {
         }
     }
 
-    /// Looks at the message behind the cursor. Returns what the look cost beyond that of a plain message.
+    /// Examines the message after the cursor. Returns the steps it cost beyond those of a plain message.
     fn hand_out_new(&mut self, message: Message) -> usize {
         let (sequence, now) = (message.sequence(), self.now);
         self.changes.move_cursor(sequence + 1);

@@ -4,8 +4,8 @@ use crate::QueueError;
 use std::fmt;
 use std::str::FromStr;
 
-/// Names one hand-out of one message. It counts until the message is handed out again or the
-/// subscription is moved, also after a restart.
+/// Identifies one delivery of one message. It stays valid, even across restarts, until the message is redelivered or
+/// the cursor is moved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Receipt {
     pub(crate) subscription: u32,
@@ -36,7 +36,7 @@ impl FromStr for Receipt {
         };
         parse().ok_or_else(|| {
             let shown: String = text.chars().take(60).collect();
-            QueueError::Invalid(format!("{shown:?} is no receipt; a pull gives one with each message"))
+            QueueError::Invalid(format!("{shown:?} is not a receipt; a pull returns one with each message"))
         })
     }
 }

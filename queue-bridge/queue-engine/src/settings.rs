@@ -1,4 +1,4 @@
-//! What can be chosen about the engine, a topic and a subscription.
+//! Settings of the engine, a topic and a subscription.
 
 use crate::QueueError;
 use crate::filter::Filter;
@@ -8,10 +8,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 use wal::WalSettings;
 
-/// How the engine is kept.
+/// Settings of the engine.
 #[derive(Debug, Clone)]
 pub struct EngineSettings {
-    /// Its directory, which nobody else uses.
+    /// Its directory, which must not be shared.
     pub dir: PathBuf,
     /// The write-ahead log.
     pub wal: WalSettings,
@@ -71,7 +71,7 @@ pub struct SubscriptionSettings {
     pub filter: Option<Filter>,
     /// How often a message is tried before it is a dead letter.
     pub attempts_max: u32,
-    /// How long a consumer has when its pull does not say.
+    /// The lease for pulls that do not specify one.
     pub lease: Duration,
     /// Pause before the second attempt. It doubles with each further one.
     pub backoff_min: Duration,
@@ -81,7 +81,7 @@ pub struct SubscriptionSettings {
     pub dead_kept_for: Duration,
     /// Bytes of dead letters beyond which the oldest expire, and are counted.
     pub dead_bytes_max: u64,
-    /// A text that a face keeps here; the engine does not read it.
+    /// A note that the API stores here; the engine does not read it.
     pub note: String,
 }
 
@@ -107,10 +107,10 @@ impl SubscriptionSettings {
             return refused("at least one attempt is needed");
         }
         if self.lease.is_zero() || self.lease > LEASE_MAX {
-            return refused("a lease takes from 1 ms to 12 hours");
+            return refused("a lease must be between 1 ms and 12 hours");
         }
         if self.backoff_min > self.backoff_max || self.backoff_max > LEASE_MAX * 2 {
-            return refused("the shortest pause between attempts is at most the longest, which is at most a day");
+            return refused("the shortest backoff must not exceed the longest, which may be at most a day");
         }
         if self.note.len() > NOTE_BYTES_MAX {
             return refused("the settings of this subscription are too long");
@@ -123,8 +123,8 @@ impl SubscriptionSettings {
         DEFINITION_BYTES + (self.note.len() + self.filter.as_ref().map_or(0, Filter::stored_len)) as u64
     }
 
-    /// The pause after so many attempts: doubled each time, within the bounds, and up to a fifth shorter, so that
-    /// messages that failed together do not come back together. `lot` decides by how much.
+    /// The pause after `attempts` attempts: doubled each time, within the bounds, and up to a fifth shorter, so that
+    /// messages that failed together do not return together. `lot` determines the jitter.
     pub(crate) fn backoff(&self, attempts: u32, lot: u64) -> Duration {
         let doubled =
             self.backoff_min.saturating_mul(1_u32.checked_shl(attempts.saturating_sub(1)).unwrap_or(u32::MAX));

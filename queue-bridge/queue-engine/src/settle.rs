@@ -9,7 +9,7 @@ use crate::pull::release_key;
 use crate::receipt::Receipt;
 use std::time::Duration;
 
-/// What is to become of a message.
+/// How a message is settled.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
     /// It is done, and never handed out again.
@@ -24,13 +24,13 @@ pub enum Action {
     },
     /// It was not tried: handed out again at once, and not counted as an attempt.
     Release,
-    /// The consumer needs it for so long from now.
+    /// Extends the lease to this long from now.
     Extend(Duration),
     /// No attempt will help: it is a dead letter.
     Reject {
         /// What is wrong with it.
         error: String,
-        /// Why it is one.
+        /// The reason recorded with the dead letter.
         reason: DeadReason,
     },
 }
@@ -38,7 +38,7 @@ pub enum Action {
 /// What became of one receipt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Settled {
-    /// As was asked.
+    /// The action was applied.
     Done,
     /// The message is settled or was handed out again since; nothing has changed.
     LeaseLost,
@@ -61,7 +61,7 @@ impl Engine {
             Action::Ack | Action::Nack { .. } | Action::Release | Action::Reject { .. } => false,
         };
         if actions.iter().any(|(_, action)| is_too_long(action)) {
-            return Err(QueueError::Invalid("a lease and a delay take 12 hours at the most".to_owned()));
+            return Err(QueueError::Invalid("a lease or a delay may be at most 12 hours".to_owned()));
         }
         let mut state = self.shared.lock();
         let id = state.subscription_id(&of)?;
@@ -72,15 +72,15 @@ impl Engine {
         let settled: Vec<Settled> = settled.collect();
         changes.log(&self.shared, done)?;
         drop(state);
-        // Settled messages may let others go that wait for their key, or come back themselves.
+        // Settling may unblock messages that wait for the same key, or make these messages due again.
         (self.shared.on_ready)(id);
         Ok(settled)
     }
 }
 
 impl Engine {
-    /// Takes back every message that is in flight, for a subscription whose only consumer begins anew: they are handed out again at
-    /// once, in their order, and it counts as no attempt. Returns how many.
+    /// Releases every in-flight message of a subscription whose only consumer restarts. They are redelivered at once,
+    /// in order, without counting as an attempt. Returns how many.
     ///
     /// # Errors
     /// When there is no such subscription, or the log refuses.

@@ -1,26 +1,26 @@
-//! The body of the state file, written piece by piece, so that nobody waits for the engine while millions of open messages are
-//! written down.
+//! The body of the state file, written piece by piece so that the engine is not blocked while millions of open messages
+//! are encoded.
 //!
-//! Pieces are of different moments, all behind the position of the log from which changes are read again. A change says what is
-//! so from then on, so once all of them are read again, the state is the one that the log ends with. For that every change up to
-//! the last piece has to be in the log: [`Engine::checkpoint`] sees to it.
+//! The pieces reflect different moments, all after the log position where replay starts. An edit holds the new value,
+//! so replaying all of them yields the state at the end of the log. This requires every change up to the last piece to
+//! be in the log, which [`Engine::checkpoint`] ensures.
 
 use crate::edit::Edit;
-use crate::engine::Shared;
+use crate::engine::EngineShared;
 use crate::limits::LOOKED_AT_ONCE;
-use crate::state::State;
+use crate::state::QueueState;
 
 /// The body, while it is written.
 struct Body<'s> {
-    shared: &'s Shared,
+    shared: &'s EngineShared,
     bytes: Vec<u8>,
     bytes_max: u64,
 }
 
-/// Writes what makes the state from nothing. Messages in memory are not among it. Idempotency keys come last, and those that would
-/// make it longer than `bytes_max` are left out: after a restart a repeat of theirs is a message of its own, which is better than
-/// no restart.
-pub(crate) fn body(shared: &Shared, bytes_max: u64) -> Vec<u8> {
+/// Writes the edits that rebuild the state, without the messages in memory. Idempotency keys come last, and those
+/// beyond `bytes_max` are left out: after a restart their repeats count as new messages, which is better than failing
+/// to restart.
+pub(crate) fn body(shared: &EngineShared, bytes_max: u64) -> Vec<u8> {
     let mut body = Body { shared, bytes: Vec::new(), bytes_max };
     body.piece(|state, take| {
         take(Edit::Ids { topic: state.next_topic, subscription: state.next_subscription, part: state.next_part });
@@ -34,7 +34,7 @@ pub(crate) fn body(shared: &Shared, bytes_max: u64) -> Vec<u8> {
 
 impl Body<'_> {
     /// Adds the edits that `work` takes, under the lock. Returns whether they fit.
-    fn piece<T>(&mut self, work: impl FnOnce(&State, &mut dyn FnMut(Edit)) -> T) -> Option<T> {
+    fn piece<T>(&mut self, work: impl FnOnce(&QueueState, &mut dyn FnMut(Edit)) -> T) -> Option<T> {
         let mut piece = Vec::new();
         let result = work(&self.shared.lock(), &mut |edit| edit.write(&mut piece));
         let fits = (self.bytes.len() + piece.len()) as u64 <= self.bytes_max;

@@ -1,7 +1,7 @@
 //! All topics and subscriptions, and how an edit changes them.
 //!
 //! Always true:
-//! - what [`State::apply`] does depends on the edits alone, so a replay ends where the process was;
+//! - what [`QueueState::apply`] does depends on the edits alone, so a replay ends where the process was;
 //! - an edit about something that is not there changes nothing: its topic was deleted, or a failed write took it back.
 
 use crate::clocks::StoredClocks;
@@ -14,7 +14,7 @@ use crate::name::Name;
 use crate::part::Part;
 use crate::shares::Shares;
 use crate::subscription::{Alive, Subscription};
-use crate::topic::{Place, Topic};
+use crate::topic::{MessageLocation, Topic};
 use basics::{TenantName, Timestamp};
 use bytes::Bytes;
 use std::collections::{BTreeMap, HashMap, VecDeque};
@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 /// All topics and subscriptions.
 #[derive(Debug)]
-pub(crate) struct State {
+pub(crate) struct QueueState {
     pub(crate) topics: BTreeMap<u32, Topic>,
     pub(crate) names: HashMap<(TenantName, Name), u32>,
     pub(crate) subscriptions: BTreeMap<u32, Subscription>,
@@ -31,14 +31,14 @@ pub(crate) struct State {
     pub(crate) next_part: u64,
     /// Of messages in memory.
     pub(crate) recent_bytes: u64,
-    /// Idempotency keys added since upkeep last held them to their ceiling. Until then they count as recent messages do.
+    /// Idempotency keys added since maintenance last enforced their limit. Until then they count like recent messages.
     pub(crate) new_id_count: u64,
     /// Open messages of all subscriptions.
     pub(crate) open: Shares,
     /// Bytes that topics and subscriptions count for.
     pub(crate) definitions: Shares,
     pub(crate) cache: GroupCache,
-    /// What was deleted, until it is freed where nobody waits for it: that may be millions of messages.
+    /// Deleted items, kept until they can be freed outside the lock: they may hold millions of messages.
     pub(crate) remains: Vec<Remains>,
     pub(crate) clocks: StoredClocks,
     /// Parts of topics that were deleted, until a checkpoint removes their files.
@@ -68,9 +68,9 @@ pub(crate) enum Next {
     End,
 }
 
-impl State {
-    pub(crate) fn new() -> State {
-        State {
+impl QueueState {
+    pub(crate) fn new() -> QueueState {
+        QueueState {
             topics: BTreeMap::new(),
             names: HashMap::new(),
             subscriptions: BTreeMap::new(),
@@ -113,9 +113,9 @@ impl State {
         loop {
             let Some(found) = self.topics.get(&topic).map(|topic| topic.find_from(sequence)) else { return Next::End };
             let (part, index) = match found {
-                Place::Recent(message) => return Next::Message(message),
-                Place::End => return Next::End,
-                Place::Stored(part, index) => (part, index),
+                MessageLocation::Recent(message) => return Next::Message(message),
+                MessageLocation::End => return Next::End,
+                MessageLocation::Stored(part, index) => (part, index),
             };
             let Some(messages) = self.cache.get(part.id, index) else { return Next::Unread(part, index) };
             let at = messages.partition_point(|message| message.sequence() < sequence);
@@ -127,7 +127,7 @@ impl State {
         }
     }
 
-    /// Makes an edit true.
+    /// Applies an edit.
     pub(crate) fn apply(&mut self, edit: Edit) {
         match edit {
             Edit::Topic { id, next, tenant, name, created_at, settings } => {
@@ -232,7 +232,7 @@ impl State {
         self.remains.push(Remains::Topic(Box::new(topic)));
     }
 
-    /// Takes a message into memory that the log holds. Of a topic that is gone, or there already, it is left out.
+    /// Adds a logged message to memory, unless its topic is gone or the message is already there.
     pub(crate) fn add_message(&mut self, message: Message) {
         let Some(topic) = self.topics.get_mut(&message.topic()) else { return };
         let sequence = message.sequence();

@@ -4,7 +4,7 @@ use crate::QueueError;
 use crate::bytes_at::Reader;
 use crate::edit::Edit;
 use crate::limits::STATE_BYTES_MAX;
-use crate::state::State;
+use crate::state::QueueState;
 use basics::{Disk, StateError, StateFormat, StateLayout};
 use std::path::Path;
 use wal::Position;
@@ -36,14 +36,14 @@ pub(crate) fn write(disk: &dyn Disk, dir: &Path, positions: Positions, body: &[u
 }
 
 /// Reads the state; `None` when there is no file.
-pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<(State, Positions)>, QueueError> {
+pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<(QueueState, Positions)>, QueueError> {
     let path = dir.join(NAME);
     let Some(bytes) = FORMAT.read(disk, &path).map_err(queue_error)? else { return Ok(None) };
     parse(&bytes).map(Some).ok_or(QueueError::Corrupt { path, reason: "it holds an unknown change" })
 }
 
-fn parse(bytes: &[u8]) -> Option<(State, Positions)> {
-    let (mut state, mut reader) = (State::new(), Reader(bytes));
+fn parse(bytes: &[u8]) -> Option<(QueueState, Positions)> {
+    let (mut state, mut reader) = (QueueState::new(), Reader(bytes));
     let positions = Positions { messages_from: Position(reader.u64()?), edits_from: Position(reader.u64()?) };
     while !reader.0.is_empty() {
         state.apply(Edit::read(&mut reader)?);
@@ -55,7 +55,7 @@ fn queue_error(error: StateError) -> QueueError {
     match error {
         StateError::Disk { action, path, source } => QueueError::disk(action, &path)(source),
         StateError::Damaged { path, .. } => {
-            QueueError::Corrupt { path, reason: "it does not fit its checksum, or an older program wrote it" }
+            QueueError::Corrupt { path, reason: "its checksum does not match, or an older version wrote it" }
         }
         StateError::OtherVersion { path, version, .. } => QueueError::TooNew { path, version },
     }

@@ -26,7 +26,7 @@ pub struct SubscriptionCounts {
     pub done: u64,
     /// Became dead letters.
     pub dead_lettered: u64,
-    /// Their time was over before somebody was done with them.
+    /// Expired before they were settled.
     pub expired: u64,
     /// Dead letters that were given up.
     pub dead_expired: DeadExpired,
@@ -56,7 +56,7 @@ pub(crate) struct Subscription {
     /// How often the cursor was moved by hand: receipts from before do not count.
     pub(crate) epoch: u32,
     pub(crate) counts: SubscriptionCounts,
-    /// The most expired messages that anybody was told of: the count never goes back.
+    /// The highest expired count reported so far, so that the count never decreases.
     pub(crate) expired_told: u64,
     alive: Alive,
     dead: Dead,
@@ -84,7 +84,7 @@ struct Dead {
     bytes: u64,
 }
 
-/// Everything on both clocks up to now.
+/// The ranges up to now on both clocks.
 fn past(now: Now) -> [RangeInclusive<(Moment, u64)>; 2] {
     let first = Timestamp::MIN;
     [
@@ -117,7 +117,7 @@ impl Subscription {
         }
     }
 
-    /// What is the matter with an open message.
+    /// The state of an open message.
     pub(crate) fn get(&self, sequence: u64) -> Option<&OpenMessage> {
         self.alive.messages.get(&sequence).or_else(|| self.dead.messages.get(&sequence))
     }
@@ -166,8 +166,8 @@ impl Subscription {
         [made, Edit::Seek { subscription: id, next: self.next, epoch: self.epoch }]
     }
 
-    /// Messages that consumers have. Those whose lease has ended wait for the next pull, though they still stand here as
-    /// leased.
+    /// Messages leased to consumers. Those with an expired lease wait for the next pull, though they are still marked
+    /// as leased.
     pub(crate) fn leased_count(&self, now: Now) -> usize {
         let [steady, _] = past(now);
         let is_leased = |sequence: &u64| self.get(*sequence).is_some_and(|open| open.state == OpenState::Leased);
@@ -175,7 +175,7 @@ impl Subscription {
         self.alive.leased - ended
     }
 
-    /// Notes what is the matter with a message.
+    /// Records the state of a message.
     pub(crate) fn put(&mut self, sequence: u64, message: OpenMessage) {
         self.settle(sequence);
         if message.is_dead() {
@@ -220,7 +220,7 @@ impl Subscription {
         }
     }
 
-    /// The message that is due first of those that are.
+    /// The earliest of the messages that are due.
     pub(crate) fn first_due(&self, now: Now) -> Option<u64> {
         let firsts = past(now).map(|range| self.alive.due.range(range).next());
         firsts.into_iter().flatten().next().map(|(_, sequence)| *sequence)
@@ -233,7 +233,7 @@ impl Subscription {
         firsts.into_iter().flatten().map(|(due, _)| *due)
     }
 
-    /// Messages whose time is over and that no consumer has, so many at the most.
+    /// Up to `count_max` expired messages that are not leased.
     pub(crate) fn expired(&self, now: Now, count_max: usize) -> Vec<u64> {
         let past = past(now).into_iter().flat_map(|range| self.alive.expiring.range(range));
         let is_free = |sequence: &u64| {
@@ -243,7 +243,7 @@ impl Subscription {
         past.map(|(_, sequence)| *sequence).filter(is_free).take(count_max).collect()
     }
 
-    /// Dead letters beyond what the subscription keeps, the oldest first, and whether each is too old. So many at the most.
+    /// Up to `count_max` dead letters beyond the subscription's limits, oldest first, and whether each is too old.
     pub(crate) fn excess_dead(&self, now: Now, count_max: usize) -> Vec<(u64, bool)> {
         let (mut bytes, mut count) = (self.dead.bytes, self.dead.messages.len());
         let excess = self.dead.by_age.iter().map_while(|(since, sequence)| {

@@ -5,5 +5,5 @@
 mod behaviour;
 mod crashes;
 mod harness;
+mod maintenance;
 mod tenants;
-mod upkeep;

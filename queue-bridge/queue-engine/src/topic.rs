@@ -25,7 +25,7 @@ pub struct TopicCounts {
     pub published: u64,
     /// Messages that were there already.
     pub duplicates: u64,
-    /// Messages refused for want of room.
+    /// Messages refused for lack of space.
     pub refused: u64,
     /// Messages dropped to make room, as the topic is set to.
     pub dropped: u64,
@@ -43,13 +43,13 @@ pub(crate) struct Topic {
     /// The sequence of the next message.
     pub(crate) next: u64,
     pub(crate) recent: VecDeque<Message>,
-    /// The same, counted.
+    /// The recent messages, counted in runs.
     runs: VecDeque<RecentRun>,
     pub(crate) recent_bytes: u64,
     /// By their first sequence; changed by [`Topic::add_part`] and [`Topic::remove_part`] only.
     pub(crate) parts: BTreeMap<u64, Arc<Part>>,
     pub(crate) stored_bytes: u64,
-    /// What a publish lacked that was refused since the last checkpoint.
+    /// Bytes that a publish refused since the last checkpoint was short of.
     pub(crate) wanted_bytes: u64,
     pub(crate) subscriptions: BTreeMap<Name, u32>,
     pub(crate) ids: KnownIds,
@@ -65,7 +65,7 @@ struct RecentRun {
 }
 
 /// Where a message is.
-pub(crate) enum Place {
+pub(crate) enum MessageLocation {
     Recent(Message),
     /// In a group that has to be read.
     Stored(Arc<Part>, usize),
@@ -106,7 +106,7 @@ impl Topic {
     }
 
     /// Where the first message from `sequence` on is. Damaged groups are passed over.
-    pub(crate) fn find_from(&self, sequence: u64) -> Place {
+    pub(crate) fn find_from(&self, sequence: u64) -> MessageLocation {
         let before = self.parts.range(..=sequence).next_back().filter(|(_, part)| part.last() >= sequence);
         let behind = self.parts.range(sequence.saturating_add(1)..);
         for (_, part) in before.into_iter().chain(behind) {
@@ -114,11 +114,11 @@ impl Topic {
             let whole =
                 |index: &usize| part.groups.get(*index).is_some_and(|group| !group.is_damaged.load(Ordering::Relaxed));
             if let Some(index) = (from..part.groups.len()).find(whole) {
-                return Place::Stored(part.clone(), index);
+                return MessageLocation::Stored(part.clone(), index);
             }
         }
         let at = self.recent.partition_point(|message| message.sequence() < sequence);
-        self.recent.get(at).map_or(Place::End, |message| Place::Recent(message.clone()))
+        self.recent.get(at).map_or(MessageLocation::End, |message| MessageLocation::Recent(message.clone()))
     }
 
     /// Messages that are kept.

@@ -1,23 +1,23 @@
-//! Whose fault it is when the broker ends a channel or connection on which messages were on their way.
+//! Finds the cause when the broker closes a channel or connection with messages in flight.
 
 use super::RouteError;
 use lapin::ErrorKind;
 
-/// What a failure says about the only message that was on its way.
+/// What a failure says about the only message in flight.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Blame {
-    /// The broker takes every other message, and never this one.
+    /// The broker accepts other messages but never this one.
     Message(String),
-    /// The connection broke, and may break again of the same message.
+    /// The connection broke, and the same message may break it again.
     Unclear(String),
-    /// The broker is away, or lacks something that an operator gives it.
+    /// The broker is down, or needs an operator's action.
     Broker,
 }
 
-/// Replies of AMQP 0-9-1 that are about what was sent: content too large, precondition failed (RabbitMQ's word for a message
-/// beyond its `max_message_size`), frame error, syntax error, unexpected frame.
+/// AMQP 0-9-1 reply codes caused by the message: content too large, precondition failed (RabbitMQ's reply to a message
+/// above its `max_message_size`), frame error, syntax error, unexpected frame.
 const ABOUT_THE_MESSAGE: [u16; 5] = [311, 406, 501, 502, 505];
-/// Not implemented, and internal error: a broker may fail of one message.
+/// Not implemented, and internal error: a single message may cause these.
 const UNCLEAR: [u16; 2] = [540, 541];
 
 pub(super) fn blame(error: &RouteError) -> Blame {

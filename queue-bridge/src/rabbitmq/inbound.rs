@@ -22,26 +22,26 @@ use std::task::Poll;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Messages that the broker hands over before the first is acknowledged. They wait in memory, so there are fewer while messages are
-/// large; it begins with the fewest.
+/// Messages that the broker delivers before the first is acknowledged. They wait in memory, so the prefetch shrinks for
+/// large messages; it starts at the minimum.
 const PREFETCH_MAX: u16 = 500;
 const PREFETCH_MIN: u16 = 10;
-/// Memory that they are to take together.
+/// Target memory for all prefetched messages.
 const PREFETCH_BYTES: u64 = 32 * MIB;
 /// Bytes beyond which no further message is stored together with the others.
 const BATCH_BYTES: u64 = 16 * MIB;
-/// Ids of messages that are remembered for a connection; beyond it the oldest is forgotten, and a message that uses it again may be
-/// taken for the one that had it.
+/// Message ids remembered per connection. Beyond this the oldest is forgotten, and a message that reuses it may be
+/// mistaken for a duplicate.
 const KNOWN_IDS: usize = 16 * 1024;
-/// Pause while the queue has no room. The broker keeps the messages meanwhile.
+/// Pause while the queue is full. The broker keeps the messages meanwhile.
 const FULL_PAUSE: Duration = Duration::from_millis(500);
 /// How often parked messages are counted.
 const COUNT_INTERVAL: Duration = Duration::from_secs(10);
 /// Names the consumer on its channel.
 const CONSUMER: &str = "outrigger";
 
-/// Ids of the messages that came over this connection. The broker hands no message out twice on it, so one of them that comes
-/// again belongs to another message.
+/// Ids of the messages received on this connection. The broker never delivers a message twice on it, so a repeated id
+/// belongs to a different message.
 #[derive(Default)]
 struct KnownIds {
     ids: HashSet<String>,
@@ -64,7 +64,7 @@ impl KnownIds {
     }
 }
 
-/// One life of the connection.
+/// The state of one connection.
 struct Inbound<'c> {
     route: &'c Route,
     connection: &'c Connection,
@@ -103,7 +103,7 @@ pub(super) async fn run(route: &Route, config: &ConsumeConfig, connection: &Conn
     }
 }
 
-/// How many messages are best handed over ahead, when the largest has so many bytes.
+/// The best prefetch for messages of up to `largest` bytes.
 fn prefetch_for(largest: usize) -> u16 {
     let count = PREFETCH_BYTES / (largest as u64).max(1);
     u16::try_from(count).unwrap_or(PREFETCH_MAX).clamp(PREFETCH_MIN, PREFETCH_MAX)
@@ -140,7 +140,7 @@ impl Inbound<'_> {
             }
             self.route.reporter.moved(moved);
             if has_ended {
-                // When it was ended by us, all that it had handed over has been stored, and the order stays.
+                // If we cancelled the consumer, everything it delivered has been stored, so the order is preserved.
                 let closed = within("close a channel", channel.close(200, "OK".into())).await;
                 basics::carry_on(closed, "it has done its work");
                 return better.map(Some).ok_or(RouteError::Cancelled);
@@ -205,7 +205,7 @@ impl Inbound<'_> {
         Ok(Some((all, is_any_repeated)))
     }
 
-    /// The verdicts, and whether an earlier try may have stored the same messages.
+    /// Returns the verdicts, and whether an earlier attempt may have stored the same messages.
     async fn publish_patiently(&self, messages: &Arc<Vec<NewMessage>>) -> Result<Option<(Verdicts, bool)>, RouteError> {
         let route = self.route;
         let stop = route.state.waiters.stop.clone();
@@ -239,7 +239,7 @@ impl Inbound<'_> {
     }
 }
 
-/// The next message, and those that are there with it; and whether the consumer has ended behind them.
+/// The next message with any others that are ready, and whether the consumer ended after them.
 async fn next_batch(consumer: &mut Consumer) -> Result<(Vec<Delivery>, bool), RouteError> {
     let (mut batch, mut bytes, mut has_ended) = (Vec::new(), 0, false);
     std::future::poll_fn(|cx| {
@@ -271,7 +271,7 @@ fn message_of(route: &Route, delivery: &mut Delivery) -> NewMessage {
     let properties = &delivery.properties;
     let headers = headers_of(properties, delivery.routing_key.as_str());
     let own = properties.message_id().as_ref().map(|id| id.as_str().to_owned());
-    // Clients that know of events and not of message ids give the event's alone.
+    // Clients that use CloudEvents but not message ids set only the event's id.
     let of_event = headers.iter().find_map(|(name, value)| match value {
         HeaderValue::Text(text) if name == "ce-id" => Some(text.clone()),
         HeaderValue::Text(_) | HeaderValue::Amqp { .. } => None,

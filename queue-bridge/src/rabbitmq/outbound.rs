@@ -1,12 +1,13 @@
-//! From a topic to an exchange of the broker, with confirms.
+//! Forwards a topic to an exchange of the broker, with confirms.
 //!
-//! A window of messages is published without waiting, then all of its confirms are awaited. The library hands a returned message
-//! to whichever confirm comes next, so none of them says which message was unroutable; the returned messages themselves do. A
-//! broker returns a message before it confirms it, so once the whole window is confirmed every returned one has been seen.
+//! A window of messages is published without waiting, then all its confirms are awaited. The library attaches a
+//! returned message to whichever confirm comes next, so confirms do not identify the unroutable message; the returned
+//! messages themselves do. A broker returns a message before it confirms it, so once the whole window is confirmed
+//! every returned one has been seen.
 //!
-//! A message that the broker refuses ends the channel or the connection, and with it everything that is on its way. So after a
-//! failure the messages of that window are sent one at a time: the one that is alone when it fails again is the guilty one
-//! ([`super::blame`]), and becomes a dead letter with the broker's words.
+//! A message that the broker refuses closes the channel or the connection, which fails everything in flight. So after a
+//! failure the messages of that window are sent one at a time: the one that fails alone is the cause
+//! ([`super::blame`]), and becomes a dead letter with the broker's error text.
 
 use super::blame::{Blame, blame};
 use super::properties::{Outgoing, header_frame_bytes, properties_of, sequence_of};
@@ -16,7 +17,7 @@ use crate::config::PublishConfig;
 use crate::durable::durable;
 use crate::limits::{PULL_BYTES_MAX, WAIT_MAX};
 use crate::pull::next_messages;
-use crate::traces::Step;
+use crate::traces::DeliveryStep;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
 use queue_engine::{Action, DeadReason, Delivery, PullRequest, SubscriptionRef};
@@ -30,8 +31,8 @@ use std::time::Duration;
 const WINDOW: usize = 1_000;
 /// Longer than a window may take; after a crash its messages are forwarded again.
 const LEASE: Duration = Duration::from_secs(120);
-/// How long the reason of a lost connection may come behind the loss.
-const LAST_WORDS: Duration = Duration::from_millis(500);
+/// How long to wait for the reason after a connection is lost.
+const CLOSE_REASON_WAIT: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Connection) -> Result<(), RouteError> {
     match config.exchange.as_str() {
@@ -47,7 +48,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         config.subscription.parse().map_err(|error: queue_engine::QueueError| RouteError::Queue(error.to_string()))?;
     let of = SubscriptionRef { tenant: &route.tenant, topic: &route.topic, subscription: &name };
     let subscription = engine.subscribe(of).map_err(|error| refused(error.into()))?;
-    // What was on its way when the process or the connection died comes first, so that messages keep their order.
+    // Messages that were in flight when the process or the connection died go first, to preserve the order.
     durable(|done| engine.take_back(of, done)).await.map_err(refused)?;
     route.reporter.open(true);
     let (mut ahead, mut pause) = (Vec::new(), None::<Duration>);
@@ -56,7 +57,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         if !connection.status().connected() {
             return Err(lost(connection).await);
         }
-        // Messages among which is the one that the last connection broke of, perhaps.
+        // One of these messages may have broken the last connection.
         let suspects = route.suspects.load(Ordering::Relaxed);
         let window = if suspects > 0 { 1 } else { WINDOW };
         let request = PullRequest { messages_max: window, bytes_max: PULL_BYTES_MAX, lease: Some(LEASE) };
@@ -69,7 +70,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         if deliveries.is_empty() {
             continue;
         }
-        let begin = |delivery| route.state.traces.handed_out(of, delivery, Step::Forward);
+        let begin = |delivery| route.state.traces.handed_out(of, delivery, DeliveryStep::Forward);
         let works: Vec<_> = deliveries.iter().map(begin).collect();
         // The next window is fetched while this one is on its way.
         let both = async {
@@ -81,7 +82,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         let mut both = std::pin::pin!(both);
         let (outcome, next) = tokio::select! {
             moved = both.as_mut() => moved,
-            error = lost(connection) => match tokio::time::timeout(LAST_WORDS, both).await {
+            error = lost(connection) => match tokio::time::timeout(CLOSE_REASON_WAIT, both).await {
                 Ok((Err(said), next)) => (Err(said), next),
                 Ok((Ok(_), _)) | Err(_) => (Err(error), Ok(Vec::new())),
             },
@@ -96,7 +97,8 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         let Forwarded { actions, not_stored, is_queue_gone, failure } = match outcome {
             Ok(forwarded) => forwarded,
             Err(error) => {
-                // What the broker has of a window that failed it gets again, with the same message ids, when the route begins anew.
+                // When the route restarts, a failed window is resent with the same message ids, even if the broker has
+                // part of it.
                 route.suspects.fetch_max(deliveries.len(), Ordering::Relaxed);
                 return Err(error);
             }
@@ -112,11 +114,11 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         let settled = deliveries.iter().map(|delivery| delivery.receipt).zip(actions).collect();
         route.reporter.moved(done as u64);
         if failure.is_some() || not_stored > 0 {
-            // What was fetched ahead goes back behind it, so that the order stays.
+            // Prefetched messages are released after it, to preserve the order.
             durable(|done| engine.settle(of, settled, done)).await.map_err(refused)?;
             durable(|done| engine.take_back(of, done)).await.map_err(refused)?;
         } else {
-            // Not waited for: what is not durable yet after a crash is sent again.
+            // Not awaited: messages whose settle is lost in a crash are sent again.
             engine.settle(of, settled, Box::new(|_| ())).map_err(|error| refused(error.into()))?;
             ahead = next.map_err(refused)?;
         }
@@ -132,7 +134,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
             }
             continue;
         }
-        // No message's fault, and none is given up for it: most likely the queue is full.
+        // No message is at fault, so none becomes a dead letter: most likely the queue is full.
         let this_pause = pause.filter(|_| done == 0).map_or(PAUSE_MIN, |pause| (pause * 2).min(PAUSE_MAX));
         pause = Some(this_pause);
         route.reporter.waiting_for(Some("the broker does not store every message; is the queue full?".to_owned()));
@@ -143,19 +145,19 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
     Ok(())
 }
 
-/// What became of a window.
+/// The result of forwarding a window.
 struct Forwarded {
-    /// Of each message, in order.
+    /// The action for each message, in order.
     actions: Vec<Action>,
     /// Messages that the broker took and did not keep.
     not_stored: usize,
     /// The queue that they were for is gone.
     is_queue_gone: bool,
-    /// The connection broke of the only message.
+    /// Set if the only message broke the connection.
     failure: Option<RouteError>,
 }
 
-/// What a failure means when one message was on its way alone: its fate, and the failure all the same.
+/// Handles a failure with a single message in flight: returns the action for it along with the failure.
 fn judge_failure(error: RouteError, deliveries: &[Delivery]) -> Result<Forwarded, RouteError> {
     if deliveries.len() != 1 {
         return Err(error);
@@ -179,7 +181,7 @@ fn checked_properties(delivery: &Delivery, frame_bytes_max: usize) -> Result<Bas
     Ok(properties)
 }
 
-/// Publishes a window, and tells what is to become of each message.
+/// Publishes a window, and returns the action for each message.
 async fn forward(
     connection: &Connection,
     channel: &Channel,
@@ -198,8 +200,8 @@ async fn forward(
         let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
         sending.push(Box::pin(channel.basic_publish(exchange, routing_key, options, payload, properties)));
     }
-    // The first look puts each message behind the one before it. Waiting until one is written before the next is sent would cost a
-    // change of threads a message.
+    // The first poll queues each message after the previous one. Waiting for each write before sending the next would
+    // cost a thread switch per message.
     let looked: Vec<_> =
         std::future::poll_fn(|cx| Poll::Ready(sending.iter_mut().map(|message| message.as_mut().poll(cx)).collect()))
             .await;

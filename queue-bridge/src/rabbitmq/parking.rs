@@ -1,9 +1,10 @@
-//! Messages of RabbitMQ that can never be taken: they are kept on the broker, in a queue of their own, so that none is lost and
-//! what came later goes on.
+//! RabbitMQ messages that can never be accepted are parked in a separate queue on the broker, so that none is lost and
+//! later ones continue.
 //!
-//! To reject them would be a loss: whether a dead letter exchange is set, and leads anywhere, cannot be seen from here. A message
-//! is acknowledged in its queue once the broker has confirmed it in the other one. Until then the route waits and keeps its
-//! connection: handing a message back counts against the delivery limit of a quorum queue, at which the broker drops it.
+//! Rejecting them could lose them: we cannot see whether a dead letter exchange is set and leads anywhere. A message is
+//! acknowledged in its queue once the broker has confirmed it in the parking queue. Until then the route waits and
+//! keeps its connection: requeueing counts against the delivery limit of a quorum queue, at which the broker drops the
+//! message.
 
 use super::properties::header_frame_bytes;
 use super::status::{BrokerRoutes, RouteReporter};
@@ -13,15 +14,15 @@ use lapin::options::{BasicAckOptions, BasicGetOptions, BasicPublishOptions, Conf
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
 
-/// Ceilings of a new queue for parked messages, the same as of dead letters. Beyond them the broker drops the oldest.
+/// Limits of a new parking queue, equal to those for dead letters. Beyond them the broker drops the oldest.
 const CEILINGS: [(&str, i64); 2] = [("x-max-length-bytes", 1 << 30), ("x-message-ttl", 30 * 86_400_000)];
 /// Says why a message is parked.
 const REASON: &str = "outrigger-refused";
-/// Headers by which a publisher names further queues. They have done their work.
+/// Headers with which a publisher names additional queues. The broker has already applied them.
 const COPIES: [&str; 2] = ["CC", "BCC"];
 const USER_ID: &str = "amqp-user-id";
 
-/// The queue that keeps what could not be taken from this one.
+/// The name of the parking queue for `queue`.
 pub(super) fn name_for(queue: &str) -> String {
     format!("{queue}.refused")
 }
@@ -137,8 +138,8 @@ async fn publish(
     }
 }
 
-/// The properties of a message that changes its queue. It does not expire there, and its user is told in a header, since a broker
-/// takes no message in another user's name.
+/// The properties of a message that moves to another queue. It does not expire there, and its user id moves to a
+/// header, because a broker refuses messages sent in another user's name.
 fn parked(properties: &BasicProperties, reason: Option<&str>) -> BasicProperties {
     let mut table = FieldTable::default();
     let headers = properties.headers().iter().flat_map(|table| table.inner());

@@ -1,10 +1,10 @@
-//! A message as AMQP 0-9-1 knows it, and as the queue does. Nothing is repaired on the way: a header keeps the type it came with.
+//! Converts messages between AMQP 0-9-1 and the queue. Nothing is normalised: a header keeps its type.
 //!
-//! Texts are headers of the queue. What is no text keeps its type letter and bytes. The properties of AMQP that the queue has no
-//! place for travel as headers with the prefix `amqp-`. Attributes of CloudEvents are read with each prefix that is in use, and
-//! written with `ce-`.
+//! String values become plain headers. Other values keep their type letter and bytes. AMQP properties with no
+//! equivalent in the queue travel as headers with the prefix `amqp-`. CloudEvents attributes are read with every prefix
+//! in use, and written with `ce-`.
 //!
-//! What real clients send is in the tests, byte for byte.
+//! The tests contain what real clients send, byte for byte.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -17,11 +17,11 @@ use serde_json::{Map, Number, Value};
 use std::io::Cursor;
 use std::time::Duration;
 
-/// Tells which of several messages a returned one is. A text, since clients cut numbers.
+/// Identifies a returned message. It is a string, because clients truncate numbers.
 pub(crate) const SEQUENCE_HEADER: &str = "outrigger-sequence";
 const EVENT_PREFIXES: [&str; 2] = ["cloudEvents:", "cloudEvents_"];
 const EVENT_PREFIX: &str = "ce-";
-/// Longest value that is no text: more than all headers of a message may have, so that none is left out in silence.
+/// Longest non-string value: above the limit for all headers of a message, so that none is silently dropped.
 const VALUE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Nesting of lists and tables that are shown as JSON.
 const JSON_DEPTH_MAX: usize = 16;
@@ -33,11 +33,11 @@ const CONTENT_ENCODING: &str = "amqp-content-encoding";
 const PRIORITY: &str = "amqp-priority";
 /// Seconds since 1970.
 const TIMESTAMP: &str = "amqp-timestamp";
-/// Comes in and does not go out: a broker refuses a user that is not the connection's own.
+/// Received but never sent: a broker refuses a user that is not the connection's own.
 const USER_ID: &str = "amqp-user-id";
-/// Comes in and does not go out: each route has a routing key of its own.
+/// Received but never sent: each route has its own routing key.
 const ROUTING_KEY: &str = "amqp-routing-key";
-/// A frame of headers without any: its kind, channel, length and end, and the class and length of the message.
+/// The size of an empty header frame: its kind, channel, length and end, and the message's class and length.
 const HEADER_FRAME_BYTES: usize = 20;
 /// The longest `expiration` in milliseconds. A broker closes the channel at a longer one.
 const EXPIRATION_MS_MAX: u128 = u32::MAX as u128;
@@ -100,14 +100,14 @@ pub(crate) fn attribute_text(value: HeaderValue) -> Option<String> {
     }
 }
 
-/// A value that is no text as JSON; `None` where JSON has nothing like it.
+/// A non-string value as JSON; `None` if JSON has no equivalent.
 pub(crate) fn value_json(value: HeaderValue) -> Option<Value> {
     json_of(&restored(value)?, JSON_DEPTH_MAX)
 }
 
 fn json_of(value: &AMQPValue, depth: usize) -> Option<Value> {
     let depth = depth.checked_sub(1)?;
-    // By their texts: 1.1 of 32 bits is 1.1, and not the nearest number of 64 bits.
+    // Converted through text, so that the 32-bit float 1.1 stays 1.1 instead of its nearest 64-bit value.
     let number = |text: String| Number::from_f64(text.parse().ok()?).map(Value::Number);
     match value {
         AMQPValue::Boolean(value) => Some((*value).into()),
@@ -237,15 +237,14 @@ pub(crate) fn properties_of(message: Outgoing<'_>) -> BasicProperties {
     properties.with_headers(table)
 }
 
-/// The length of the frame that these properties take, of which a broker takes so many bytes; an error when they cannot stand in
-/// one at all.
+/// The length of the frame for these properties, which brokers limit; an error if they cannot be encoded at all.
 pub(crate) fn header_frame_bytes(properties: &BasicProperties) -> Result<usize, String> {
     let written = basic::gen_properties(properties)(Vec::new().into());
     let (properties, _) = written.map_err(|error| format!("its headers do not fit into AMQP: {error:?}"))?.into_inner();
     Ok(HEADER_FRAME_BYTES + properties.len())
 }
 
-/// Which message a returned one is.
+/// The sequence of a returned message.
 pub(crate) fn sequence_of(properties: &BasicProperties) -> Option<u64> {
     match properties.headers().as_ref()?.inner().get(SEQUENCE_HEADER)? {
         AMQPValue::LongString(text) => std::str::from_utf8(text.as_bytes()).ok()?.parse().ok(),

@@ -1,6 +1,6 @@
-//! What is known about the routes: which are open, what others wait for, and how much was moved or refused.
+//! The status of the routes: which are open, what the others wait for, and how much was moved or refused.
 //!
-//! Publishers ask here whether their message waits for the broker, operators why it does.
+//! Publishers learn here whether their message waits for the broker, and operators learn why.
 
 use crate::config::{ConsumeConfig, PublishConfig, RabbitMqConfig};
 use crate::metrics::BrokerCounts;
@@ -149,7 +149,7 @@ pub(super) struct RouteReporter {
 }
 
 impl RouteReporter {
-    /// It moves messages, or does not.
+    /// Reports whether the route can move messages.
     pub(super) fn open(&self, is_open: bool) {
         self.counts.connected(&self.name, is_open);
         self.routes.change(self.index, |route| {
@@ -170,7 +170,7 @@ impl RouteReporter {
         self.routes.change(self.index, |route| route.moved += count);
     }
 
-    /// The other side can never take this message. Says where it is kept.
+    /// Reports a message that the other side refuses permanently, and where it is kept.
     pub(super) fn refused(&self, id: &str, reason: &str, kept: &str) {
         self.counts.refused(&self.name, 1);
         self.routes.change(self.index, |route| route.refused += 1);

@@ -6,16 +6,16 @@ use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Connection, ExchangeKind};
 use std::time::Duration;
 
-/// How often a message may come back before the broker drops it: as good as ever. RabbitMQ 4 drops it after 20 times unless it is
-/// told otherwise, and counts each connection that breaks. Its word for no limit, -1, makes 3.10 drop it the first time.
+/// How often a message may be redelivered before the broker drops it: effectively unlimited. RabbitMQ 4 defaults to 20,
+/// and counts each broken connection. Its value for no limit, -1, makes 3.10 drop the message the first time.
 const DELIVERY_LIMIT: i32 = i32::MAX;
 
-/// How long a new queue gets before it is used. RabbitMQ writes down who keeps a quorum queue up to a second late: killed before, it
-/// comes back without the messages that it has confirmed.
+/// Wait before a new queue is used. RabbitMQ persists a quorum queue's members up to a second late: if it is killed
+/// before that, it restarts without the messages that it confirmed.
 const REST: Duration = Duration::from_secs(2);
 
-/// Sees to it that a queue is there. One that exists keeps its arguments, whatever they are; a new one is a quorum queue, the
-/// kind that confirms a message after it is on disk.
+/// Ensures that a queue exists. An existing one keeps its arguments; a new one is a quorum queue, which confirms a
+/// message only after it is on disk.
 pub(super) async fn ensure_queue(connection: &Connection, name: &str) -> Result<(), RouteError> {
     ensure_queue_with(connection, name, FieldTable::default()).await
 }
@@ -50,7 +50,7 @@ pub(super) async fn ensure_queue_with(
     Ok(())
 }
 
-/// Verifies that an exchange is there. Who binds what to it is up to its owner, so none is made.
+/// Verifies that an exchange exists. None is created, because its bindings are up to its owner.
 pub(super) async fn verify_exchange(connection: &Connection, name: &str) -> Result<(), RouteError> {
     let channel = within("open a channel", connection.create_channel()).await?;
     let passive = ExchangeDeclareOptions { passive: true, ..ExchangeDeclareOptions::default() };

@@ -106,10 +106,10 @@ fn a_mistake_of_the_caller_is_told_with_what_to_do() {
         ("POST", "/messages/batch", vec![], "{}", 400, "missing field `messages`"),
         ("POST", "/subscriptions/billing/pull", vec![], r#"{"max":1}"#, 400, "unknown field `max`"),
         ("POST", "/subscriptions/b/l/pull", vec![], "", 404, "openapi.json"),
-        ("POST", "/subscriptions/billing/settle", vec![], r#"[{"receipt":"x","action":"ack"}]"#, 400, "no receipt"),
+        ("POST", "/subscriptions/billing/settle", vec![], r#"[{"receipt":"x","action":"ack"}]"#, 400, "not a receipt"),
         ("POST", "/subscriptions/billing/dead-letters/delete", vec![], "", 400, "say which dead letters"),
         ("POST", "/subscriptions/billing/seek", vec![], r#"{"to":"soon"}"#, 400, "earliest, latest"),
-        ("GET", "/subscriptions/nobody", vec![], "", 404, "the first pull makes it"),
+        ("GET", "/subscriptions/nobody", vec![], "", 404, "the first pull creates it"),
         ("GET", "/messages?limit=0", vec![], "", 400, "from 1 to 1000"),
         ("DELETE", "/messages", vec![], "", 400, "does not take that method"),
     ] {

@@ -5,7 +5,7 @@ use basics::{GIB, MemoryBudget, OsDisk};
 use serde_json::{Value, json};
 use service::auth::{Auth, TokenFile};
 use service::config::ListenAddress;
-use service::{Guard, Health, Registry, Server, Surroundings, SystemClock};
+use service::{Environment, Guard, Health, Registry, Server, SystemClock};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -28,10 +28,10 @@ pub(super) struct Harness {
 /// More than any test needs.
 const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, page: 100, cache_clients: 100 };
 
-fn surroundings(dir: &Path, token_file: Option<&Path>) -> Surroundings {
+fn environment(dir: &Path, token_file: Option<&Path>) -> Environment {
     let (budget, registry) = (MemoryBudget::new(GIB), Registry::new());
     let tokens = token_file.map(|path| Arc::new(TokenFile::open(path).unwrap()));
-    Surroundings {
+    Environment {
         disk: Arc::new(OsDisk),
         clock: Arc::new(SystemClock::new()),
         server: Server::within(&budget, &PLAN, &registry),
@@ -55,9 +55,9 @@ impl Harness {
     pub(super) fn open(dir: Arc<TempDir>, token_file: Option<&Path>, mut config: QueueBridgeConfig) -> Harness {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
         config.http.listen = ListenAddress::new("127.0.0.1", 0);
-        let surroundings = surroundings(dir.path(), token_file);
-        let budget = surroundings.budget.clone();
-        let running = runtime.block_on(async { QueueBridge::prepare(&config, surroundings).await.unwrap().serve() });
+        let environment = environment(dir.path(), token_file);
+        let budget = environment.budget.clone();
+        let running = runtime.block_on(async { QueueBridge::prepare(&config, environment).await.unwrap().serve() });
         let address = running.addresses().http;
         Harness { runtime, running: Some(running), address, dir, budget }
     }

@@ -10,7 +10,7 @@ use crate::tenant_shares::TenantShares;
 use crate::traces::Traces;
 use crate::waiters::Waiters;
 use basics::{GIB, MemoryBudget, OsDisk, TenantName};
-use queue_engine::{EngineSettings, PullRequest, SubscriptionRef, Surroundings};
+use queue_engine::{EngineEnvironment, EngineSettings, PullRequest, SubscriptionRef};
 use serde_json::{Value, json};
 use service::SystemClock;
 use std::sync::Arc;
@@ -91,14 +91,14 @@ fn a_stop_answers_the_pulls_that_wait() {
 fn a_consumer_of_the_bridge_waits_also_when_callers_take_all_places() {
     let dir = tempfile::tempdir().unwrap();
     let (clock, budget) = (Arc::new(SystemClock::new()), MemoryBudget::new(GIB));
-    let surroundings = Surroundings {
+    let environment = EngineEnvironment {
         disk: Arc::new(OsDisk),
         clock: clock.clone(),
         budget: budget.clone(),
         salt_seed: 7,
         on_ready: Box::new(|_| ()),
     };
-    let opened = queue_engine::open(EngineSettings::new(dir.path()), surroundings).unwrap();
+    let opened = queue_engine::open(EngineSettings::new(dir.path()), environment).unwrap();
     let waiters = Arc::new(Waiters::new());
     let state = ApiState {
         engine: opened.engine,

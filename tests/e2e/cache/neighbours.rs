@@ -157,7 +157,7 @@ fn who_does_not_log_in_is_disconnected_and_who_guesses_waits() {
             assert!(begun.elapsed() >= Duration::from_secs(1), "{:?}", begun.elapsed());
         });
     });
-    assert!(cache.printed().contains("its password is no token"), "{}", cache.printed());
+    assert!(cache.printed().contains("its password is not a token"), "{}", cache.printed());
     assert_eq!(silent.hear_to_end(), "");
     assert!(begun.elapsed() >= Duration::from_secs(9), "{:?}", begun.elapsed());
     assert_eq!(member.say("ping"), "PONG", "one that has logged in stays");

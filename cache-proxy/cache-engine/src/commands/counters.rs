@@ -1,8 +1,8 @@
-//! Texts that are numbers: `INCR` and its family. They keep their time.
+//! Numeric strings: `INCR` and its family. They keep their expiry time.
 
 use super::{Call, Stop};
+use crate::context::Class;
 use crate::error::CommandError;
-use crate::world::Class;
 use resp::{format_float, parse_float, parse_integer};
 
 pub(super) fn incr(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
@@ -24,12 +24,12 @@ pub(super) fn decrby(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 fn add(call: &mut Call<'_, '_, '_>, more: i64, event: &'static str) -> Result<(), Stop> {
     let key = call.key();
-    let old = match call.db.read::<Vec<u8>>(call.world, key)? {
+    let old = match call.db.read::<Vec<u8>>(call.ctx, key)? {
         Some(text) => parse_integer(text).ok_or(CommandError::NotInteger)?,
         None => 0,
     };
     let sum = old.checked_add(more).ok_or(CommandError::other("ERR increment or decrement would overflow"))?;
-    call.db.replace_text(call.world, key, sum.to_string().as_bytes());
+    call.db.replace_text(call.ctx, key, sum.to_string().as_bytes());
     call.changed(key, Class::Text, event);
     call.reply.integer(sum);
     Ok(())
@@ -37,12 +37,12 @@ fn add(call: &mut Call<'_, '_, '_>, more: i64, event: &'static str) -> Result<()
 
 pub(super) fn incrbyfloat(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let key = call.key();
-    let old = match call.db.read::<Vec<u8>>(call.world, key)? {
+    let old = match call.db.read::<Vec<u8>>(call.ctx, key)? {
         Some(text) => parse_float(text).ok_or(CommandError::NotFloat)?,
         None => 0.0,
     };
     let sum = format_sum(old + call.float(2)?)?;
-    call.db.replace_text(call.world, key, sum.as_bytes());
+    call.db.replace_text(call.ctx, key, sum.as_bytes());
     call.changed(key, Class::Text, "incrbyfloat");
     call.reply.bulk(sum.as_bytes());
     Ok(())

@@ -1,16 +1,16 @@
-//! When keys go: `EXPIRE` and its family, and the times that `SET` and `GETEX` take.
+//! Expiry: `EXPIRE` and its family, and the times that `SET` and `GETEX` take.
 
 use super::{Call, Stop};
+use crate::context::Class;
 use crate::database::NEVER;
 use crate::error::CommandError;
-use crate::world::Class;
 
 /// How a time is written.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Unit {
-    /// Milliseconds in one.
+    /// Milliseconds per unit.
     pub(super) millis: i64,
-    /// Since 1970, and not from now on.
+    /// Whether it counts from 1970 instead of from now.
     pub(super) is_absolute: bool,
 }
 
@@ -20,15 +20,15 @@ pub(super) const AT_SECONDS: Unit = Unit { millis: 1000, is_absolute: true };
 pub(super) const AT_MILLIS: Unit = Unit { millis: 1, is_absolute: true };
 
 impl Call<'_, '_, '_> {
-    /// The moment that the argument at a place stands for, in milliseconds since 1970. May have passed.
+    /// The time that the argument at an index means, in milliseconds since 1970. It may be in the past.
     fn moment(&self, place: usize, unit: Unit, command: &str) -> Result<i64, CommandError> {
         let number = self.integer(place)?;
-        let base = if unit.is_absolute { 0 } else { i64::try_from(self.world.now_ms).unwrap_or(i64::MAX) };
+        let base = if unit.is_absolute { 0 } else { i64::try_from(self.ctx.now_ms).unwrap_or(i64::MAX) };
         let moment = number.checked_mul(unit.millis).and_then(|millis| millis.checked_add(base));
         moment.ok_or_else(|| invalid_time(command))
     }
 
-    /// The time that a value gets with it: above zero, or it is refused.
+    /// The expiry time that is set together with a value. It is refused unless it is positive.
     pub(super) fn time_of_value(&self, place: usize, unit: Unit, command: &str) -> Result<u64, CommandError> {
         if self.integer(place)? <= 0 {
             return Err(invalid_time(command));
@@ -58,7 +58,7 @@ pub(super) fn pexpireat(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     set_time(call, AT_MILLIS, "pexpireat")
 }
 
-/// When a time is set at all, by the one that the key has.
+/// Conditions on the key's current expiry time under which a new one is set.
 #[derive(Debug, Clone, Copy, Default)]
 struct Conditions {
     without: bool,
@@ -94,7 +94,7 @@ fn set_time(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Result<()
     let conditions = conditions(call)?;
     let moment = call.moment(2, unit, command)?;
     let key = call.key();
-    let Some(place) = call.db.live(call.world, key) else {
+    let Some(place) = call.db.live(call.ctx, key) else {
         call.reply.flag(false);
         return Ok(());
     };
@@ -108,8 +108,8 @@ fn set_time(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Result<()
         call.reply.flag(false);
         return Ok(());
     }
-    if wanted <= call.world.now_ms {
-        call.db.remove_at(call.world, place);
+    if wanted <= call.ctx.now_ms {
+        call.db.remove_at(call.ctx, place);
         call.changed(key, Class::Generic, "del");
     } else {
         call.db.set_time(place, wanted);
@@ -121,7 +121,7 @@ fn set_time(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Result<()
 
 pub(super) fn persist(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let key = call.key();
-    let place = call.db.live(call.world, key);
+    let place = call.db.live(call.ctx, key);
     let has_time = |place: &u32| call.db.keys().at(*place).is_some_and(|(_, entry)| entry.expires_at != NEVER);
     let Some(place) = place.filter(has_time) else {
         call.reply.flag(false);
@@ -149,11 +149,11 @@ pub(super) fn pexpiretime(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     tell_time(call, |expires_at, _| expires_at)
 }
 
-/// Says the time of a key: -2 without the key, -1 without a time.
+/// Replies with a key's expiry time: -2 if the key is missing, -1 if it does not expire.
 fn tell_time(call: &mut Call<'_, '_, '_>, say: impl Fn(u64, u64) -> u64) -> Result<(), Stop> {
-    let now = call.world.now_ms;
+    let now = call.ctx.now_ms;
     let key = call.key();
-    let told = match call.db.peek(call.world, key).map(|entry| entry.expires_at) {
+    let told = match call.db.peek(call.ctx, key).map(|entry| entry.expires_at) {
         None => -2,
         Some(NEVER) => -1,
         Some(expires_at) => i64::try_from(say(expires_at, now)).unwrap_or(i64::MAX),

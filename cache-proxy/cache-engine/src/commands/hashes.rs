@@ -1,12 +1,12 @@
-//! Fields with values: `HSET`, `HGET` and what belongs to them.
+//! Hashes: `HSET`, `HGET` and related commands.
 
 use super::counters::format_sum;
 use super::{Call, Stop};
+use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;
 use crate::limits::ELEMENTS_MAX;
 use crate::value::Hash;
-use crate::world::Class;
 use resp::{Command, Protocol, parse_float, parse_integer};
 
 pub(super) fn hset(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
@@ -26,7 +26,7 @@ fn set_fields(call: &mut Call<'_, '_, '_>, command: Command) -> Result<usize, St
         return Err(call.arity_error(command));
     }
     let (key, request) = (call.key(), call.request);
-    let added = call.db.edit::<Hash, _>(call.world, key, Missing::Create, |hash, _| {
+    let added = call.db.edit::<Hash, _>(call.ctx, key, Missing::Create, |hash, _| {
         let places = (2..request.len()).step_by(2);
         places.filter(|place| hash.insert(request.arg(*place), request.arg(place + 1).into()).is_none()).count()
     })?;
@@ -36,9 +36,9 @@ fn set_fields(call: &mut Call<'_, '_, '_>, command: Command) -> Result<usize, St
 
 pub(super) fn hsetnx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, field, value) = (call.arg(1), call.arg(2), call.arg(3));
-    let is_new = !call.db.read::<Hash>(call.world, key)?.is_some_and(|hash| hash.contains(field));
+    let is_new = !call.db.read::<Hash>(call.ctx, key)?.is_some_and(|hash| hash.contains(field));
     if is_new {
-        call.db.edit::<Hash, _>(call.world, key, Missing::Create, |hash, _| hash.insert(field, value.into()))?;
+        call.db.edit::<Hash, _>(call.ctx, key, Missing::Create, |hash, _| hash.insert(field, value.into()))?;
         call.changed(key, Class::Hash, "hset");
     }
     call.reply.flag(is_new);
@@ -46,13 +46,13 @@ pub(super) fn hsetnx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn hget(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
+    let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.bulk_or_null(hash.and_then(|hash| hash.get(call.request.arg(2))).map(|value| &**value));
     Ok(())
 }
 
 pub(super) fn hmget(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
+    let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.array(call.request.len() - 2);
     for field in call.request.from(2) {
         call.reply.bulk_or_null(hash.and_then(|hash| hash.get(field)).map(|value| &**value));
@@ -62,7 +62,7 @@ pub(super) fn hmget(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn hdel(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, request) = (call.key(), call.request);
-    let removed = call.db.edit::<Hash, _>(call.world, key, Missing::Leave, |hash, _| {
+    let removed = call.db.edit::<Hash, _>(call.ctx, key, Missing::Leave, |hash, _| {
         let removed = request.from(2).filter(|field| hash.remove(field).is_some()).count();
         hash.pack();
         removed
@@ -77,25 +77,25 @@ pub(super) fn hdel(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn hexists(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
+    let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.flag(hash.is_some_and(|hash| hash.contains(call.request.arg(2))));
     Ok(())
 }
 
 pub(super) fn hlen(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
+    let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.count(hash.map_or(0, Hash::len));
     Ok(())
 }
 
 pub(super) fn hstrlen(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
+    let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.count(hash.and_then(|hash| hash.get(call.request.arg(2))).map_or(0, |value| value.len()));
     Ok(())
 }
 
 pub(super) fn hgetall(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
+    let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.map(hash.map_or(0, Hash::len));
     for (field, value) in hash.into_iter().flat_map(Hash::iter) {
         call.reply.bulk(field);
@@ -105,14 +105,14 @@ pub(super) fn hgetall(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn hkeys(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
+    let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.array(hash.map_or(0, Hash::len));
     hash.into_iter().flat_map(Hash::keys).for_each(|field| call.reply.bulk(field));
     Ok(())
 }
 
 pub(super) fn hvals(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
+    let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     call.reply.array(hash.map_or(0, Hash::len));
     hash.into_iter().flat_map(Hash::iter).for_each(|(_, value)| call.reply.bulk(value));
     Ok(())
@@ -120,7 +120,7 @@ pub(super) fn hvals(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn hincrby(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, field, more) = (call.arg(1), call.arg(2), call.integer(3)?);
-    let old = match call.db.read::<Hash>(call.world, key)?.and_then(|hash| hash.get(field)) {
+    let old = match call.db.read::<Hash>(call.ctx, key)?.and_then(|hash| hash.get(field)) {
         Some(text) => parse_integer(text).ok_or(CommandError::other("ERR hash value is not an integer"))?,
         None => 0,
     };
@@ -135,7 +135,7 @@ pub(super) fn hincrbyfloat(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     if more.is_infinite() {
         return Err(CommandError::other("ERR value is NaN or Infinity").into());
     }
-    let old = match call.db.read::<Hash>(call.world, key)?.and_then(|hash| hash.get(field)) {
+    let old = match call.db.read::<Hash>(call.ctx, key)?.and_then(|hash| hash.get(field)) {
         Some(text) => parse_float(text).ok_or(CommandError::other("ERR hash value is not a float"))?,
         None => 0.0,
     };
@@ -152,7 +152,7 @@ fn set_field(
     value: &[u8],
     event: &'static str,
 ) -> Result<(), CommandError> {
-    call.db.edit::<Hash, _>(call.world, key, Missing::Create, |hash, _| hash.insert(field, value.into()))?;
+    call.db.edit::<Hash, _>(call.ctx, key, Missing::Create, |hash, _| hash.insert(field, value.into()))?;
     call.changed(key, Class::Hash, event);
     Ok(())
 }
@@ -167,9 +167,9 @@ pub(super) fn hrandfield(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         return Err(CommandError::other("ERR value is out of range").into());
     }
     super::sets::borrow_for_picks(call, wanted, size_of::<u32>())?;
-    let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
+    let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     let Some(wanted) = wanted else {
-        let place = hash.and_then(|hash| hash.random(&mut call.world.rng));
+        let place = hash.and_then(|hash| hash.random(&mut call.ctx.rng));
         let entry = place.and_then(|place| hash.and_then(|hash| hash.at(place)));
         call.reply.bulk_or_null(entry.map(|(field, _)| field));
         return Ok(());
@@ -178,7 +178,7 @@ pub(super) fn hrandfield(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         call.reply.array(0);
         return Ok(());
     };
-    let places = super::sets::some_places(hash, wanted, &mut call.world.rng);
+    let places = super::sets::some_places(hash, wanted, &mut call.ctx.rng);
     let is_in_pairs = with_values && call.reply.protocol() == Protocol::Three;
     call.reply.array(if with_values && !is_in_pairs { places.len() * 2 } else { places.len() });
     for (field, value) in places.into_iter().filter_map(|place| hash.at(place)) {

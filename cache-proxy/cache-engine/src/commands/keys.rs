@@ -1,42 +1,42 @@
 //! Keys, whatever they hold: `DEL`, `EXISTS`, `RENAME`, `KEYS` and what is known of a key.
 
 use super::{Call, Stop};
+use crate::context::Class;
 use crate::dump::encode;
 use crate::error::CommandError;
 use crate::glob;
 use crate::value::{Weigh, allocated};
-use crate::world::Class;
 
 pub(super) fn del(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let mut removed = 0;
     for key in call.request.from(1) {
-        if call.db.remove(call.world, key) {
+        if call.db.remove(call.ctx, key) {
             call.changed(key, Class::Generic, "del");
             removed += 1;
         }
-        // Whoever makes the missing value has read what this caller knows to be old.
-        call.world.leases.end(call.db.id, key);
+        // The lease holder computes the missing value from data that this caller knows to be stale.
+        call.ctx.leases.end(call.db.id, key);
     }
     call.reply.count(removed);
     Ok(())
 }
 
 pub(super) fn exists(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let count = call.request.from(1).filter(|key| call.db.value(call.world, key).is_some()).count();
+    let count = call.request.from(1).filter(|key| call.db.value(call.ctx, key).is_some()).count();
     call.reply.count(count);
     Ok(())
 }
 
 pub(super) fn kind(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let entry = call.db.peek(call.world, call.request.arg(1));
+    let entry = call.db.peek(call.ctx, call.request.arg(1));
     call.reply.simple(entry.map_or("none", |entry| entry.value.kind()));
     Ok(())
 }
 
 pub(super) fn dump(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let bytes = call.db.peek(call.world, call.request.arg(1)).map_or(0, Weigh::weight);
-    call.world.borrow_memory(bytes)?;
-    let payload = call.db.value(call.world, call.request.arg(1)).map(encode);
+    let bytes = call.db.peek(call.ctx, call.request.arg(1)).map_or(0, Weigh::weight);
+    call.ctx.borrow_memory(bytes)?;
+    let payload = call.db.value(call.ctx, call.request.arg(1)).map(encode);
     call.reply.bulk_or_null(payload.as_deref());
     Ok(())
 }
@@ -47,7 +47,7 @@ pub(super) fn dbsize(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn keys(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let (pattern, now) = (call.key(), call.world.now_ms);
+    let (pattern, now) = (call.key(), call.ctx.now_ms);
     glob::check_pattern(pattern)?;
     let live = call.db.keys().iter().filter(|(_, entry)| entry.expires_at > now);
     let found: Vec<&[u8]> = live.map(|(key, _)| key).filter(|key| glob::matches(pattern, key)).collect();
@@ -58,14 +58,14 @@ pub(super) fn keys(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn randomkey(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     loop {
-        let place = call.db.keys().random(&mut call.world.rng);
+        let place = call.db.keys().random(&mut call.ctx.rng);
         let Some((key, _)) = place.and_then(|place| call.db.keys().at(place)) else {
             call.reply.null();
             return Ok(());
         };
         let key: Box<[u8]> = key.into();
-        // One that has expired goes by this look.
-        if call.db.contains(call.world, &key) {
+        // This lookup removes the key if it has expired.
+        if call.db.contains(call.ctx, &key) {
             call.reply.bulk(&key);
             return Ok(());
         }
@@ -74,7 +74,7 @@ pub(super) fn randomkey(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn rename(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (from, to) = (call.arg(1), call.arg(2));
-    if !call.db.contains(call.world, from) {
+    if !call.db.contains(call.ctx, from) {
         return Err(CommandError::NoSuchKey.into());
     }
     if from != to {
@@ -86,10 +86,10 @@ pub(super) fn rename(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn renamenx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (from, to) = (call.arg(1), call.arg(2));
-    if !call.db.contains(call.world, from) {
+    if !call.db.contains(call.ctx, from) {
         return Err(CommandError::NoSuchKey.into());
     }
-    let is_free = !call.db.contains(call.world, to);
+    let is_free = !call.db.contains(call.ctx, to);
     if is_free {
         move_value(call, from, to);
     }
@@ -98,9 +98,9 @@ pub(super) fn renamenx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 fn move_value(call: &mut Call<'_, '_, '_>, from: &[u8], to: &[u8]) {
-    let Some(entry) = call.db.take(call.world, from) else { return };
+    let Some(entry) = call.db.take(call.ctx, from) else { return };
     call.changed(from, Class::Generic, "rename_from");
-    call.db.put(call.world, to, entry.value, entry.expires_at);
+    call.db.put(call.ctx, to, entry.value, entry.expires_at);
     call.changed(to, Class::Generic, "rename_to");
 }
 
@@ -120,8 +120,8 @@ pub(super) fn object(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         let word = String::from_utf8_lossy(&word).into_owned();
         return Err(CommandError::Arity(format!("object|{word}").into()).into());
     }
-    let now_s = call.world.now_s;
-    let Some(entry) = call.db.peek(call.world, call.request.arg(2)) else {
+    let now_s = call.ctx.now_s;
+    let Some(entry) = call.db.peek(call.ctx, call.request.arg(2)) else {
         call.reply.null();
         return Ok(());
     };
@@ -140,7 +140,7 @@ pub(super) fn memory(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         return Err(CommandError::other(format!("ERR unknown subcommand '{word}'. Try MEMORY HELP.")).into());
     }
     let key = call.arg(2);
-    match call.db.peek(call.world, key) {
+    match call.db.peek(call.ctx, key) {
         Some(entry) => call.reply.count(allocated(key.len()) + size_of_val(entry) + entry.weight()),
         None => call.reply.null(),
     }

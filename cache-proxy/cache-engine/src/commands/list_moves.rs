@@ -1,11 +1,11 @@
-//! Elements from one list to a client or to another list, and waiting for them: `LMOVE`, `BLPOP` and their family.
+//! Moving and blocking pops of list elements: `LMOVE`, `BLPOP` and their family.
 
 use super::set_algebra::counted_keys;
 use super::{Call, Stop, wait_time};
+use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;
 use crate::value::{End, List};
-use crate::world::Class;
 
 pub(super) fn rpoplpush(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let is_moved = shift(call, End::Right, End::Left)?;
@@ -49,14 +49,14 @@ fn end_at(call: &Call<'_, '_, '_>, place: usize) -> Result<End, CommandError> {
 /// Takes an element from the list of the first key, puts it to that of the second, and answers it.
 fn shift(call: &mut Call<'_, '_, '_>, from: End, to: End) -> Result<bool, CommandError> {
     let (source, target) = (call.arg(1), call.arg(2));
-    if call.db.read::<List>(call.world, source)?.is_none() {
+    if call.db.read::<List>(call.ctx, source)?.is_none() {
         return Ok(false);
     }
-    call.db.read::<List>(call.world, target)?;
+    call.db.read::<List>(call.ctx, target)?;
     let Some(element) = call.take_elements(source, from, 1)?.and_then(|mut popped| popped.pop()) else {
         return Ok(false);
     };
-    call.db.edit::<List, _>(call.world, target, Missing::Create, |list, _| list.push(to, &element))?;
+    call.db.edit::<List, _>(call.ctx, target, Missing::Create, |list, _| list.push(to, &element))?;
     call.changed(target, Class::List, if to == End::Left { "lpush" } else { "rpush" });
     call.reply.bulk(&element);
     Ok(true)
@@ -70,7 +70,7 @@ pub(super) fn brpop(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     pop_first(call, End::Right)
 }
 
-/// Pops from the first list that there is.
+/// Pops from the first list that exists.
 fn pop_first(call: &mut Call<'_, '_, '_>, end: End) -> Result<(), Stop> {
     let last = call.request.len() - 1;
     let time = wait_time(call.arg(last))?;

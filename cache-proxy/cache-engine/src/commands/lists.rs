@@ -1,10 +1,10 @@
-//! Elements in the order they were put: `LPUSH`, `LRANGE` and what belongs to them.
+//! Lists: `LPUSH`, `LRANGE` and related commands.
 
 use super::{Call, Stop, ranges};
+use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;
 use crate::value::{End, List};
-use crate::world::Class;
 
 pub(super) fn lpush(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     push(call, End::Left, Missing::Create)
@@ -24,7 +24,7 @@ pub(super) fn rpushx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 fn push(call: &mut Call<'_, '_, '_>, end: End, missing: Missing) -> Result<(), Stop> {
     let (key, request) = (call.key(), call.request);
-    let length = call.db.edit::<List, _>(call.world, key, missing, |list, _| {
+    let length = call.db.edit::<List, _>(call.ctx, key, missing, |list, _| {
         request.from(2).for_each(|element| list.push(end, element));
         list.len()
     })?;
@@ -78,11 +78,11 @@ impl Call<'_, '_, '_> {
     ) -> Result<Option<Vec<Box<[u8]>>>, CommandError> {
         let popped = self
             .db
-            .edit::<List, _>(self.world, key, Missing::Leave, |list, world| {
+            .edit::<List, _>(self.ctx, key, Missing::Leave, |list, ctx| {
                 let count = count.min(list.len());
                 let taken = if end == End::Left { 0..count } else { list.len() - count..list.len() };
                 // An element stays in its list when there is no memory to send it.
-                world.borrow_memory(list.elements().range(taken).map(|element| element.len()).sum())?;
+                ctx.borrow_memory(list.elements().range(taken).map(|element| element.len()).sum())?;
                 Ok((0..count).map_while(|_| list.pop(end)).collect::<Vec<_>>())
             })
             .and_then(Option::transpose)?;
@@ -95,14 +95,14 @@ impl Call<'_, '_, '_> {
 }
 
 pub(super) fn llen(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let list = call.db.read::<List>(call.world, call.request.arg(1))?;
+    let list = call.db.read::<List>(call.ctx, call.request.arg(1))?;
     call.reply.count(list.map_or(0, List::len));
     Ok(())
 }
 
 pub(super) fn lrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (first, last) = (call.integer(2)?, call.integer(3)?);
-    let list = call.db.read::<List>(call.world, call.request.arg(1))?;
+    let list = call.db.read::<List>(call.ctx, call.request.arg(1))?;
     let (begin, end) = ranges::places(first, last, list.map_or(0, List::len));
     call.reply.array(end - begin);
     let elements = list.into_iter().flat_map(|list| list.elements().range(begin..end));
@@ -110,7 +110,7 @@ pub(super) fn lrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// A place counted from the beginning, or below zero from the end.
+/// An index from the start or, if negative, from the end.
 fn place_in(list: &List, place: i64) -> Option<usize> {
     let length = i64::try_from(list.len()).ok()?;
     usize::try_from(if place < 0 { place.checked_add(length)? } else { place }).ok().filter(|place| *place < list.len())
@@ -118,7 +118,7 @@ fn place_in(list: &List, place: i64) -> Option<usize> {
 
 pub(super) fn lindex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let place = call.integer(2)?;
-    let list = call.db.read::<List>(call.world, call.request.arg(1))?;
+    let list = call.db.read::<List>(call.ctx, call.request.arg(1))?;
     let element = list.and_then(|list| list.elements().get(place_in(list, place)?));
     call.reply.bulk_or_null(element.map(|element| &**element));
     Ok(())
@@ -126,10 +126,10 @@ pub(super) fn lindex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn lset(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, element) = (call.arg(1), call.arg(3));
-    let list = call.db.read::<List>(call.world, key)?.ok_or(CommandError::NoSuchKey)?;
+    let list = call.db.read::<List>(call.ctx, key)?.ok_or(CommandError::NoSuchKey)?;
     let place = place_in(list, call.request.get(2).and_then(resp::parse_integer).ok_or(CommandError::NotInteger)?);
     let place = place.ok_or(CommandError::OutOfRange)?;
-    call.db.edit::<List, _>(call.world, key, Missing::Leave, |list, _| list.set(place, element))?;
+    call.db.edit::<List, _>(call.ctx, key, Missing::Leave, |list, _| list.set(place, element))?;
     call.changed(key, Class::List, "lset");
     call.reply.ok();
     Ok(())
@@ -141,7 +141,7 @@ pub(super) fn linsert(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         return Err(CommandError::Syntax.into());
     }
     let (key, pivot, element) = (call.arg(1), call.arg(3), call.arg(4));
-    let length = call.db.edit::<List, _>(call.world, key, Missing::Leave, |list, _| {
+    let length = call.db.edit::<List, _>(call.ctx, key, Missing::Leave, |list, _| {
         let place = list.elements().iter().position(|element| **element == *pivot)?;
         list.insert(place + usize::from(is_after), element);
         Some(list.len())
@@ -166,8 +166,7 @@ pub(super) fn lrem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
             (if count < 0 { End::Right } else { End::Left }, most)
         }
     };
-    let removed =
-        call.db.edit::<List, _>(call.world, key, Missing::Leave, |list, _| list.remove(wanted, from, most))?;
+    let removed = call.db.edit::<List, _>(call.ctx, key, Missing::Leave, |list, _| list.remove(wanted, from, most))?;
     let removed = removed.unwrap_or_default();
     if removed > 0 {
         call.changed(key, Class::List, "lrem");
@@ -179,7 +178,7 @@ pub(super) fn lrem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn ltrim(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, first, last) = (call.arg(1), call.integer(2)?, call.integer(3)?);
-    let trimmed = call.db.edit::<List, _>(call.world, key, Missing::Leave, |list, _| {
+    let trimmed = call.db.edit::<List, _>(call.ctx, key, Missing::Leave, |list, _| {
         let (begin, end) = ranges::places(first, last, list.len());
         list.keep(begin, end);
     })?;
@@ -216,7 +215,7 @@ pub(super) fn lpos(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     if rank == i64::MIN {
         return Err(CommandError::other("ERR value is out of range, must be greater than -9223372036854775808").into());
     }
-    let list = call.db.read::<List>(call.world, call.request.arg(1))?;
+    let list = call.db.read::<List>(call.ctx, call.request.arg(1))?;
     let most = match count {
         None => 1,
         Some(0) => usize::MAX,
@@ -234,7 +233,8 @@ pub(super) fn lpos(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Places of an element from the match with this rank on; below zero from the end. At most `longest` elements are compared.
+/// The indexes of an element, starting at the match with this rank; a negative rank searches from the end. At most
+/// `longest` elements are compared.
 fn places_of(list: &List, wanted: &[u8], rank: i64, longest: usize, most: usize) -> Vec<usize> {
     let passed = usize::try_from(rank.unsigned_abs() - 1).unwrap_or(usize::MAX);
     let is_it = |(_, element): &(usize, &[u8])| *element == wanted;

@@ -1,21 +1,21 @@
-//! Messages to whoever listens at the moment: `PUBLISH`, `SUBSCRIBE` and their family.
+//! Publish and subscribe: `PUBLISH`, `SUBSCRIBE` and their family.
 
 use super::{Call, Stop};
+use crate::context::Channel;
 use crate::error::CommandError;
 use crate::glob;
-use crate::world::Channel;
 use resp::limits::REPEATED_BYTES_MAX;
 
 pub(super) fn publish(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (name, text) = (call.arg(1), call.arg(2));
-    let sent = call.world.hub.publish(name, text, &mut call.world.outbox);
+    let sent = call.ctx.hub.publish(name, text, &mut call.ctx.outbox);
     call.reply.count(sent);
     Ok(())
 }
 
 pub(super) fn spublish(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (name, text) = (call.arg(1), call.arg(2));
-    let sent = call.world.hub.publish_shard(name, text, &mut call.world.outbox);
+    let sent = call.ctx.hub.publish_shard(name, text, &mut call.ctx.outbox);
     call.reply.count(sent);
     Ok(())
 }
@@ -38,7 +38,7 @@ fn begin(call: &mut Call<'_, '_, '_>, channel: Channel) -> Result<(), Stop> {
     }
     let client = (call.caller.client, call.caller.protocol);
     for name in call.request.from(1) {
-        call.world.hub.subscribe(client, channel, name);
+        call.ctx.hub.subscribe(client, channel, name);
         confirm(call, channel, channel.words().0, Some(name));
     }
     Ok(())
@@ -58,11 +58,11 @@ pub(super) fn sunsubscribe(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 fn end(call: &mut Call<'_, '_, '_>, channel: Channel) -> Result<(), Stop> {
     let named: Vec<Box<[u8]>> = match call.request.len() {
-        1 => call.world.hub.names(call.caller.client, channel),
+        1 => call.ctx.hub.names(call.caller.client, channel),
         _ => call.request.from(1).map(Into::into).collect(),
     };
     for name in &named {
-        call.world.hub.unsubscribe(call.caller.client, channel, name);
+        call.ctx.hub.unsubscribe(call.caller.client, channel, name);
         confirm(call, channel, channel.words().1, Some(name));
     }
     if named.is_empty() {
@@ -73,7 +73,7 @@ fn end(call: &mut Call<'_, '_, '_>, channel: Channel) -> Result<(), Stop> {
 
 /// One message for each channel, with how many subscriptions there are now.
 fn confirm(call: &mut Call<'_, '_, '_>, channel: Channel, word: &str, name: Option<&[u8]>) {
-    let count = call.world.hub.count(call.caller.client);
+    let count = call.ctx.hub.count(call.caller.client);
     call.reply.push(3);
     call.reply.bulk(word.as_bytes());
     call.reply.bulk_or_null(name);
@@ -86,7 +86,7 @@ pub(super) fn pubsub(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         (b"shardchannels", 2 | 3) => active(call, Channel::Shard)?,
         (b"numsub", _) => listeners(call, Channel::Plain),
         (b"shardnumsub", _) => listeners(call, Channel::Shard),
-        (b"numpat", 2) => call.reply.count(call.world.hub.active(Channel::Pattern).count()),
+        (b"numpat", 2) => call.reply.count(call.ctx.hub.active(Channel::Pattern).count()),
         _ => {
             let word = String::from_utf8_lossy(call.arg(1).get(..REPEATED_BYTES_MAX).unwrap_or(call.arg(1)));
             let text = format!("ERR unknown subcommand or wrong number of arguments for '{word}'. Try PUBSUB HELP.");
@@ -99,7 +99,7 @@ pub(super) fn pubsub(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 fn active(call: &mut Call<'_, '_, '_>, channel: Channel) -> Result<(), CommandError> {
     let pattern = call.request.get(2);
     pattern.map_or(Ok(()), glob::check_pattern)?;
-    let names = call.world.hub.active(channel);
+    let names = call.ctx.hub.active(channel);
     let names: Vec<&[u8]> = names.filter(|name| pattern.is_none_or(|pattern| glob::matches(pattern, name))).collect();
     call.reply.array(names.len());
     names.into_iter().for_each(|name| call.reply.bulk(name));
@@ -110,6 +110,6 @@ fn listeners(call: &mut Call<'_, '_, '_>, channel: Channel) {
     call.reply.array((call.request.len() - 2) * 2);
     for name in call.request.from(2) {
         call.reply.bulk(name);
-        call.reply.count(call.world.hub.listeners(channel, name));
+        call.reply.count(call.ctx.hub.listeners(channel, name));
     }
 }

@@ -1,8 +1,8 @@
-//! Ranges as many commands have them: from one place to another, both included, counted from the end below zero.
+//! Index ranges as many commands take them: both ends are inclusive, and negative indexes count from the end.
 
 use crate::error::CommandError;
 
-/// The places from the first to before the last, of `count` in total. Empty when there are none between them.
+/// Converts them to a half-open range within `count` elements, which may be empty.
 pub(crate) fn places(first: i64, last: i64, count: usize) -> (usize, usize) {
     let count = i64::try_from(count).unwrap_or(i64::MAX);
     let from_end = |place: i64| if place < 0 { place.saturating_add(count) } else { place };
@@ -13,7 +13,7 @@ pub(crate) fn places(first: i64, last: i64, count: usize) -> (usize, usize) {
     (usize::try_from(first).unwrap_or(0), usize::try_from(last + 1).unwrap_or(0))
 }
 
-/// `LIMIT offset count`: how many to pass over, and how many to take at most. An offset below zero takes none.
+/// `LIMIT offset count`: how many to skip, and how many to take at most. A negative offset takes none.
 pub(super) fn limit(offset: i64, count: i64) -> (usize, usize) {
     match usize::try_from(offset) {
         Err(_) => (0, 0),

@@ -1,4 +1,4 @@
-//! Walks in steps: `SCAN`, `HSCAN`, `SSCAN`, `ZSCAN`. What is there all the time is seen.
+//! Incremental scans: `SCAN`, `HSCAN`, `SSCAN`, `ZSCAN`. Every entry that exists throughout a scan is returned.
 
 use super::{Call, Stop};
 use crate::error::CommandError;
@@ -8,17 +8,17 @@ use crate::table::Table;
 use crate::value::{Hash, Set, Weigh};
 use resp::parse_unsigned;
 
-/// What a step is to bring.
-struct Step {
+/// The options of one scan step.
+struct ScanStep {
     cursor: u64,
     pattern: Option<Vec<u8>>,
     count: usize,
     kind: Option<Vec<u8>>,
 }
 
-fn step(call: &Call<'_, '_, '_>, place: usize) -> Result<Step, CommandError> {
+fn step(call: &Call<'_, '_, '_>, place: usize) -> Result<ScanStep, CommandError> {
     let cursor = parse_unsigned(call.arg(place)).ok_or(CommandError::other("ERR invalid cursor"))?;
-    let mut step = Step { cursor, pattern: None, count: 10, kind: None };
+    let mut step = ScanStep { cursor, pattern: None, count: 10, kind: None };
     for option in (place + 1..call.request.len()).step_by(2) {
         let value = call.request.get(option + 1).ok_or(CommandError::Syntax)?;
         if call.is_word(option, "match") {
@@ -36,7 +36,7 @@ fn step(call: &Call<'_, '_, '_>, place: usize) -> Result<Step, CommandError> {
     Ok(step)
 }
 
-impl Step {
+impl ScanStep {
     fn wants(&self, name: &[u8]) -> bool {
         self.pattern.as_ref().is_none_or(|pattern| glob::matches(pattern, name))
     }
@@ -44,7 +44,7 @@ impl Step {
 
 pub(super) fn scan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 1)?;
-    let (now, mut found, mut over) = (call.world.now_ms, Vec::new(), Vec::<Box<[u8]>>::new());
+    let (now, mut found, mut over) = (call.ctx.now_ms, Vec::new(), Vec::<Box<[u8]>>::new());
     let cursor = call.db.keys().scan(step.cursor, step.count, &mut |key, entry| {
         if entry.expires_at <= now {
             over.push(key.into());
@@ -57,15 +57,15 @@ pub(super) fn scan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     call.reply.array(found.len());
     found.iter().for_each(|key| call.reply.bulk(key));
     over.iter().for_each(|key| {
-        call.db.contains(call.world, key);
+        call.db.contains(call.ctx, key);
     });
     Ok(())
 }
 
-/// One step over the entries of a collection; `write` says what is told of each.
+/// Scans one step of a collection; `write` writes each entry.
 fn answer<V: Weigh>(
     table: Option<&Table<V>>,
-    step: &Step,
+    step: &ScanStep,
     reply: &mut resp::Reply<'_>,
     parts: usize,
     write: impl Fn(&mut resp::Reply<'_>, &V),
@@ -93,21 +93,21 @@ fn answer<V: Weigh>(
 
 pub(super) fn hscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 2)?;
-    let hash = call.db.read::<Hash>(call.world, call.request.arg(1))?;
+    let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
     answer(hash, &step, call.reply, 2, |reply, value| reply.bulk(value));
     Ok(())
 }
 
 pub(super) fn sscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 2)?;
-    let set = call.db.read::<Set>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
     answer(set, &step, call.reply, 1, |_, ()| {});
     Ok(())
 }
 
 pub(super) fn zscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 2)?;
-    let set = call.db.read::<SortedSet>(call.world, call.request.arg(1))?.map(SortedSet::members);
+    let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?.map(SortedSet::members);
     // A score is text here in both protocols.
     answer(set, &step, call.reply, 2, |reply, score| reply.bulk(resp::format_float(*score).as_bytes()));
     Ok(())

@@ -1,17 +1,17 @@
-//! Members without an order: `SADD`, `SPOP` and what belongs to them.
+//! Sets: `SADD`, `SPOP` and related commands.
 
 use super::{Call, Stop, ranges};
+use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;
 use crate::limits::ELEMENTS_MAX;
 use crate::rng::Rng;
 use crate::table::Table;
 use crate::value::{Set, Weigh};
-use crate::world::Class;
 
 pub(super) fn sadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, request) = (call.key(), call.request);
-    let added = call.db.edit::<Set, _>(call.world, key, Missing::Create, |set, _| {
+    let added = call.db.edit::<Set, _>(call.ctx, key, Missing::Create, |set, _| {
         request.from(2).filter(|member| set.insert(member, ()).is_none()).count()
     })?;
     let added = added.unwrap_or_default();
@@ -24,7 +24,7 @@ pub(super) fn sadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn srem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, request) = (call.key(), call.request);
-    let removed = call.db.edit::<Set, _>(call.world, key, Missing::Leave, |set, _| {
+    let removed = call.db.edit::<Set, _>(call.ctx, key, Missing::Leave, |set, _| {
         let removed = request.from(2).filter(|member| set.remove(member).is_some()).count();
         set.pack();
         removed
@@ -39,19 +39,19 @@ pub(super) fn srem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn scard(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let set = call.db.read::<Set>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
     call.reply.count(set.map_or(0, Set::len));
     Ok(())
 }
 
 pub(super) fn sismember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let set = call.db.read::<Set>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
     call.reply.flag(set.is_some_and(|set| set.contains(call.request.arg(2))));
     Ok(())
 }
 
 pub(super) fn smismember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let set = call.db.read::<Set>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
     call.reply.array(call.request.len() - 2);
     for member in call.request.from(2) {
         call.reply.flag(set.is_some_and(|set| set.contains(member)));
@@ -60,7 +60,7 @@ pub(super) fn smismember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn smembers(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let set = call.db.read::<Set>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
     call.reply.set(set.map_or(0, Set::len));
     set.into_iter().flat_map(Set::keys).for_each(|member| call.reply.bulk(member));
     Ok(())
@@ -68,17 +68,17 @@ pub(super) fn smembers(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn smove(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (from, to, member) = (call.arg(1), call.arg(2), call.arg(3));
-    let Some(set) = call.db.read::<Set>(call.world, from)? else {
+    let Some(set) = call.db.read::<Set>(call.ctx, from)? else {
         call.reply.flag(false);
         return Ok(());
     };
     let is_in = set.contains(member);
-    call.db.read::<Set>(call.world, to)?;
+    call.db.read::<Set>(call.ctx, to)?;
     if is_in && from != to {
-        call.db.edit::<Set, _>(call.world, from, Missing::Leave, |set, _| set.remove(member))?;
+        call.db.edit::<Set, _>(call.ctx, from, Missing::Leave, |set, _| set.remove(member))?;
         call.changed(from, Class::Set, "srem");
         call.note_if_gone(from);
-        call.db.edit::<Set, _>(call.world, to, Missing::Create, |set, _| set.insert(member, ()))?;
+        call.db.edit::<Set, _>(call.ctx, to, Missing::Create, |set, _| set.insert(member, ()))?;
         call.changed(to, Class::Set, "sadd");
     }
     call.reply.flag(is_in);
@@ -95,15 +95,15 @@ pub(super) fn spop(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         None
     };
     let key = call.key();
-    let popped = call.db.edit::<Set, _>(call.world, key, Missing::Leave, |set, world| {
+    let popped = call.db.edit::<Set, _>(call.ctx, key, Missing::Leave, |set, ctx| {
         let mut popped = Vec::new();
         while popped.len() < count.unwrap_or(1) {
-            let Some((member, ())) = set.random(&mut world.rng).and_then(|place| set.remove_at(place)) else { break };
+            let Some((member, ())) = set.random(&mut ctx.rng).and_then(|place| set.remove_at(place)) else { break };
             popped.push(member);
             set.pack();
         }
         // Members return to their set when there is no memory to send them.
-        if let Err(error) = world.borrow_memory(popped.iter().map(|member| member.len()).sum()) {
+        if let Err(error) = ctx.borrow_memory(popped.iter().map(|member| member.len()).sum()) {
             for member in &popped {
                 set.insert_new(member, ());
             }
@@ -135,14 +135,14 @@ pub(super) fn srandmember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         return Err(CommandError::other("ERR value is out of range").into());
     }
     borrow_for_picks(call, wanted, size_of::<u32>())?;
-    let set = call.db.read::<Set>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
     let Some(wanted) = wanted else {
-        let place = set.and_then(|set| set.random(&mut call.world.rng));
+        let place = set.and_then(|set| set.random(&mut call.ctx.rng));
         let entry = place.and_then(|place| set.and_then(|set| set.at(place)));
         call.reply.bulk_or_null(entry.map(|(member, ())| member));
         return Ok(());
     };
-    let places = set.map(|set| some_places(set, wanted, &mut call.world.rng)).unwrap_or_default();
+    let places = set.map(|set| some_places(set, wanted, &mut call.ctx.rng)).unwrap_or_default();
     call.reply.array(places.len());
     let members = places.into_iter().filter_map(|place| set.and_then(|set| set.at(place)));
     members.for_each(|(member, ())| call.reply.bulk(member));
@@ -157,10 +157,10 @@ pub(super) fn borrow_for_picks(
 ) -> Result<(), CommandError> {
     let count = wanted.filter(|wanted| *wanted < 0).and_then(|wanted| usize::try_from(wanted.unsigned_abs()).ok());
     // A growing list takes up to twice its length.
-    call.world.borrow_memory(count.unwrap_or(0).saturating_mul(bytes * 2))
+    call.ctx.borrow_memory(count.unwrap_or(0).saturating_mul(bytes * 2))
 }
 
-/// Places of random entries: `wanted` different ones, or below zero as many as it says, with repetitions.
+/// Slots of random entries: `wanted` distinct ones or, if it is negative, that many with repetitions.
 pub(super) fn some_places<V: Weigh>(table: &Table<V>, wanted: i64, rng: &mut Rng) -> Vec<u32> {
     let count = usize::try_from(wanted.unsigned_abs()).unwrap_or(usize::MAX);
     if wanted < 0 {

@@ -1,10 +1,10 @@
-//! `SORT`: the elements of a list or set in an order, which other keys may give.
+//! `SORT`: sorts the elements of a list or set, optionally by the values of other keys.
 
 use super::{Call, Stop, ranges};
+use crate::context::Class;
 use crate::database::NEVER;
 use crate::error::CommandError;
 use crate::value::{End, Hash, Kind, List, Value, Weigh};
-use crate::world::Class;
 use resp::{Command, parse_float};
 use std::cmp::Ordering;
 
@@ -60,9 +60,9 @@ enum Weight {
 pub(super) fn sort(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let query = query(call)?;
     // Elements are copied, and once more with what they are sorted by.
-    let bytes = call.db.peek(call.world, call.request.arg(1)).map_or(0, |entry| entry.value.weight());
-    call.world.borrow_memory(bytes.saturating_mul(3))?;
-    let mut elements: Vec<Vec<u8>> = match call.db.value(call.world, call.request.arg(1)) {
+    let bytes = call.db.peek(call.ctx, call.request.arg(1)).map_or(0, |entry| entry.value.weight());
+    call.ctx.borrow_memory(bytes.saturating_mul(3))?;
+    let mut elements: Vec<Vec<u8>> = match call.db.value(call.ctx, call.request.arg(1)) {
         None => Vec::new(),
         Some(Value::List(list)) => list.elements().iter().map(|element| element.to_vec()).collect(),
         Some(Value::Set(set)) => set.keys().map(<[u8]>::to_vec).collect(),
@@ -85,7 +85,7 @@ pub(super) fn sort(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         }
         Some(target) => {
             let bytes = answer.iter().map(|value| value.as_ref().map_or(0, Vec::len) + size_of::<Box<[u8]>>() * 2);
-            call.world.borrow_memory(bytes.sum())?;
+            call.ctx.borrow_memory(bytes.sum())?;
             store(call, target, &answer);
         }
     }
@@ -101,9 +101,9 @@ fn answers(
     if query.get.is_empty() {
         return Ok(elements.into_iter().map(Some).collect());
     }
-    let mut left = call.world.reply_bytes_max();
+    let mut left = call.ctx.reply_bytes_max();
     let count = elements.len().saturating_mul(query.get.len());
-    call.world.borrow_memory(count.saturating_mul(size_of::<Option<Vec<u8>>>()))?;
+    call.ctx.borrow_memory(count.saturating_mul(size_of::<Option<Vec<u8>>>()))?;
     let mut answers = Vec::with_capacity(count);
     for element in &elements {
         for pattern in &query.get {
@@ -119,7 +119,7 @@ fn answers(
 fn less(call: &mut Call<'_, '_, '_>, left: usize, text: Option<&[u8]>) -> Result<usize, CommandError> {
     let length = text.map_or(0, <[u8]>::len);
     // The allocator rounds small blocks up.
-    call.world.borrow_memory(length.next_multiple_of(16))?;
+    call.ctx.borrow_memory(length.next_multiple_of(16))?;
     left.checked_sub(length).ok_or(CommandError::ReplyTooLong)
 }
 
@@ -128,9 +128,9 @@ fn in_order(
     query: &Query<'_>,
     elements: Vec<Vec<u8>>,
 ) -> Result<Vec<Vec<u8>>, CommandError> {
-    let mut left = call.world.reply_bytes_max();
+    let mut left = call.ctx.reply_bytes_max();
     // The stable sort takes as much again at most.
-    call.world.borrow_memory(elements.len() * 2 * size_of::<(Weight, Vec<u8>)>())?;
+    call.ctx.borrow_memory(elements.len() * 2 * size_of::<(Weight, Vec<u8>)>())?;
     let mut weighted = Vec::with_capacity(elements.len());
     for element in elements {
         let text = match query.by {
@@ -161,7 +161,7 @@ fn in_order(
     Ok(weighted.into_iter().map(|(_, element)| element).collect())
 }
 
-/// The text under the key that a pattern names for an element, or in the field behind `->`; `#` is the element itself.
+/// The string under the key that a pattern names for an element, or in the field after `->`; `#` is the element itself.
 fn look_up(call: &mut Call<'_, '_, '_>, pattern: &[u8], element: &[u8]) -> Option<Vec<u8>> {
     if pattern == b"#" {
         return Some(element.to_vec());
@@ -174,7 +174,7 @@ fn look_up(call: &mut Call<'_, '_, '_>, pattern: &[u8], element: &[u8]) -> Optio
         None => (after, None),
     };
     let key = [before, element, after].concat();
-    match (field, call.db.value(call.world, &key)?) {
+    match (field, call.db.value(call.ctx, &key)?) {
         (None, Value::Text(text)) => Some(text.clone()),
         (Some(field), Value::Hash(hash)) => Hash::get(hash, field).map(|value| value.to_vec()),
         _ => None,
@@ -185,11 +185,11 @@ fn store(call: &mut Call<'_, '_, '_>, target: &[u8], values: &[Option<Vec<u8>>])
     let mut list = List::default();
     values.iter().for_each(|value| list.push(End::Right, value.as_deref().unwrap_or_default()));
     if values.is_empty() {
-        if call.db.remove(call.world, target) {
+        if call.db.remove(call.ctx, target) {
             call.changed(target, Class::Generic, "del");
         }
     } else {
-        call.db.put(call.world, target, list.wrap(), NEVER);
+        call.db.put(call.ctx, target, list.wrap(), NEVER);
         call.changed(target, Class::List, "sortstore");
     }
     call.reply.count(values.len());

@@ -1,4 +1,4 @@
-//! Several sorted sets taken together: `ZUNION`, `ZINTER`, `ZDIFF`, and the same stored. Plain sets count with score 1.
+//! Sorted-set operations: `ZUNION`, `ZINTER`, `ZDIFF`, and their `STORE` forms. Members of plain sets have score 1.
 
 use super::set_algebra::counted_keys;
 use super::sorted_ranges::store;
@@ -10,15 +10,15 @@ use crate::value::{Value, Weigh};
 use resp::parse_float;
 use std::collections::BTreeMap;
 
-/// How sets are put together.
+/// How sets are combined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum SetOperation {
     Union,
     Intersection,
     Difference,
 }
 
-/// What becomes of the scores of one member.
+/// How the scores of one member are aggregated.
 #[derive(Debug, Clone, Copy)]
 enum Sum {
     Added,
@@ -45,7 +45,7 @@ struct Query<'r> {
     with_scores: bool,
 }
 
-fn query<'r>(call: &Call<'_, 'r, '_>, place: usize, way: Way) -> Result<Query<'r>, CommandError> {
+fn query<'r>(call: &Call<'_, 'r, '_>, place: usize, way: SetOperation) -> Result<Query<'r>, CommandError> {
     let (keys, rest) = counted_keys(call, place).map_err(|error| match error {
         CommandError::NoKeys => {
             let name = String::from_utf8_lossy(call.arg(0)).to_lowercase();
@@ -57,13 +57,14 @@ fn query<'r>(call: &Call<'_, 'r, '_>, place: usize, way: Way) -> Result<Query<'r
     let is_stored = place == 2;
     let mut at = rest;
     while at < call.request.len() {
-        if way != Way::Difference && call.is_word(at, "weights") && call.request.len() - at > query.keys.len() {
+        if way != SetOperation::Difference && call.is_word(at, "weights") && call.request.len() - at > query.keys.len()
+        {
             for (index, weight) in query.weights.iter_mut().enumerate() {
                 let text = call.arg(at + 1 + index);
                 *weight = parse_float(text).ok_or(CommandError::other("ERR weight value is not a float"))?;
             }
             at += query.keys.len();
-        } else if way != Way::Difference && call.is_word(at, "aggregate") && at + 1 < call.request.len() {
+        } else if way != SetOperation::Difference && call.is_word(at, "aggregate") && at + 1 < call.request.len() {
             at += 1;
             query.sum = match call.arg(at).to_ascii_lowercase().as_slice() {
                 b"sum" => Sum::Added,
@@ -83,11 +84,11 @@ fn query<'r>(call: &Call<'_, 'r, '_>, place: usize, way: Way) -> Result<Query<'r
 
 /// The members under a key with their weighted scores.
 fn scores(call: &mut Call<'_, '_, '_>, key: &[u8], weight: f64) -> Result<BTreeMap<Box<[u8]>, f64>, CommandError> {
-    // They are sorted by their names for a while, and lie in the result then.
-    let bytes = call.db.peek(call.world, key).map_or(0, |entry| entry.value.weight());
-    call.world.borrow_memory(bytes.saturating_mul(2))?;
+    // They are held temporarily, sorted by name, and then again in the result.
+    let bytes = call.db.peek(call.ctx, key).map_or(0, |entry| entry.value.weight());
+    call.ctx.borrow_memory(bytes.saturating_mul(2))?;
     let weighted = |score: f64| Some(score * weight).filter(|score| !score.is_nan()).unwrap_or_default();
-    match call.db.value(call.world, key) {
+    match call.db.value(call.ctx, key) {
         None => Ok(BTreeMap::new()),
         Some(Value::Sorted(set)) => Ok(set.iter().map(|(member, score)| (member.into(), weighted(score))).collect()),
         Some(Value::Set(set)) => Ok(set.keys().map(|member| (member.into(), weighted(1.0))).collect()),
@@ -95,7 +96,7 @@ fn scores(call: &mut Call<'_, '_, '_>, key: &[u8], weight: f64) -> Result<BTreeM
     }
 }
 
-fn together(call: &mut Call<'_, '_, '_>, query: &Query<'_>, way: Way) -> Result<SortedSet, CommandError> {
+fn together(call: &mut Call<'_, '_, '_>, query: &Query<'_>, way: SetOperation) -> Result<SortedSet, CommandError> {
     let mut result: Option<BTreeMap<Box<[u8]>, f64>> = None;
     for (key, weight) in query.keys.iter().zip(&query.weights) {
         let next = scores(call, key, *weight)?;
@@ -104,17 +105,17 @@ fn together(call: &mut Call<'_, '_, '_>, query: &Query<'_>, way: Way) -> Result<
             continue;
         };
         match way {
-            Way::Union => next.into_iter().for_each(|(member, score)| {
+            SetOperation::Union => next.into_iter().for_each(|(member, score)| {
                 result.entry(member).and_modify(|old| *old = query.sum.of(*old, score)).or_insert(score);
             }),
-            Way::Intersection => result.retain(|member, old| match next.get(member) {
+            SetOperation::Intersection => result.retain(|member, old| match next.get(member) {
                 None => false,
                 Some(score) => {
                     *old = query.sum.of(*old, *score);
                     true
                 }
             }),
-            Way::Difference => result.retain(|member, _| !next.contains_key(member)),
+            SetOperation::Difference => result.retain(|member, _| !next.contains_key(member)),
         }
     }
     let mut set = SortedSet::new(call.db.seed());
@@ -124,14 +125,14 @@ fn together(call: &mut Call<'_, '_, '_>, query: &Query<'_>, way: Way) -> Result<
     Ok(set)
 }
 
-fn answer(call: &mut Call<'_, '_, '_>, way: Way) -> Result<(), Stop> {
+fn answer(call: &mut Call<'_, '_, '_>, way: SetOperation) -> Result<(), Stop> {
     let query = query(call, 1, way)?;
     let set = together(call, &query, way)?;
     write_members(call.reply, &set.iter().collect::<Vec<_>>(), query.with_scores);
     Ok(())
 }
 
-fn keep(call: &mut Call<'_, '_, '_>, way: Way, event: &'static str) -> Result<(), Stop> {
+fn keep(call: &mut Call<'_, '_, '_>, way: SetOperation, event: &'static str) -> Result<(), Stop> {
     let query = query(call, 2, way)?;
     let set = together(call, &query, way)?;
     store(call, call.arg(1), set, event);
@@ -139,27 +140,27 @@ fn keep(call: &mut Call<'_, '_, '_>, way: Way, event: &'static str) -> Result<()
 }
 
 pub(super) fn zunion(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    answer(call, Way::Union)
+    answer(call, SetOperation::Union)
 }
 
 pub(super) fn zinter(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    answer(call, Way::Intersection)
+    answer(call, SetOperation::Intersection)
 }
 
 pub(super) fn zdiff(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    answer(call, Way::Difference)
+    answer(call, SetOperation::Difference)
 }
 
 pub(super) fn zunionstore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    keep(call, Way::Union, "zunionstore")
+    keep(call, SetOperation::Union, "zunionstore")
 }
 
 pub(super) fn zinterstore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    keep(call, Way::Intersection, "zinterstore")
+    keep(call, SetOperation::Intersection, "zinterstore")
 }
 
 pub(super) fn zdiffstore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    keep(call, Way::Difference, "zdiffstore")
+    keep(call, SetOperation::Difference, "zdiffstore")
 }
 
 pub(super) fn zintercard(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
@@ -170,7 +171,7 @@ pub(super) fn zintercard(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         _ => return Err(CommandError::Syntax.into()),
     };
     let query = Query { weights: vec![1.0; keys.len()], keys, sum: Sum::Added, with_scores: false };
-    let count = together(call, &query, Way::Intersection)?.len();
+    let count = together(call, &query, SetOperation::Intersection)?.len();
     call.reply.count(if limit == 0 { count } else { count.min(limit) });
     Ok(())
 }

@@ -1,15 +1,15 @@
-//! Members with the lowest or highest scores, taken out, and waiting for them: `ZPOPMIN`, `BZPOPMIN` and their family.
+//! Blocking and non-blocking pops of the lowest or highest scores: `ZPOPMIN`, `BZPOPMIN` and their family.
 
 use super::list_moves::count_option;
 use super::set_algebra::counted_keys;
 use super::{Call, Stop, ranges, wait_time};
+use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;
 use crate::sorted_set::SortedSet;
-use crate::world::Class;
 use resp::Protocol;
 
-/// Which members go.
+/// Which end is popped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Side {
     Lowest,
@@ -19,11 +19,11 @@ enum Side {
 type Popped = Vec<(Box<[u8]>, f64)>;
 
 fn take(call: &mut Call<'_, '_, '_>, key: &[u8], side: Side, count: usize) -> Result<Popped, CommandError> {
-    let popped = call.db.edit::<SortedSet, _>(call.world, key, Missing::Leave, |set, world| {
+    let popped = call.db.edit::<SortedSet, _>(call.ctx, key, Missing::Leave, |set, ctx| {
         let count = count.min(set.len());
         let begin = if side == Side::Lowest { 0 } else { set.len() - count };
         // Members stay in their set when there is no memory to send them.
-        world.borrow_memory(set.range(begin, begin + count).map(|(member, _)| member.len()).sum())?;
+        ctx.borrow_memory(set.range(begin, begin + count).map(|(member, _)| member.len()).sum())?;
         Ok::<_, CommandError>(set.remove_ranks(begin, begin + count))
     })?;
     let mut popped = popped.transpose()?.unwrap_or_default();

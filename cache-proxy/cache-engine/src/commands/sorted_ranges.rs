@@ -2,17 +2,17 @@
 
 use super::sorted_sets::{score_bound, write_members};
 use super::{Call, Stop, ranges};
+use crate::context::Class;
 use crate::database::{Missing, NEVER};
 use crate::error::CommandError;
 use crate::sorted_set::SortedSet;
 use crate::value::{Kind, Weigh};
-use crate::world::Class;
 
 /// Where a range begins and ends.
 #[derive(Debug, Clone)]
 enum Span<'a> {
     Ranks(i64, i64),
-    /// Scores, each with whether it is left out itself.
+    /// Scores, each with whether it is exclusive.
     Scores((f64, bool), (f64, bool)),
     Names(NameBound<'a>, NameBound<'a>),
 }
@@ -30,7 +30,7 @@ enum NameBound<'a> {
 struct Query<'a> {
     span: Span<'a>,
     is_reversed: bool,
-    /// How many to pass over and to take.
+    /// How many to skip and to take.
     limit: (usize, usize),
     with_scores: bool,
 }
@@ -133,7 +133,7 @@ fn options(call: &Call<'_, '_, '_>, place: usize, query: &mut Query<'_>) -> Resu
 }
 
 fn answer(call: &mut Call<'_, '_, '_>, query: &Query<'_>) -> Result<(), Stop> {
-    let set = call.db.read::<SortedSet>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?;
     let found = set.map(|set| members(set, query)).unwrap_or_default();
     write_members(call.reply, &found, query.with_scores);
     Ok(())
@@ -190,10 +190,10 @@ pub(super) fn zrangestore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let query = modern(call, 3)?;
     let (target, source) = (call.arg(1), call.arg(2));
     let seed = call.db.seed();
-    let bytes = call.db.peek(call.world, source).map_or(0, |entry| entry.value.weight());
-    call.world.borrow_memory(bytes)?;
+    let bytes = call.db.peek(call.ctx, source).map_or(0, |entry| entry.value.weight());
+    call.ctx.borrow_memory(bytes)?;
     let mut copy = SortedSet::new(seed);
-    if let Some(set) = call.db.read::<SortedSet>(call.world, source)? {
+    if let Some(set) = call.db.read::<SortedSet>(call.ctx, source)? {
         members(set, &query).into_iter().for_each(|(member, score)| {
             copy.insert(member, score);
         });
@@ -206,9 +206,9 @@ pub(super) fn zrangestore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 pub(super) fn store(call: &mut Call<'_, '_, '_>, target: &[u8], set: SortedSet, event: &'static str) {
     let count = set.len();
     if count > 0 {
-        call.db.put(call.world, target, set.wrap(), NEVER);
+        call.db.put(call.ctx, target, set.wrap(), NEVER);
         call.changed(target, Class::Sorted, event);
-    } else if call.db.remove(call.world, target) {
+    } else if call.db.remove(call.ctx, target) {
         call.changed(target, Class::Generic, "del");
     }
     call.reply.count(count);
@@ -268,7 +268,7 @@ pub(super) fn zlexcount(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 fn count(call: &mut Call<'_, '_, '_>, span: &Span<'_>) -> Result<(), Stop> {
-    let set = call.db.read::<SortedSet>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?;
     let (begin, end) = set.map_or((0, 0), |set| ranks(set, span, false));
     call.reply.count(end - begin);
     Ok(())
@@ -291,7 +291,7 @@ pub(super) fn zremrangebylex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 fn remove(call: &mut Call<'_, '_, '_>, span: &Span<'_>, event: &'static str) -> Result<(), Stop> {
     let key = call.key();
-    let removed = call.db.edit::<SortedSet, _>(call.world, key, Missing::Leave, |set, _| {
+    let removed = call.db.edit::<SortedSet, _>(call.ctx, key, Missing::Leave, |set, _| {
         let (begin, end) = ranks(set, span, false);
         set.remove_ranks(begin, end).len()
     })?;

@@ -1,11 +1,11 @@
-//! Members with scores: `ZADD`, `ZSCORE` and what belongs to them.
+//! Sorted sets: `ZADD`, `ZSCORE` and related commands.
 
 use super::{Call, Stop};
+use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;
 use crate::limits::ELEMENTS_MAX;
 use crate::sorted_set::SortedSet;
-use crate::world::Class;
 use resp::{Protocol, parse_float};
 
 /// What `ZADD` may do.
@@ -81,7 +81,7 @@ pub(super) fn zadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// What came of adding members.
+/// The result of adding members.
 #[derive(Debug, Clone, Copy, Default)]
 struct Added {
     added: usize,
@@ -97,7 +97,7 @@ fn add(
     event: &'static str,
 ) -> Result<Added, CommandError> {
     let key = call.key();
-    let outcome = call.db.edit::<SortedSet, _>(call.world, key, Missing::Create, |set, _| {
+    let outcome = call.db.edit::<SortedSet, _>(call.ctx, key, Missing::Create, |set, _| {
         let mut outcome = Added::default();
         for (given, member) in pairs {
             let Some(score) = options.score(set.score(member), *given)? else { continue };
@@ -126,7 +126,7 @@ pub(super) fn zincrby(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn zrem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, request) = (call.key(), call.request);
-    let removed = call.db.edit::<SortedSet, _>(call.world, key, Missing::Leave, |set, _| {
+    let removed = call.db.edit::<SortedSet, _>(call.ctx, key, Missing::Leave, |set, _| {
         request.from(2).filter(|member| set.remove(member).is_some()).count()
     })?;
     let removed = removed.unwrap_or_default();
@@ -139,13 +139,13 @@ pub(super) fn zrem(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn zcard(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let set = call.db.read::<SortedSet>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?;
     call.reply.count(set.map_or(0, SortedSet::len));
     Ok(())
 }
 
 pub(super) fn zscore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let set = call.db.read::<SortedSet>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?;
     match set.and_then(|set| set.score(call.request.arg(2))) {
         Some(score) => call.reply.double(score),
         None => call.reply.null(),
@@ -154,7 +154,7 @@ pub(super) fn zscore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 pub(super) fn zmscore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let set = call.db.read::<SortedSet>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?;
     call.reply.array(call.request.len() - 2);
     for member in call.request.from(2) {
         match set.and_then(|set| set.score(member)) {
@@ -174,7 +174,7 @@ pub(super) fn zrevrank(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 }
 
 fn rank(call: &mut Call<'_, '_, '_>, say: impl Fn(usize, usize) -> usize) -> Result<(), Stop> {
-    let set = call.db.read::<SortedSet>(call.world, call.request.arg(1))?;
+    let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?;
     match set.and_then(|set| Some((set.rank(call.request.arg(2))?, set.len()))) {
         Some((rank, count)) => call.reply.count(say(rank, count)),
         None => call.reply.null(),
@@ -192,9 +192,9 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         return Err(CommandError::other("ERR value is out of range").into());
     }
     super::sets::borrow_for_picks(call, wanted, size_of::<(u32, &[u8], f64)>())?;
-    let set = call.db.read::<SortedSet>(call.world, call.request.arg(1))?.map(SortedSet::members);
+    let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?.map(SortedSet::members);
     let Some(wanted) = wanted else {
-        let place = set.and_then(|set| set.random(&mut call.world.rng));
+        let place = set.and_then(|set| set.random(&mut call.ctx.rng));
         let entry = place.and_then(|place| set.and_then(|set| set.at(place)));
         call.reply.bulk_or_null(entry.map(|(member, _)| member));
         return Ok(());
@@ -203,7 +203,7 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         call.reply.array(0);
         return Ok(());
     };
-    let places = super::sets::some_places(set, wanted, &mut call.world.rng);
+    let places = super::sets::some_places(set, wanted, &mut call.ctx.rng);
     let members: Vec<(&[u8], f64)> =
         places.into_iter().filter_map(|place| set.at(place)).map(|(member, score)| (member, *score)).collect();
     write_members(call.reply, &members, with_scores);
@@ -225,7 +225,7 @@ pub(super) fn write_members(reply: &mut resp::Reply<'_>, members: &[(&[u8], f64)
     }
 }
 
-/// A score as it stands for the end of a range: a number, with `(` before it when it is not in the range itself.
+/// Parses a score bound: a number, prefixed with `(` if it is exclusive.
 pub(super) fn score_bound(text: &[u8]) -> Result<(f64, bool), CommandError> {
     let (text, is_open) = match text {
         [b'(', rest @ ..] => (rest, true),

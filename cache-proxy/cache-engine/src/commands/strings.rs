@@ -1,22 +1,22 @@
-//! Texts: `SET`, `GET` and what belongs to them.
+//! Strings: `SET`, `GET` and related commands.
 
 use super::expiry::{AT_MILLIS, AT_SECONDS, MILLIS, SECONDS, Unit};
 use super::{Call, Stop};
+use crate::context::Class;
 use crate::database::{Missing, NEVER};
 use crate::error::CommandError;
 use crate::limits::TEXT_BYTES_MAX;
 use crate::value::Value;
-use crate::world::Class;
 use resp::Command;
 
 pub(super) fn get(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let text = call.db.read::<Vec<u8>>(call.world, call.request.arg(1))?;
+    let text = call.db.read::<Vec<u8>>(call.ctx, call.request.arg(1))?;
     call.reply.bulk_or_null(text.map(Vec::as_slice));
     Ok(())
 }
 
 pub(super) fn strlen(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    let text = call.db.read::<Vec<u8>>(call.world, call.request.arg(1))?;
+    let text = call.db.read::<Vec<u8>>(call.ctx, call.request.arg(1))?;
     call.reply.count(text.map_or(0, Vec::len));
     Ok(())
 }
@@ -24,8 +24,8 @@ pub(super) fn strlen(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 pub(super) fn mget(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     call.reply.array(call.request.len() - 1);
     for key in call.request.from(1) {
-        // Another kind of value is as good as none here.
-        match call.db.value(call.world, key) {
+        // A value of another type counts as missing here.
+        match call.db.value(call.ctx, key) {
             Some(Value::Text(text)) => call.reply.bulk(text),
             Some(_) | None => call.reply.null(),
         }
@@ -79,15 +79,15 @@ fn set_options(call: &Call<'_, '_, '_>) -> Result<SetOptions, CommandError> {
 pub(super) fn set(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, text) = (call.arg(1), call.arg(2));
     if call.request.len() == 3 {
-        call.db.put_text(call.world, key, text, NEVER);
+        call.db.put_text(call.ctx, key, text, NEVER);
         call.changed(key, Class::Text, "set");
         call.reply.ok();
         return Ok(());
     }
     let options = set_options(call)?;
-    let is_there = call.db.contains(call.world, key);
+    let is_there = call.db.contains(call.ctx, key);
     if options.returns_old {
-        let old = call.db.read::<Vec<u8>>(call.world, key)?;
+        let old = call.db.read::<Vec<u8>>(call.ctx, key)?;
         call.reply.bulk_or_null(old.map(Vec::as_slice));
     }
     if (options.only_new && is_there) || (options.only_known && !is_there) {
@@ -97,7 +97,7 @@ pub(super) fn set(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         return Ok(());
     }
     let expires_at = match options.expires_at {
-        None if options.keeps_time => call.db.peek(call.world, key).map_or(NEVER, |entry| entry.expires_at),
+        None if options.keeps_time => call.db.peek(call.ctx, key).map_or(NEVER, |entry| entry.expires_at),
         given => given.unwrap_or(NEVER),
     };
     store(call, key, text, expires_at);
@@ -107,15 +107,15 @@ pub(super) fn set(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Sets a text with a time. A time that has passed leaves no key.
+/// Sets a string with an expiry time. A time in the past leaves no key.
 fn store(call: &mut Call<'_, '_, '_>, key: &[u8], text: &[u8], expires_at: u64) {
-    if expires_at <= call.world.now_ms {
-        if call.db.remove(call.world, key) {
+    if expires_at <= call.ctx.now_ms {
+        if call.db.remove(call.ctx, key) {
             call.changed(key, Class::Generic, "del");
         }
         return;
     }
-    call.db.put_text(call.world, key, text, expires_at);
+    call.db.put_text(call.ctx, key, text, expires_at);
     call.changed(key, Class::Text, "set");
     if expires_at != NEVER {
         call.changed(key, Class::Generic, "expire");
@@ -139,7 +139,7 @@ fn set_with_time(call: &mut Call<'_, '_, '_>, unit: Unit, command: &str) -> Resu
 
 pub(super) fn setnx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, text) = (call.arg(1), call.arg(2));
-    let is_new = !call.db.contains(call.world, key);
+    let is_new = !call.db.contains(call.ctx, key);
     if is_new {
         store(call, key, text, NEVER);
     }
@@ -149,7 +149,7 @@ pub(super) fn setnx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn getset(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, text) = (call.arg(1), call.arg(2));
-    let old = call.db.read::<Vec<u8>>(call.world, key)?;
+    let old = call.db.read::<Vec<u8>>(call.ctx, key)?;
     call.reply.bulk_or_null(old.map(Vec::as_slice));
     store(call, key, text, NEVER);
     Ok(())
@@ -157,12 +157,12 @@ pub(super) fn getset(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn getdel(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let key = call.key();
-    let old = call.db.read::<Vec<u8>>(call.world, key)?;
+    let old = call.db.read::<Vec<u8>>(call.ctx, key)?;
     let is_there = old.is_some();
-    call.world.borrow_memory(old.map_or(0, Vec::len))?;
+    call.ctx.borrow_memory(old.map_or(0, Vec::len))?;
     call.reply.bulk_or_null(old.map(Vec::as_slice));
     if is_there {
-        call.db.remove(call.world, key);
+        call.db.remove(call.ctx, key);
         call.changed(key, Class::Generic, "del");
     }
     Ok(())
@@ -179,13 +179,13 @@ pub(super) fn getex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         }
         _ => return Err(CommandError::Syntax.into()),
     };
-    let text = call.db.read::<Vec<u8>>(call.world, key)?;
+    let text = call.db.read::<Vec<u8>>(call.ctx, key)?;
     let is_there = text.is_some();
     call.reply.bulk_or_null(text.map(Vec::as_slice));
     let (Some(expires_at), true) = (expires_at, is_there) else { return Ok(()) };
-    let Some(place) = call.db.live(call.world, key) else { return Ok(()) };
-    if expires_at <= call.world.now_ms {
-        call.db.remove_at(call.world, place);
+    let Some(place) = call.db.live(call.ctx, key) else { return Ok(()) };
+    if expires_at <= call.ctx.now_ms {
+        call.db.remove_at(call.ctx, place);
         call.changed(key, Class::Generic, "del");
     } else {
         let had_time = call.db.keys().at(place).is_some_and(|(_, entry)| entry.expires_at != NEVER);
@@ -212,7 +212,7 @@ pub(super) fn msetnx(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     if call.request.len().is_multiple_of(2) {
         return Err(call.arity_error(Command::Msetnx));
     }
-    let is_any_there = call.request.from(1).step_by(2).any(|key| call.db.contains(call.world, key));
+    let is_any_there = call.request.from(1).step_by(2).any(|key| call.db.contains(call.ctx, key));
     if !is_any_there {
         set_pairs(call);
     }
@@ -228,9 +228,9 @@ fn set_pairs(call: &mut Call<'_, '_, '_>) {
 
 pub(super) fn append(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, more) = (call.arg(1), call.arg(2));
-    let length = call.db.read::<Vec<u8>>(call.world, key)?.map_or(0, Vec::len);
+    let length = call.db.read::<Vec<u8>>(call.ctx, key)?.map_or(0, Vec::len);
     refuse_too_long(length + more.len())?;
-    let length = call.db.edit::<Vec<u8>, _>(call.world, key, Missing::Create, |text, _| {
+    let length = call.db.edit::<Vec<u8>, _>(call.ctx, key, Missing::Create, |text, _| {
         text.extend_from_slice(more);
         text.len()
     })?;
@@ -249,14 +249,14 @@ fn refuse_too_long(length: usize) -> Result<(), CommandError> {
 pub(super) fn setrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, part) = (call.arg(1), call.arg(3));
     let begin = usize::try_from(call.integer(2)?).map_err(|_| CommandError::other("ERR offset is out of range"))?;
-    let length = call.db.read::<Vec<u8>>(call.world, key)?.map_or(0, Vec::len);
+    let length = call.db.read::<Vec<u8>>(call.ctx, key)?.map_or(0, Vec::len);
     if part.is_empty() {
         call.reply.count(length);
         return Ok(());
     }
     let end = begin.saturating_add(part.len());
     refuse_too_long(end)?;
-    let length = call.db.edit::<Vec<u8>, _>(call.world, key, Missing::Create, |text, _| {
+    let length = call.db.edit::<Vec<u8>, _>(call.ctx, key, Missing::Create, |text, _| {
         if text.len() < end {
             text.resize(end, 0);
         }
@@ -272,22 +272,22 @@ pub(super) fn setrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 
 pub(super) fn getrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (first, last) = (call.integer(2)?, call.integer(3)?);
-    let text = call.db.read::<Vec<u8>>(call.world, call.request.arg(1))?.map(Vec::as_slice).unwrap_or_default();
-    // Two places before the beginning in the wrong order are nothing, whatever they would become.
+    let text = call.db.read::<Vec<u8>>(call.ctx, call.request.arg(1))?.map(Vec::as_slice).unwrap_or_default();
+    // Two negative indexes in the wrong order give an empty range, whatever they would be clamped to.
     let is_backwards = first < 0 && last < 0 && first > last;
     let (begin, end) = if is_backwards { (0, 0) } else { range_of_text(first, last, text.len()) };
     call.reply.bulk(text.get(begin..end).unwrap_or_default());
     Ok(())
 }
 
-/// Like the places of lists, but an end before the beginning of the text is its first byte.
+/// Like list indexes, but an end before the start of the string means its first byte.
 fn range_of_text(first: i64, last: i64, length: usize) -> (usize, usize) {
     let count = i64::try_from(length).unwrap_or(i64::MAX);
     let last = if last < 0 { last.saturating_add(count).max(0) } else { last };
     super::ranges::places(first, last, length)
 }
 
-/// Longest texts of `LCS`, multiplied: its table takes four bytes for each pair of places.
+/// Largest product of the two lengths in `LCS`: its table takes four bytes for each pair of positions.
 const LCS_PAIRS_MAX: usize = 64 * 1024 * 1024;
 
 pub(super) fn lcs(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
@@ -314,7 +314,7 @@ pub(super) fn lcs(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     }
     let wrong = |_| CommandError::other("ERR The specified keys must contain string values");
     let [first, second] = [call.arg(1), call.arg(2)];
-    let mut length = |key| call.db.read::<Vec<u8>>(call.world, key).map(|text| text.map_or(0, Vec::len)).map_err(wrong);
+    let mut length = |key| call.db.read::<Vec<u8>>(call.ctx, key).map(|text| text.map_or(0, Vec::len)).map_err(wrong);
     let (length, other) = (length(first)?, length(second)?);
     let pairs = (length + 1).saturating_mul(other + 1);
     if pairs > LCS_PAIRS_MAX {
@@ -323,9 +323,9 @@ pub(super) fn lcs(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         )
         .into());
     }
-    call.world.borrow_memory(pairs * size_of::<u32>() + length + other)?;
-    let first = call.db.read::<Vec<u8>>(call.world, first)?.cloned().unwrap_or_default();
-    let second = call.db.read::<Vec<u8>>(call.world, second)?.cloned().unwrap_or_default();
+    call.ctx.borrow_memory(pairs * size_of::<u32>() + length + other)?;
+    let first = call.db.read::<Vec<u8>>(call.ctx, first)?.cloned().unwrap_or_default();
+    let second = call.db.read::<Vec<u8>>(call.ctx, second)?.cloned().unwrap_or_default();
     answer_lcs(call, &first, &second, options);
     Ok(())
 }
@@ -340,7 +340,7 @@ struct LcsOptions {
 
 /// A piece that both texts have: where it ends in each, and its length.
 #[derive(Debug, Clone, Copy)]
-struct Piece {
+struct CommonPiece {
     first_end: usize,
     second_end: usize,
     length: usize,
@@ -354,7 +354,7 @@ fn answer_lcs(call: &mut Call<'_, '_, '_>, first: &[u8], second: &[u8], options:
     if !options.with_places {
         return call.reply.bulk(&common);
     }
-    let pieces: Vec<&Piece> = pieces.iter().filter(|piece| piece.length >= options.length_min).collect();
+    let pieces: Vec<&CommonPiece> = pieces.iter().filter(|piece| piece.length >= options.length_min).collect();
     call.reply.map(2);
     call.reply.bulk(b"matches");
     call.reply.array(pieces.len());
@@ -373,8 +373,8 @@ fn answer_lcs(call: &mut Call<'_, '_, '_>, first: &[u8], second: &[u8], options:
     call.reply.count(common.len());
 }
 
-/// The longest text that is in both with gaps, and its unbroken pieces, the last first.
-fn longest_common(first: &[u8], second: &[u8]) -> (Vec<u8>, Vec<Piece>) {
+/// The longest common subsequence and its contiguous pieces, last first.
+fn longest_common(first: &[u8], second: &[u8]) -> (Vec<u8>, Vec<CommonPiece>) {
     let width = second.len() + 1;
     let mut lengths = vec![0u32; (first.len() + 1) * width];
     let at = |lengths: &[u32], row: usize, column: usize| lengths.get(row * width + column).copied().unwrap_or(0);
@@ -391,7 +391,7 @@ fn longest_common(first: &[u8], second: &[u8]) -> (Vec<u8>, Vec<Piece>) {
         }
     }
     let (mut row, mut column) = (first.len(), second.len());
-    let (mut common, mut pieces) = (Vec::new(), Vec::<Piece>::new());
+    let (mut common, mut pieces) = (Vec::new(), Vec::<CommonPiece>::new());
     while row > 0 && column > 0 {
         let byte = first.get(row - 1).copied().unwrap_or_default();
         if second.get(column - 1) == Some(&byte) {
@@ -400,7 +400,7 @@ fn longest_common(first: &[u8], second: &[u8]) -> (Vec<u8>, Vec<Piece>) {
                 Some(piece) if piece.first_end - piece.length == row && piece.second_end - piece.length == column => {
                     piece.length += 1;
                 }
-                _ => pieces.push(Piece { first_end: row, second_end: column, length: 1 }),
+                _ => pieces.push(CommonPiece { first_end: row, second_end: column, length: 1 }),
             }
             (row, column) = (row - 1, column - 1);
         } else if at(&lengths, row - 1, column) > at(&lengths, row, column - 1) {

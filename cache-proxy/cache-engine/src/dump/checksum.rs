@@ -1,4 +1,4 @@
-//! The checksum behind a dumped value: CRC-64 with the polynomial of Jones, reflected, beginning at 0.
+//! The checksum after a dumped value: CRC-64 with the Jones polynomial, reflected, with initial value 0.
 
 const POLYNOMIAL: u64 = 0x95ac_9329_ac4b_c9b5;
 

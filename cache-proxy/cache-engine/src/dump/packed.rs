@@ -1,12 +1,12 @@
-//! Small collections as Redis packs them into one text: listpacks, ziplists, sets of whole numbers; and its packing of long texts.
+//! Redis' packed encodings of small collections (listpacks, ziplists, intsets), and its compression of long strings.
 //!
-//! Each reader gives the elements one by one, numbers as texts, and says `None` when the bytes are damaged.
+//! Each reader yields the elements one by one, numbers as strings, and returns `None` if the bytes are damaged.
 
 use crate::limits::UNPACKED_BYTES_MAX;
 
 type Each<'e> = &'e mut dyn FnMut(&[u8]);
 
-/// A whole number with its sign, lowest byte first, in at most eight bytes.
+/// A signed little-endian integer of at most eight bytes.
 pub(super) fn integer(bytes: &[u8]) -> i64 {
     let is_negative = bytes.last().is_some_and(|last| last & 0x80 != 0);
     let mut all = [if is_negative { 0xff } else { 0 }; 8];
@@ -28,7 +28,7 @@ pub(super) fn intset(bytes: &[u8], each: Each<'_>) -> Option<()> {
     Some(())
 }
 
-/// What an element of a packed list is: a text of this many bytes behind so many others, or a number.
+/// An element of a packed list: a string, given by its length and offset, or a number.
 enum Packed {
     Text { head: usize, bytes: usize },
     Number { bytes: usize, value: i64 },
@@ -83,7 +83,7 @@ pub(super) fn listpack(bytes: &[u8], each: Each<'_>) -> Option<()> {
             0xf5..=0xfe => return None,
         };
         let length = packed.give(rest, each)?;
-        // Behind each element stands its length, for those who read from the end.
+        // Each element is followed by its length, for reading backwards.
         let back = match length {
             0..=127 => 1,
             128..=16_382 => 2,
@@ -100,7 +100,7 @@ pub(super) fn ziplist(bytes: &[u8], each: Each<'_>) -> Option<()> {
     (usize::try_from(u32::from_le_bytes(*total)).ok()? == bytes.len()).then_some(())?;
     let mut rest = bytes.get(10..)?;
     loop {
-        // Before each element stands the length of the one before it.
+        // Each element is preceded by the length of the previous one.
         rest = match rest.first()? {
             0xff => return (rest.len() == 1).then_some(()),
             0xfe => rest.get(5..)?,
@@ -130,7 +130,7 @@ pub(super) fn ziplist(bytes: &[u8], each: Each<'_>) -> Option<()> {
 
 /// Unpacks a text that was packed by LZF into this many bytes.
 pub(super) fn unpacked(mut packed: &[u8], bytes: usize) -> Option<Vec<u8>> {
-    // Three bytes tell of 264 at most, so a length beyond that lies.
+    // Three bytes expand to at most 264, so a greater length is false.
     (bytes <= UNPACKED_BYTES_MAX && bytes <= packed.len().saturating_mul(264)).then_some(())?;
     let mut out = Vec::with_capacity(bytes);
     while let Some((first, rest)) = packed.split_first() {
@@ -146,7 +146,7 @@ pub(super) fn unpacked(mut packed: &[u8], bytes: usize) -> Option<Vec<u8>> {
             rest = behind;
             Some(usize::from(*next))
         };
-        // The text says again what it said so many bytes before, perhaps up to its own end and on.
+        // A back reference: it repeats earlier output, and may overlap the bytes that it writes.
         let length = 2 + if first >> 5 == 7 { 7 + next()? } else { first >> 5 };
         let back = ((first & 0x1f) << 8) + next()? + 1;
         let begin = out.len().checked_sub(back)?;

@@ -1,6 +1,6 @@
-//! Keys of durable namespaces: which have changed, and what they were before a restart.
+//! Keys of durable namespaces: which have changed, and restoring them after a restart.
 //!
-//! Whoever owns the engine writes their states to a log before it answers.
+//! The engine's owner writes their states to a log before it replies.
 
 use super::Engine;
 use crate::database::DatabaseId;
@@ -17,12 +17,12 @@ pub struct Walk {
 impl Engine {
     /// Tells whether [`Engine::take_saved`] has anything.
     pub fn has_saved(&self) -> bool {
-        !self.world.touched.is_empty()
+        !self.ctx.touched.is_empty()
     }
 
     /// The states of durable keys that have changed since the last call.
     pub fn take_saved(&mut self) -> Vec<Saved> {
-        let mut touched = std::mem::take(&mut self.world.touched);
+        let mut touched = std::mem::take(&mut self.ctx.touched);
         touched.sort_unstable();
         touched.dedup();
         touched.into_iter().map(|(id, key)| self.saved(id, &key)).collect()
@@ -34,31 +34,31 @@ impl Engine {
         Saved { database: id.0, key: key.to_vec(), state }
     }
 
-    /// Puts a key back as it was saved; `false` when the state cannot be read. Memory that this takes is found by evicting
-    /// others, since it was promised.
+    /// Restores a saved key; `false` if the state cannot be read. Other keys are evicted for it if needed, because it
+    /// was acknowledged as durable.
     pub fn restore(&mut self, saved: &Saved) -> bool {
         // The configuration has changed, and what became of this key since is not in the log.
-        if !self.world.is_durable(&saved.key) {
+        if !self.ctx.is_durable(&saved.key) {
             return true;
         }
         let Some(database) = self.databases.get_mut(saved.database) else { return false };
         if saved.state.is_empty() {
-            database.remove(&mut self.world, &saved.key);
+            database.remove(&mut self.ctx, &saved.key);
             return true;
         }
         let Some((value, expires_at)) = decode(&saved.state, database.seed()) else { return false };
-        database.put(&mut self.world, &saved.key, value, expires_at);
+        database.put(&mut self.ctx, &saved.key, value, expires_at);
         true
     }
 
     /// Forgets which keys have changed: they are being read back from the log.
     pub fn end_restore(&mut self) {
-        self.world.touched.clear();
-        self.world.outbox.take();
+        self.ctx.touched.clear();
+        self.ctx.outbox.take();
         self.settle();
     }
 
-    /// The next durable keys of a walk over all, of about `most_bytes` in total. `None` behind the last.
+    /// The next durable keys of a full walk, about `most_bytes` in total. `None` after the last.
     pub fn next_durable(&mut self, walk: &mut Walk, most_bytes: usize) -> Option<Vec<Saved>> {
         const KEYS_PER_STEP: usize = 1_000;
         let mut found = Vec::new();
@@ -67,9 +67,9 @@ impl Engine {
             let Some(database) = self.databases.get(walk.database) else {
                 return (!found.is_empty()).then_some(found);
             };
-            let (id, world) = (database.id, &self.world);
+            let (id, ctx) = (database.id, &self.ctx);
             walk.cursor = database.keys().scan(walk.cursor, KEYS_PER_STEP, &mut |key, entry| {
-                if world.is_durable(key) && entry.expires_at > world.now_ms {
+                if ctx.is_durable(key) && entry.expires_at > ctx.now_ms {
                     bytes += entry.weight() + key.len();
                     let state = encode(&entry.value, entry.expires_at);
                     found.push(Saved { database: id.0, key: key.to_vec(), state });

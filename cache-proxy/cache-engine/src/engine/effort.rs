@@ -1,6 +1,6 @@
-//! How long a command is going to take, told by the sizes of what it touches, before it runs.
+//! Estimates how long a command will take from the sizes of the data it touches, before it runs.
 //!
-//! Whoever owns the engine runs short commands where it is, and long ones where nobody else waits.
+//! The engine's owner runs short commands inline, and long ones on a thread where they block no other client.
 //!
 //! Start at [`Engine::effort`].
 
@@ -19,7 +19,7 @@ const BYTES_PER_STEP: usize = 512;
 /// While no value is heavier than this, divided by the number of arguments, commands for single keys are short. An element takes
 /// some 48 bytes at least.
 const HEAVY_BYTES: usize = LONG_EFFORT * 48;
-/// The same for texts, which are copied in one piece.
+/// Like [`HEAVY_BYTES`], for strings, which are copied in one piece.
 const HEAVY_TEXT_BYTES: usize = LONG_EFFORT * BYTES_PER_STEP;
 /// Entries of a table that move in one step.
 const MOVED_PER_STEP: usize = 8;
@@ -36,10 +36,10 @@ fn is_always_weighed(command: Command) -> bool {
 }
 
 impl Engine {
-    /// Whether a command of so many arguments may take long. A glance, for most of them the only one.
+    /// Whether a command with `count` arguments may take long. This check is cheap, and the only one for most commands.
     pub fn may_be_long(&self, caller: &Caller, command: Command, count: usize) -> bool {
         let heavy = if command.group() == Group::Strings { HEAVY_TEXT_BYTES } else { HEAVY_BYTES };
-        self.world.heaviest.saturating_mul(count) >= heavy
+        self.ctx.heaviest.saturating_mul(count) >= heavy
             || is_always_weighed(command)
             || self.change_effort(0) > 0
             || (command.flags().writes() && self.moves(caller) > 0)
@@ -71,29 +71,29 @@ impl Engine {
         }
         // A read removes the expired keys that it meets.
         let entries = command.keys(request).into_iter().filter_map(|place| database.keys().get(request.arg(place)));
-        let expired = entries.filter(|entry| entry.expires_at <= self.world.now_ms).count();
+        let expired = entries.filter(|entry| entry.expires_at <= self.ctx.now_ms).count();
         effort.saturating_add(each_change.saturating_mul(expired))
     }
 
     /// The steps that the change of one key may cause: invalidations, keyspace notifications and woken clients. `key_bytes` is the
     /// length of a key that may be new.
     pub fn change_effort(&self, key_bytes: usize) -> usize {
-        let key_bytes = key_bytes.max(self.world.longest_key);
-        let notices = if self.world.notices.is_empty() { 0 } else { self.publish_effort(key_bytes, key_bytes) };
-        let invalidations = self.world.tracking.fan_out().saturating_mul(1 + key_bytes / BYTES_PER_STEP);
-        notices.saturating_add(invalidations).saturating_add(self.world.waiting.large_bytes() / ARGUMENT_FRAME_BYTES)
+        let key_bytes = key_bytes.max(self.ctx.longest_key);
+        let notices = if self.ctx.notices.is_empty() { 0 } else { self.publish_effort(key_bytes, key_bytes) };
+        let invalidations = self.ctx.tracking.fan_out().saturating_mul(1 + key_bytes / BYTES_PER_STEP);
+        notices.saturating_add(invalidations).saturating_add(self.ctx.waiting.large_bytes() / ARGUMENT_FRAME_BYTES)
     }
 
     /// The steps of [`Engine::forget`].
     pub fn forget_effort(&self, client: ClientId) -> usize {
-        let subscriptions = self.world.hub.count(client);
-        let awaited = self.world.waiting.get(client).map_or(0, |waiter| waiter.keys.len());
-        (subscriptions.plain + subscriptions.shard + self.world.watches.count(client) + awaited) * 4
+        let subscriptions = self.ctx.hub.count(client);
+        let awaited = self.ctx.waiting.get(client).map_or(0, |waiter| waiter.keys.len());
+        (subscriptions.plain + subscriptions.shard + self.ctx.watches.count(client) + awaited) * 4
     }
 
     fn publish_effort(&self, channel_bytes: usize, message_bytes: usize) -> usize {
-        let copies = self.world.hub.len().saturating_mul(1 + message_bytes / BYTES_PER_STEP);
-        copies.saturating_add(matching(self.world.hub.pattern_bytes(), channel_bytes))
+        let copies = self.ctx.hub.len().saturating_mul(1 + message_bytes / BYTES_PER_STEP);
+        copies.saturating_add(matching(self.ctx.hub.pattern_bytes(), channel_bytes))
     }
 
     /// The steps when the keys themselves move because there is one more or less.
@@ -106,7 +106,7 @@ impl Engine {
         let number = |place: usize| request.get(place).and_then(parse_integer);
         let all = || -> usize { command.keys(request).into_iter().filter_map(value).map(whole).sum() };
         let each_key = |pattern_bytes: usize| {
-            matching(pattern_bytes + 1, self.world.longest_key).saturating_add(self.change_effort(0))
+            matching(pattern_bytes + 1, self.ctx.longest_key).saturating_add(self.change_effort(0))
         };
         let others = match command {
             Command::Keys => database.keys().len().saturating_mul(each_key(request.arg(1).len())),
@@ -118,12 +118,12 @@ impl Engine {
             }
             Command::Randomkey => database.expiring.saturating_mul(each_key(0)),
             Command::Publish | Command::Spublish => self.publish_effort(request.arg(1).len(), request.payload_bytes()),
-            Command::Pubsub => matching(request.arg(2).len() + 1, self.world.hub.bytes()),
+            Command::Pubsub => matching(request.arg(2).len() + 1, self.ctx.hub.bytes()),
             Command::Unsubscribe | Command::Punsubscribe | Command::Sunsubscribe if request.len() == 1 => self.noted(),
             // Each of them writes or searches a whole table.
             Command::Command | Command::Config | Command::Info => LONG_EFFORT / 10 + request.payload_bytes(),
             Command::Setrange => number(2).map_or(0, |begin| count(begin) / BYTES_PER_STEP) + all(),
-            // What is packed well is many times longer than it looks.
+            // Well-compressed data is many times longer than its payload.
             Command::Restore => request.arg(3).len(),
             Command::Lcs => {
                 let length = |place| if let Some(Value::Text(text)) = value(place) { text.len() } else { 0 };
@@ -133,7 +133,7 @@ impl Engine {
             Command::Sort | Command::SortRo => {
                 let has_pattern = request.from(2).any(|word| word.contains(&b'*'));
                 let found =
-                    if has_pattern { (self.world.heaviest + request.payload_bytes()) / BYTES_PER_STEP } else { 0 };
+                    if has_pattern { (self.ctx.heaviest + request.payload_bytes()) / BYTES_PER_STEP } else { 0 };
                 all().saturating_mul(4 + request.len()).saturating_mul(1 + found)
             }
             Command::Hrandfield | Command::Srandmember | Command::Zrandmember => match number(2) {
@@ -200,17 +200,17 @@ impl Engine {
             return 0;
         }
         let keys = command.keys(request).into_iter().map(|place| request.arg(place));
-        let entries = keys.filter(|key| self.world.is_durable(key)).filter_map(|key| database.keys().get(key));
+        let entries = keys.filter(|key| self.ctx.is_durable(key)).filter_map(|key| database.keys().get(key));
         entries.map(|entry: &Entry| whole(&entry.value)).sum()
     }
 
-    /// What clients have asked to be remembered, as steps.
+    /// The state remembered on behalf of clients, as steps.
     fn noted(&self) -> usize {
-        self.world.noted_bytes() / 128
+        self.ctx.noted_bytes() / 128
     }
 }
 
-/// Commands that take as long whatever else there is under their keys.
+/// Commands whose time does not depend on the size of their keys' values.
 fn is_short(command: Command) -> bool {
     match command {
         Command::Get | Command::Getdel | Command::Getex | Command::Getset | Command::Mget | Command::Append => false,
@@ -275,7 +275,7 @@ fn matching(pattern_bytes: usize, text_bytes: usize) -> usize {
     pattern_bytes.saturating_mul(1 + text_bytes / PAIRS_PER_STEP)
 }
 
-/// The arguments behind a word, which may be repeated.
+/// The arguments after an option word, which may be repeated.
 fn options<'r>(request: &Request<'r>, word: &'static str) -> impl Iterator<Item = &'r [u8]> {
     let pairs = request.from(2).zip(request.from(3));
     pairs.filter(move |(name, _)| name.eq_ignore_ascii_case(word.as_bytes())).map(|(_, value)| value)
@@ -290,7 +290,7 @@ fn pattern_bytes(request: &Request<'_>) -> usize {
     options(request, "match").map(<[u8]>::len).max().unwrap_or(0)
 }
 
-/// How many `LIMIT offset count` passes over and takes.
+/// How many elements `LIMIT offset count` skips and takes.
 fn limit(request: &Request<'_>) -> Option<usize> {
     let place = (4..request.len()).rfind(|place| request.arg(*place).eq_ignore_ascii_case(b"limit"))?;
     let taken = request.get(place + 2).and_then(parse_integer).filter(|count| *count >= 0)?;

@@ -1,11 +1,11 @@
-//! What connections ask of the engine beside commands: watches, tracking, subscriptions, and their end.
+//! Per-connection state in the engine: watches, tracking, subscriptions, and their cleanup.
 
 use super::{Caller, ClientId, Engine};
+use crate::context::{Subscriptions, TrackingSettings};
 use crate::database::{DatabaseId, Entry};
 use crate::error::CommandError;
 use crate::limits::HOT_KEYS_LOOKED_AT;
 use crate::value::{Value, Weigh};
-use crate::world::{Subscriptions, TrackingSettings};
 use resp::{Protocol, Request};
 use std::time::Duration;
 
@@ -18,59 +18,59 @@ impl Engine {
         self.make_room_for_notes(request)?;
         let Some(database) = self.databases.get_mut(caller.database) else { return Ok(()) };
         for key in request.from(1) {
-            // What has expired already is no change later on.
-            database.contains(&mut self.world, key);
-            self.world.watches.add(caller.client, database.id, key);
+            // Expires the key first, so that its expiry does not count as a later change.
+            database.contains(&mut self.ctx, key);
+            self.ctx.watches.add(caller.client, database.id, key);
         }
         Ok(())
     }
 
     /// Forgets what a client watches, and tells whether any of it has changed.
     pub fn unwatch(&mut self, client: ClientId) -> bool {
-        for (id, key) in self.world.watches.of(client) {
+        for (id, key) in self.ctx.watches.of(client) {
             if let Some(database) = self.databases.get_mut(id.0) {
-                // A key whose time has come since then is a change.
-                database.contains(&mut self.world, &key);
+                // A key that has expired since then counts as changed.
+                database.contains(&mut self.ctx, &key);
             }
         }
-        self.world.watches.end(client)
+        self.ctx.watches.end(client)
     }
 
-    /// Gives the right to make a missing value to a caller, who shows this token with it; `false` when another has it. The
-    /// right ends with this time, or when the key is set or deleted.
+    /// Grants a caller the lease to compute a missing value, identified by `token`; `false` if another caller holds it.
+    /// The lease ends after `time`, or when the key is set or deleted.
     ///
     /// # Errors
-    /// There is no memory for more of them.
+    /// There is no memory for more leases.
     pub fn lease(&mut self, caller: &Caller, key: &[u8], token: u64, time: Duration) -> Result<bool, CommandError> {
-        let now = self.world.now_ms;
+        let now = self.ctx.now_ms;
         let ends_at = now.saturating_add(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-        let given = self.world.leases.give((DatabaseId(caller.database), key), token, (now, ends_at));
+        let given = self.ctx.leases.give((DatabaseId(caller.database), key), token, (now, ends_at));
         given.ok_or(CommandError::OutOfMemory)
     }
 
-    /// Whether a caller still has the right to make a value.
+    /// Whether a caller still holds the lease of a key.
     pub fn has_lease(&self, caller: &Caller, key: &[u8], token: u64) -> bool {
-        self.world.leases.is_held(DatabaseId(caller.database), key, token, self.world.now_ms)
+        self.ctx.leases.is_held(DatabaseId(caller.database), key, token, self.ctx.now_ms)
     }
 
-    /// Tells a client from now on when keys that it has read change.
+    /// Starts notifying a client when keys that it has read change.
     pub fn begin_tracking(&mut self, caller: &Caller, settings: TrackingSettings) {
-        self.world.tracking.begin(caller.client, caller.protocol, settings);
+        self.ctx.tracking.begin(caller.client, caller.protocol, settings);
     }
 
-    /// Stops telling it.
+    /// Stops notifying it.
     pub fn end_tracking(&mut self, client: ClientId) {
-        self.world.discarded.extend(self.world.tracking.end(client));
+        self.ctx.discarded.extend(self.ctx.tracking.end(client));
     }
 
-    /// How a client is told, when it is.
+    /// A client's tracking settings, if it is tracking.
     pub fn tracking_of(&self, client: ClientId) -> Option<&TrackingSettings> {
-        self.world.tracking.of(client)
+        self.ctx.tracking.of(client)
     }
 
     /// How many clients are told of changes, and for how many keys.
     pub fn tracking_counts(&self) -> (usize, usize) {
-        (self.world.tracking.clients(), self.world.tracking.keys())
+        (self.ctx.tracking.clients(), self.ctx.tracking.keys())
     }
 
     /// How long the text under a key is; 0 for anything else.
@@ -81,45 +81,45 @@ impl Engine {
 
     /// How many clients wait for data.
     pub fn waiting_clients(&self) -> usize {
-        self.world.waiting.len()
+        self.ctx.waiting.len()
     }
 
     /// How many subscriptions a client has.
     pub fn subscriptions(&self, client: ClientId) -> Subscriptions {
-        self.world.hub.count(client)
+        self.ctx.hub.count(client)
     }
 
     /// Which events of keys are published: `notify-keyspace-events`.
     pub fn notices(&self) -> &str {
-        &self.world.notices
+        &self.ctx.notices
     }
 
-    /// Publishes these events of keys from now on; `false` when a letter stands for nothing.
+    /// Sets which keyspace events are published; `false` if a letter is unknown.
     pub fn set_notices(&mut self, letters: &str) -> bool {
         const KNOWN: &str = "KEg$lshzxetdmnA";
         let is_known = letters.len() <= KNOWN.len() * 2 && letters.chars().all(|letter| KNOWN.contains(letter));
         if is_known {
-            letters.clone_into(&mut self.world.notices);
+            letters.clone_into(&mut self.ctx.notices);
         }
         is_known
     }
 
-    /// Forgets all about a connection: it has ended, or begins anew.
+    /// Forgets all state of a connection that has closed or was reset.
     pub fn forget(&mut self, client: ClientId) {
-        self.world.watches.end(client);
+        self.ctx.watches.end(client);
         self.end_tracking(client);
-        self.world.waiting.end(client);
-        self.world.hub.end(client);
+        self.ctx.waiting.end(client);
+        self.ctx.hub.end(client);
     }
 
-    /// The protocol in which a client is told of changes and messages has changed.
+    /// Changes the protocol of a client's invalidations and messages.
     pub fn set_protocol(&mut self, client: ClientId, protocol: Protocol) {
-        self.world.tracking.set_protocol(client, protocol);
-        self.world.hub.set_protocol(client, protocol);
+        self.ctx.tracking.set_protocol(client, protocol);
+        self.ctx.hub.set_protocol(client, protocol);
     }
 }
 
-/// A key that is used much.
+/// A frequently used key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HotKey {
     /// The key.
@@ -128,19 +128,19 @@ pub struct HotKey {
     pub database: usize,
     /// The kind of its value.
     pub kind: &'static str,
-    /// How often it is used, on a scale of 0 to 255 that rises ever more slowly.
+    /// Its use count, on a logarithmic scale of 0 to 255.
     pub frequency: u8,
     /// What its value takes.
     pub bytes: usize,
 }
 
 impl Engine {
-    /// The keys that are used most, of as many as can be looked at in a moment.
+    /// The most used keys among as many as can be examined quickly.
     pub fn hot_keys(&self, most: usize) -> Vec<HotKey> {
         let all = self.databases.iter();
         let keys = all.flat_map(|database| database.keys().iter().map(|(key, entry)| (database.id.0, key, entry)));
-        let live = keys.filter(|(_, _, entry)| entry.expires_at > self.world.now_ms);
-        let frequency = |entry: &Entry| entry.frequency(self.world.now_s);
+        let live = keys.filter(|(_, _, entry)| entry.expires_at > self.ctx.now_ms);
+        let frequency = |entry: &Entry| entry.frequency(self.ctx.now_s);
         let mut found: Vec<_> = live.take(HOT_KEYS_LOOKED_AT).collect();
         found.sort_by_key(|(_, _, entry)| std::cmp::Reverse((frequency(entry), entry.seen_s)));
         let told = found.into_iter().take(most).map(|(database, key, entry)| HotKey {

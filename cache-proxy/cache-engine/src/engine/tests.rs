@@ -1,7 +1,7 @@
 mod ceilings;
 
 use super::*;
-use crate::world::TrackingSettings;
+use crate::context::TrackingSettings;
 use basics::MemoryBudget;
 use resp::OwnedRequest;
 

@@ -1,13 +1,13 @@
-//! Commands that need more than one database, or room that nobody knows beforehand: `FLUSHALL`, `FLUSHDB`, `SWAPDB`, `MOVE`, `COPY`,
-//! `RESTORE`; and what the engine lacks.
+//! Commands that need more than one database, or an unpredictable amount of memory: `FLUSHALL`, `FLUSHDB`, `SWAPDB`,
+//! `MOVE`, `COPY`, `RESTORE`; and unsupported commands.
 
 use super::{Caller, Engine};
 use crate::commands::Stop;
+use crate::context::Class;
 use crate::database::{DatabaseId, NEVER};
 use crate::dump;
 use crate::error::CommandError;
 use crate::limits::{ARGUMENT_FRAME_BYTES, DATABASES};
-use crate::world::Class;
 use resp::{Command, Reply, Request, parse_integer};
 
 impl Engine {
@@ -42,24 +42,24 @@ impl Engine {
     }
 
     fn flush(&mut self, caller: &Caller, is_all: bool) {
-        let watched = self.world.watches.all();
+        let watched = self.ctx.watches.all();
         for database in &mut self.databases {
             if !is_all && database.id.0 != caller.database {
                 continue;
             }
             for (id, key) in &watched {
-                if *id == database.id && database.contains(&mut self.world, key) {
-                    self.world.watches.spoil(*id, key);
+                if *id == database.id && database.contains(&mut self.ctx, key) {
+                    self.ctx.watches.spoil(*id, key);
                 }
             }
-            database.clear(&mut self.world);
-            self.world.leases.end_all(database.id);
+            database.clear(&mut self.ctx);
+            self.ctx.leases.end_all(database.id);
         }
-        if self.world.counts.bytes == 0 {
-            (self.world.heaviest, self.world.longest_key) = (0, 0);
+        if self.ctx.counts.bytes == 0 {
+            (self.ctx.heaviest, self.ctx.longest_key) = (0, 0);
         }
-        self.world.changes += 1;
-        self.world.tracking.invalidate_all(&self.world.hub, &mut self.world.outbox);
+        self.ctx.changes += 1;
+        self.ctx.tracking.invalidate_all(&self.ctx.hub, &mut self.ctx.outbox);
     }
 
     fn swap(&mut self, first: usize, second: usize) {
@@ -67,16 +67,16 @@ impl Engine {
             return;
         }
         let ids = [DatabaseId(first), DatabaseId(second)];
-        for (id, key) in self.world.watches.all() {
+        for (id, key) in self.ctx.watches.all() {
             let is_there =
                 |id: &DatabaseId| self.databases.get(id.0).is_some_and(|database| database.keys().contains(&key));
             if ids.contains(&id) && ids.iter().any(is_there) {
-                self.world.watches.spoil(id, &key);
+                self.ctx.watches.spoil(id, &key);
             }
         }
         self.databases.swap(first, second);
         for id in ids {
-            self.world.leases.end_all(id);
+            self.ctx.leases.end_all(id);
             if let Some(database) = self.databases.get_mut(id.0) {
                 database.id = id;
             }
@@ -84,13 +84,13 @@ impl Engine {
         for id in ids {
             let Some(database) = self.databases.get(id.0) else { continue };
             for key in database.keys().keys() {
-                self.world.waiting.note(id, key);
-                // What was under a key in one database may be nothing in the other.
-                ids.iter().for_each(|id| self.world.touch(*id, key));
+                self.ctx.waiting.note(id, key);
+                // A key that exists in one database may be missing in the other.
+                ids.iter().for_each(|id| self.ctx.touch(*id, key));
             }
         }
-        // Keys are told without their database, so what clients keep of both may be wrong.
-        self.world.tracking.invalidate_all(&self.world.hub, &mut self.world.outbox);
+        // Invalidations carry no database, so clients' cached values of both may be stale.
+        self.ctx.tracking.invalidate_all(&self.ctx.hub, &mut self.ctx.outbox);
     }
 
     fn move_key(&mut self, caller: &Caller, request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), Stop> {
@@ -99,18 +99,18 @@ impl Engine {
         if number == caller.database {
             return Err(CommandError::other("ERR source and destination objects are the same").into());
         }
-        let is_taken = self.databases.get_mut(number).is_some_and(|database| database.contains(&mut self.world, key));
+        let is_taken = self.databases.get_mut(number).is_some_and(|database| database.contains(&mut self.ctx, key));
         let source = self.databases.get_mut(caller.database).filter(|_| !is_taken);
         let Some((source_id, entry)) =
-            source.and_then(|source| source.take(&mut self.world, key).map(|entry| (source.id, entry)))
+            source.and_then(|source| source.take(&mut self.ctx, key).map(|entry| (source.id, entry)))
         else {
             reply.flag(false);
             return Ok(());
         };
-        self.world.changed(source_id, key, Class::Generic, "move_from");
+        self.ctx.changed(source_id, key, Class::Generic, "move_from");
         if let Some(database) = self.databases.get_mut(number) {
-            database.put(&mut self.world, key, entry.value, entry.expires_at);
-            self.world.changed(database.id, key, Class::Generic, "move_to");
+            database.put(&mut self.ctx, key, entry.value, entry.expires_at);
+            self.ctx.changed(database.id, key, Class::Generic, "move_to");
         }
         reply.flag(true);
         Ok(())
@@ -136,14 +136,14 @@ impl Engine {
         let source = self.databases.get_mut(caller.database);
         let found = source.and_then(|source| {
             let seed = source.seed();
-            source.peek(&mut self.world, from).map(|entry| (entry.value.copy(seed), entry.expires_at))
+            source.peek(&mut self.ctx, from).map(|entry| (entry.value.copy(seed), entry.expires_at))
         });
         let target = self.databases.get_mut(target);
         if let (Some((value, expires_at)), Some(target)) = (found, target)
-            && (is_replacing || !target.contains(&mut self.world, to))
+            && (is_replacing || !target.contains(&mut self.ctx, to))
         {
-            target.put(&mut self.world, to, value, expires_at);
-            self.world.changed(target.id, to, Class::Generic, "copy_to");
+            target.put(&mut self.ctx, to, value, expires_at);
+            self.ctx.changed(target.id, to, Class::Generic, "copy_to");
             reply.flag(true);
             return Ok(());
         }
@@ -176,12 +176,12 @@ impl Engine {
             return Err(CommandError::other("ERR DB index is out of range").into());
         };
         let (id, seed) = (database.id, database.seed());
-        if !is_replacing && database.contains(&mut self.world, key) {
+        if !is_replacing && database.contains(&mut self.ctx, key) {
             return Err(CommandError::other("BUSYKEY Target key name already exists.").into());
         }
         let time = parse_integer(request.arg(2)).ok_or(CommandError::NotInteger)?;
         let time = u64::try_from(time).map_err(|_| CommandError::other("ERR Invalid TTL value, must be >= 0"))?;
-        let now = self.world.now_ms;
+        let now = self.ctx.now_ms;
         let expires_at = match time {
             0 => NEVER,
             time if is_absolute => time,
@@ -201,10 +201,10 @@ impl Engine {
         let value = dump::decode(value, seed).ok_or_else(damaged)?;
         let Some(database) = self.databases.get_mut(caller.database) else { return Ok(()) };
         if expires_at > now {
-            database.put(&mut self.world, key, value, expires_at);
-            self.world.changed(id, key, Class::Generic, "restore");
-        } else if database.remove(&mut self.world, key) {
-            self.world.changed(id, key, Class::Generic, "del");
+            database.put(&mut self.ctx, key, value, expires_at);
+            self.ctx.changed(id, key, Class::Generic, "restore");
+        } else if database.remove(&mut self.ctx, key) {
+            self.ctx.changed(id, key, Class::Generic, "del");
         }
         reply.ok();
         Ok(())

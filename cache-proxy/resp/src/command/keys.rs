@@ -5,12 +5,12 @@ use crate::number::parse_unsigned;
 use crate::request::Request;
 use crate::slot::slot_of;
 
-/// The keys of a request lie in several slots of a cluster, which refuses that.
+/// The keys of a request are in several cluster slots, which a cluster refuses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the keys of the request lie in several slots")]
+#[error("the keys of the request are in several slots")]
 pub struct SeveralSlots;
 
-/// Where the keys of a command stand among its arguments.
+/// The positions of a command's keys among its arguments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KeyPlaces {
     /// The first key; 0 when there is none.
@@ -22,7 +22,7 @@ pub struct KeyPlaces {
 }
 
 impl Command {
-    /// The places of the keys of a request for this command.
+    /// The argument indexes of the keys in a request for this command.
     pub fn keys(self, request: &Request<'_>) -> Vec<usize> {
         match self {
             Command::Lmpop | Command::Zmpop | Command::Sintercard | Command::Zdiff | Command::Zinter => {
@@ -48,14 +48,14 @@ impl Command {
                 keys.extend(places.filter(is_store).map(|place| place + 1).filter(|place| *place < request.len()));
                 keys
             }
-            // The name of a subcommand stands before the key.
+            // A subcommand precedes the key.
             Command::Object | Command::Xinfo | Command::Xgroup if request.len() > 2 => vec![2],
             Command::Memory if request.arg(1).eq_ignore_ascii_case(b"usage") && request.len() > 2 => vec![2],
             _ => self.fixed(request.len()),
         }
     }
 
-    /// The slot of a cluster that the keys of a request lie in; `None` without keys.
+    /// The cluster slot of a request's keys; `None` without keys.
     ///
     /// # Errors
     /// [`SeveralSlots`]
@@ -81,14 +81,14 @@ impl Command {
     }
 }
 
-/// Keys behind their number, which stands at `place`.
+/// The keys that follow their count, which is at `place`.
 fn counted(request: &Request<'_>, place: usize) -> Vec<usize> {
     let count = request.get(place).and_then(parse_unsigned).and_then(|count| usize::try_from(count).ok());
     let first = place + 1;
     (first..first.saturating_add(count.unwrap_or(0)).min(request.len())).collect()
 }
 
-/// The first half of what stands behind `STREAMS`.
+/// The first half of the arguments after `STREAMS`.
 fn streams(request: &Request<'_>) -> Vec<usize> {
     let Some(place) = request.from(0).position(|word| word.eq_ignore_ascii_case(b"streams")) else { return Vec::new() };
     let first = place + 1;

@@ -1,13 +1,13 @@
-//! Finds a command by its name, in any case: once for each request, so without a string of its own.
+//! Finds a command by name, ignoring case. This runs for every request, so it does not allocate.
 
 use super::Command;
 use std::sync::LazyLock;
 
-/// At least twice as many places as commands, so that most are found at the first.
+/// At least twice as many slots as commands, so that most are found at the first probe.
 const PLACES: usize = 1024;
 const _: () = assert!(Command::ALL.len() * 2 <= PLACES);
 
-/// Commands by the hash of their name; the next free place when that is taken.
+/// Commands by the hash of their name, with linear probing.
 static TABLE: LazyLock<[Option<Command>; PLACES]> = LazyLock::new(|| {
     let mut table = [None; PLACES];
     for command in Command::ALL {

@@ -61,10 +61,10 @@ fn a_line_without_an_end_is_refused_before_it_fills_the_memory() {
 }
 
 #[test]
-fn a_stranger_may_send_only_little() {
-    let refused = |input: &[u8]| Parser::default().parse(input, Trust::Stranger).unwrap_err();
-    assert_eq!(refused(b"*11\r\n"), ProtocolError::StrangersCount);
-    assert_eq!(refused(b"*2\r\n$16385\r\n"), ProtocolError::StrangersLength);
+fn an_anonymous_client_may_send_only_little() {
+    let refused = |input: &[u8]| Parser::default().parse(input, Trust::Anonymous).unwrap_err();
+    assert_eq!(refused(b"*11\r\n"), ProtocolError::AnonymousCount);
+    assert_eq!(refused(b"*2\r\n$16385\r\n"), ProtocolError::AnonymousLength);
 }
 
 #[test]

@@ -24,7 +24,7 @@ pub(crate) fn declare(routes: &mut Routes) {
     for operation in [
         get("overview", "Counts, memory, namespaces and times of a cache since its start"),
         get("hot", "The most used keys of a cache")
-            .query_parameter("limit", "Most keys: up to 100, and 10 when absent."),
+            .query_parameter("limit", "Maximum number of keys: up to 100, and 10 when absent."),
         get("key", "The type, remaining time and value of a key")
             .query_parameter("key", "The whole key, such as `user:7`."),
     ] {
@@ -41,7 +41,7 @@ pub(crate) fn declare(routes: &mut Routes) {
         Operation::get(&topics, "The topics of a queue, with their subscriptions"),
         Operation::get(&dead_letters, "A page of the dead letters of a subscription")
             .query_parameter("from", "The first sequence.")
-            .query_parameter("limit", "Most dead letters: up to 1,000, and 100 when absent."),
+            .query_parameter("limit", "Maximum number of dead letters: up to 1,000, and 100 when absent."),
         post("redrive", "Delivers dead letters again, selected by `all`, `sequences` or `reason`"),
         post("delete", "Deletes dead letters, selected by `all`, `sequences` or `reason`"),
     ] {

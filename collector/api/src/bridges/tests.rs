@@ -50,7 +50,7 @@ fn a_refusal_of_a_bridge_is_told_in_the_form_of_this_api() {
 
 #[tokio::test]
 async fn an_answer_of_a_bridge_is_charged_until_it_is_sent_on() {
-    let beside: Neighbour = Arc::new(|_| Box::pin(async { Response::new(full(vec![b' '; 1_000])) }));
+    let beside: LocalService = Arc::new(|_| Box::pin(async { Response::new(full(vec![b' '; 1_000])) }));
     let (budget, caches) = (MemoryBudget::new(1 << 20), BridgesOfKind { named: Vec::new(), beside: Some(beside) });
     let bridges = Bridges::new(caches, BridgesOfKind::default(), budget.clone());
     let request = Request::get("/api/v1/caches/local/overview").extension(Caller::local(([127, 0, 0, 1], 9).into()));

@@ -1,7 +1,7 @@
 use super::{fault, pattern, release};
 use crate::routes::tests::check_schema;
 use basics::Timestamp;
-use insights::{Called, Caller, Fault, FaultFigures, FaultKind, Figures, NewPattern, NodeKind, Release, Shared};
+use insights::{Called, Caller, Fault, FaultFigures, FaultKind, Figures, NewPattern, NodeKind, Release, SharedValue};
 use serde_json::json;
 
 #[test]
@@ -12,7 +12,7 @@ fn a_finding_with_everything_is_described() {
         time: Timestamp(1),
         query: "service=pay service.version=2".to_owned(),
     };
-    let same = Shared { field: "host.name".into(), value: "pay-1".into(), records: 3, of: 3 };
+    let same = SharedValue { field: "host.name".into(), value: "pay-1".into(), records: 3, of: 3 };
     let figures = FaultFigures { figures: Figures { requests: 5, errors: 3, ..Figures::default() }, slow: 1 };
     let found = Fault {
         kind: FaultKind::Failure,

@@ -10,7 +10,7 @@ use std::collections::HashMap;
 use std::io::{self, Write};
 use std::sync::Arc;
 
-/// What is said of a service that did not say its name.
+/// The name shown for a service that sent none.
 const UNNAMED_SERVICE: &str = "unknown_service";
 const NANOS_PER_MICRO: i64 = 1_000;
 

@@ -27,10 +27,10 @@ fn answer(records: Vec<Record>) -> TailAnswer {
 
 fn look_of(answer: TailAnswer, memory_bytes: u64) -> (String, Option<u64>, bool) {
     match arrived(answer, MemoryBudget::new(memory_bytes)) {
-        Look::Arrived { text, next, has_more } => {
+        TailPoll::Arrived { text, next, has_more } => {
             (String::from_utf8(text.unwrap_or_default().to_vec()).unwrap(), next, has_more)
         }
-        Look::Replaying | Look::Begun { .. } => panic!("records are expected"),
+        TailPoll::Replaying | TailPoll::Begun { .. } => panic!("records are expected"),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Answers in Prometheus' own frame: `{"status":"success","data":…}`.
+//! Answers in Prometheus' envelope: `{"status":"success","data":…}`.
 
 use super::error::PrometheusError;
 use super::numbers::{push_time, push_value};
@@ -129,8 +129,8 @@ pub(super) fn data(question: &Question<'_>, data: impl Serialize) -> Result<Answ
     Ok(question.json(&Success::of(data))?)
 }
 
-/// A list that may be cut: then a warning says so. It may be long, so it is written one item at a time: as values of JSON all of them
-/// would take many times their text.
+/// Writes a list, with a warning if it is truncated. Items are written one at a time, because a long list of JSON
+/// values takes many times the memory of its text.
 pub(super) fn list(
     question: &Question<'_>,
     items: impl ExactSizeIterator<Item: Serialize>,

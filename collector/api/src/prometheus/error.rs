@@ -1,4 +1,4 @@
-//! Errors in Prometheus' own frame: `{"status":"error","errorType":"bad_data","error":"…"}`.
+//! Errors in Prometheus' envelope: `{"status":"error","errorType":"bad_data","error":"…"}`.
 
 use crate::answer_text::{Answer, JSON};
 use crate::error::{ApiError, shortened};
@@ -11,7 +11,7 @@ use promql::PromqlError;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// Why a request is not answered, in a word that its clients know.
+/// Why a request failed, with an error type that Prometheus clients know.
 #[derive(Debug)]
 pub(crate) struct PrometheusError {
     status: StatusCode,
@@ -49,7 +49,7 @@ impl PrometheusError {
         PrometheusError { status, kind, message }
     }
 
-    /// The same, with the parameter that the mistake is in.
+    /// Adds the name of the parameter that contains the mistake.
     pub(crate) fn in_parameter(self, name: &str) -> PrometheusError {
         PrometheusError { message: format!("invalid parameter \"{name}\": {}", self.message), ..self }
     }
@@ -61,7 +61,7 @@ impl PrometheusError {
 }
 
 impl PrometheusError {
-    /// The same as a part of an answer that several callers may get; what another try mends stays an error, with its hint.
+    /// Converts it to an answer that several callers can share. A retryable error stays an error, with its hint.
     pub(crate) fn into_answer(self) -> Result<Answer, ApiError> {
         if self.kind == UNAVAILABLE {
             return Err(ApiError::new(ErrorClass::Overloaded, self.message));

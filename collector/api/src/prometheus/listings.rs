@@ -1,4 +1,4 @@
-//! What there is: series, names and values of labels, metrics with their types.
+//! Listings: series, label names and values, and metrics with their types.
 
 use super::error::PrometheusError;
 use super::params::Params;
@@ -19,7 +19,7 @@ use service::Scope;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Whose query API this is: tools read it to know what they may ask.
+/// The Prometheus version whose API this is; tools read it to detect features.
 const PROMETHEUS_VERSION: &str = "3.0.0";
 /// Stands for a tenant that never sent anything: it has no number, and no series. The directory never gives this one.
 pub(super) const UNKNOWN_TENANT: TenantId = TenantId(u32::MAX);
@@ -78,7 +78,7 @@ pub(crate) async fn label_values(
         let name = unescaped(params.text(LABEL).unwrap_or_default());
         listed(question, params, |source, selection, limits| source.label_values(&name, selection, limits))
     };
-    // Where a parameter of the caller has that name, this one comes before it.
+    // It precedes any caller's parameter with the same name.
     ask(&state, &access, "label values", params.with(LABEL, name), work).await
 }
 
@@ -115,7 +115,7 @@ pub(super) struct Metadata {
     unit: Box<str>,
 }
 
-/// `GET /api/v1/metadata`: what senders have said of their metrics.
+/// `GET /api/v1/metadata`: the metadata that senders gave for their metrics.
 pub(crate) async fn metadata(
     State(state): State<ApiState>,
     access: Access,
@@ -156,8 +156,8 @@ pub(super) async fn build_info(access: Access) -> Result<Json<answer::Success<Bu
     Ok(Json(answer::Success::of(BuildInfo { revision, version: PROMETHEUS_VERSION, ..BuildInfo::default() })))
 }
 
-/// The name of a label that came as `U__http_2e_route`: clients write what does not fit a path like this, with each other letter as
-/// its number between underscores, and an underscore twice.
+/// Unescapes a label name such as `U__http_2e_route`. Clients write each character that does not fit in a path as its
+/// code between underscores, and double each underscore.
 fn unescaped(name: &str) -> String {
     let Some(mut rest) = name.strip_prefix("U__") else { return name.to_owned() };
     let mut plain = String::new();

@@ -4,7 +4,7 @@ use basics::Timestamp;
 use model::Present;
 use std::fmt::Write;
 
-/// Appends the shortest text that gives the same double back. An exponent has two digits at least.
+/// Appends the shortest text that parses back to the same double. An exponent has at least two digits.
 pub(crate) fn push_value(out: &mut String, value: f64) {
     let size = value.abs();
     let written = if value.is_nan() {
@@ -30,13 +30,13 @@ pub(crate) fn push_time(out: &mut String, time_ms: i64) {
     written.expect("writing to a String does not fail");
 }
 
-/// Reads a time: seconds since 1970, as RFC 3339 has it, or `-1h`. Times beyond all that can be stored mean "without an end".
+/// Parses a time: seconds since 1970, RFC 3339, or `-1h`. Times outside the storable range mean "unbounded".
 pub(crate) fn time_ms(text: &str, now: Timestamp) -> Option<i64> {
     let text = text.trim();
     match text.parse::<f64>() {
         Ok(seconds) if seconds.is_nan() => None,
         Ok(seconds) => Some(to_millis(seconds)),
-        // Clients in Go ask for all time with the first and the last that their language has.
+        // Go clients ask for all time with their language's minimum and maximum times.
         Err(_) if text.starts_with("-292273086") => Some(i64::MIN / 2),
         Err(_) if text.starts_with("292277025") => Some(i64::MAX / 2),
         // As in every other question here: `-1h` and `now` too.
@@ -44,7 +44,7 @@ pub(crate) fn time_ms(text: &str, now: Timestamp) -> Option<i64> {
     }
 }
 
-/// Reads a length of time above 0: seconds, or `1h30m` and its kin.
+/// Parses a positive duration: seconds, or a form such as `1h30m`.
 pub(crate) fn duration_ms(text: &str) -> Option<i64> {
     let text = text.trim();
     let millis = match text.parse::<f64>() {
@@ -72,7 +72,7 @@ pub(crate) fn duration_ms(text: &str) -> Option<i64> {
             total
         }
     };
-    // Longer than all time that there is, and short enough to be taken from any moment.
+    // Longer than any stored range, yet small enough to subtract from any time.
     (millis > 0).then_some(millis.min(i64::MAX / 8))
 }
 

@@ -14,7 +14,7 @@ use regex::Regex;
 /// The series of a tenant under both names.
 pub(super) struct NamedSeries<'a> {
     pub(super) series: &'a SeriesSnapshot,
-    /// What senders have said of their metrics. Asked when a name needs it.
+    /// The metadata that senders gave for their metrics. Called only when a name needs it.
     pub(super) families: &'a (dyn Fn() -> Vec<FamilyView> + Sync),
 }
 
@@ -32,13 +32,13 @@ impl NamedSeries<'_> {
             PARTS.into_iter().find_map(|part| Some((name.strip_suffix(part)?, part))).unwrap_or((name, ""));
         let names = names_of(name, &(self.families)());
         let parts = if part.is_empty() { "(_bucket|_sum|_count)?" } else { part };
-        // Names have no letter that means anything in an expression.
+        // Names contain no characters that are special in a regular expression.
         let pattern = Regex::new(&format!("^({}){parts}$", names.join("|"))).ok()?;
         Some(LabelMatcher { test: LabelTest::Pattern(pattern), ..matcher.clone() })
     }
 }
 
-/// The metrics whose name begins as `sent` does, with nothing but a unit or what counters end with behind it.
+/// The metrics whose name is `sent` followed only by a unit or a counter suffix.
 fn names_of(sent: &str, families: &[FamilyView]) -> Vec<String> {
     let begin: String = sent.chars().map(|letter| if letter.is_ascii_alphanumeric() { letter } else { '_' }).collect();
     let is_meant = |family: &&FamilyView| {

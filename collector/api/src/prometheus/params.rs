@@ -1,4 +1,4 @@
-//! Parameters, which stand in the address, in a form, or in both.
+//! Parameters from the URL, from a form, or from both.
 
 use super::error::PrometheusError;
 use super::numbers::{duration_ms, time_ms};
@@ -41,12 +41,12 @@ impl FromRequest<ApiState> for Params {
 }
 
 impl Params {
-    /// The value of a parameter. An empty one is as none.
+    /// The value of a parameter. An empty one counts as absent.
     pub(crate) fn text(&self, name: &str) -> Option<&str> {
         self.0.iter().find(|(other, value)| other == name && !value.is_empty()).map(|(_, value)| &**value)
     }
 
-    /// The same with one more, before all others.
+    /// Adds a parameter before all others.
     pub(crate) fn with(mut self, name: &str, value: String) -> Params {
         self.0.insert(0, (name.to_owned(), value));
         self
@@ -81,7 +81,7 @@ impl Params {
         duration_ms(text).map(Some).ok_or_else(mistake)
     }
 
-    /// How many things the answer may have at most; 0 means all.
+    /// The maximum number of results; 0 means no limit.
     pub(crate) fn limit(&self) -> Result<usize, PrometheusError> {
         let Some(text) = self.text("limit") else { return Ok(usize::MAX) };
         let mistake = |_| PrometheusError::parameter("limit", "it is a whole number, 0 for no limit");
@@ -91,8 +91,8 @@ impl Params {
         })
     }
 
-    /// The selectors of `match[]`, each with the times that are asked for. A listing asks for what there is now: some clients name the
-    /// last full hour as its end, and would never see a service that began since.
+    /// The selectors of `match[]`, each with the requested time range. A listing extends to now: some clients send the
+    /// last full hour as the end, and would never see a service that started since.
     pub(crate) fn selections(
         &self,
         now: Timestamp,
@@ -106,7 +106,7 @@ impl Params {
         Ok(promql::matchers(texts, watch)?.into_iter().map(select).collect())
     }
 
-    /// The same, with everything when nothing is selected.
+    /// Like [`Params::selections`], but selects everything when there is no selector.
     pub(crate) fn selections_or_all(
         &self,
         now: Timestamp,

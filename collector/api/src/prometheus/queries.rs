@@ -147,7 +147,7 @@ fn read(
     Ok((query, settings))
 }
 
-/// What an answer lacks for some seconds after a start.
+/// The warning that answers carry for a few seconds after a start.
 const REPLAYING: &str = "the newest samples are still being read back after a restart, and may be missing";
 
 /// Reads a query, evaluates it, and writes its answer.
@@ -165,7 +165,7 @@ fn answered(
     let of_tenant = state.metrics.as_ref().zip(question.tenant);
     let families = || of_tenant.map(|(metrics, tenant)| metrics.families(tenant)).unwrap_or_default();
     let source = NamedSeries { series: &series, families: &families };
-    let engine = Engine { source: &source, watch: &limits, hands: &limits, settings: &settings };
+    let engine = Engine { source: &source, watch: &limits, workers: &limits, settings: &settings };
     let mut answer = evaluate(&engine, &query)?;
     if state.metrics_ingest.as_ref().is_some_and(|ingest| ingest.is_replaying()) {
         answer.warnings.push(REPLAYING.to_owned());

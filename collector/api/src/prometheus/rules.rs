@@ -1,4 +1,4 @@
-//! `rules` and `alerts`: how they stand.
+//! `rules` and `alerts`: their current state.
 
 use super::error::PrometheusError;
 use super::numbers::push_value;

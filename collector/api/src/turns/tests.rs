@@ -33,13 +33,13 @@ fn pieces_are_done_side_by_side_while_nobody_waits_and_one_by_one_otherwise() {
         let helpers = Helpers(question);
         assert_eq!((helpers.free(2), helpers.free(8)), (2, 3));
         let met = AtomicUsize::new(0);
-        helpers.run((0..3).map(|_| -> Piece<'_> { Box::new(|| meet(&met, 3, &helpers)) }).collect());
+        helpers.run((0..3).map(|_| -> Job<'_> { Box::new(|| meet(&met, 3, &helpers)) }).collect());
         // More pieces than threads are done all the same.
         let done = AtomicUsize::new(0);
         let count = || {
             done.fetch_add(1, Ordering::SeqCst);
         };
-        helpers.run((0..9).map(|_| -> Piece<'_> { Box::new(count) }).collect());
+        helpers.run((0..9).map(|_| -> Job<'_> { Box::new(count) }).collect());
         sender.send((met.into_inner(), done.into_inner())).unwrap();
     });
     assert_eq!(receiver.recv_timeout(Duration::from_secs(10)).unwrap(), (3, 9));

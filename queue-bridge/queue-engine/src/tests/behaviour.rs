@@ -2,8 +2,8 @@
 
 use super::harness::{Queue, SECOND, ids_of, message, name, settings, tenant};
 use crate::{
-    Action, DeadReason, Filter, HeaderValue, NewMessage, Overflow, Place, QueueError, Selected, Settled,
-    SubscriptionSettings, TopicSettings, When,
+    Action, DeadReason, Filter, HeaderValue, NewMessage, Overflow, QueueError, Selected, Settled, SubscriptionSettings,
+    TopicPosition, TopicSettings, When,
 };
 use basics::{Clock, Timestamp};
 use std::sync::Arc;
@@ -331,17 +331,17 @@ fn a_subscription_can_be_moved_to_a_time_a_sequence_or_an_end() {
     let middle = queue.clock.now();
     queue.publish_ids(&["b", "c"]);
     assert_eq!(queue.pull("billing", 10).len(), 3);
-    let check = |place: Place, wanted: &[&str]| {
+    let check = |place: TopicPosition, wanted: &[&str]| {
         let next = queue.engine.sequence_of(&tenant(), &name("orders"), place).unwrap();
         queue.wait(|done| queue.with("billing", |of| queue.engine.seek(of, next, done))).unwrap();
         assert_eq!(queue.pull_ids("billing", 10), wanted, "{place:?}");
     };
     for _ in 0..2 {
-        check(Place::Time(middle), &["b", "c"]);
-        check(Place::Time(Timestamp(middle.0 + 1)), &[]);
-        check(Place::Earliest, &["a", "b", "c"]);
-        check(Place::Sequence(3), &["c"]);
-        check(Place::Latest, &[]);
+        check(TopicPosition::Time(middle), &["b", "c"]);
+        check(TopicPosition::Time(Timestamp(middle.0 + 1)), &[]);
+        check(TopicPosition::Earliest, &["a", "b", "c"]);
+        check(TopicPosition::Sequence(3), &["c"]);
+        check(TopicPosition::Latest, &[]);
         // The same from parts.
         queue.engine.checkpoint().unwrap();
     }
@@ -496,7 +496,7 @@ fn a_lease_takes_its_time_across_a_restart_although_the_wall_clock_jumped_before
         queue.publish_ids(&["a"]);
         assert_eq!(queue.pull_ids("billing", 1), ["a"]);
         clock.jump(jump);
-        queue.engine.keep_house().unwrap();
+        queue.engine.maintain().unwrap();
         drop(queue);
         let queue = Queue::open_at(&disk, settings(), Arc::clone(&clock)).unwrap();
         clock.pass(29 * SECOND);
@@ -525,7 +525,7 @@ fn messages_expire_by_time_and_not_by_a_pull() {
     assert_eq!(queue.pull_ids("idle", 1), ["c"]);
     assert_eq!((view().depth, view().counts.expired), (2, 2), "nothing is counted twice");
     queue.clock.pass(100 * SECOND);
-    queue.engine.keep_house().unwrap();
+    queue.engine.maintain().unwrap();
     assert_eq!((view().depth, view().counts.expired), (1, 3), "its consumer is gone, and its time is over");
     assert_eq!(queue.pull_ids("idle", 10), ["d"]);
 }
@@ -538,7 +538,7 @@ fn what_has_expired_in_an_idle_subscription_frees_its_disk_space_and_stays_count
     queue.publish("orders", &[expiring.clone(), expiring]).unwrap();
     queue.engine.checkpoint().unwrap();
     queue.clock.pass(400 * SECOND);
-    assert!(queue.engine.keep_house().unwrap(), "there is something to free");
+    assert!(queue.engine.maintain().unwrap(), "there is something to free");
     let view = queue.engine.topic(&tenant(), &name("orders")).unwrap();
     assert_eq!((view.messages, view.bytes, view.subscriptions[0].counts.expired), (0, 0, 2));
 }
@@ -558,12 +558,12 @@ fn a_dead_letter_that_is_sent_back_arrives_although_its_time_to_live_is_over() {
         .unwrap();
     make_dead(&queue);
     queue.clock.pass(10 * SECOND);
-    queue.engine.keep_house().unwrap();
+    queue.engine.maintain().unwrap();
     assert_eq!(queue.dead_ids("billing"), ["a", "b"]);
     let redriven =
         queue.wait(|done| queue.with("billing", |of| queue.engine.redrive(of, &Selected::All, done))).unwrap();
     assert_eq!((redriven.count, redriven.without_ttl), (2, 1));
-    queue.engine.keep_house().unwrap();
+    queue.engine.maintain().unwrap();
     queue.engine.checkpoint().unwrap();
     let pulled = queue.pull("billing", 10);
     assert_eq!((ids_of(&pulled), pulled[0].expires_in), (vec!["a".to_owned(), "b".to_owned()], None));
@@ -580,11 +580,11 @@ fn dead_letters_have_ceilings_in_age_and_bytes_beyond_which_the_oldest_expire_an
         make_dead(&queue);
         queue.clock.pass(SECOND);
     }
-    queue.engine.keep_house().unwrap();
+    queue.engine.maintain().unwrap();
     let left = queue.dead_ids("billing");
     assert!(left.len() < 4 && left.last().unwrap() == "d", "{left:?}");
     queue.clock.pass(3_600 * SECOND);
-    queue.engine.keep_house().unwrap();
+    queue.engine.maintain().unwrap();
     assert!(queue.dead_ids("billing").is_empty());
     let counts = queue.engine.topic(&tenant(), &name("orders")).unwrap().subscriptions[0].counts;
     assert_eq!(counts.dead_expired.size + counts.dead_expired.age, 4);

@@ -9,7 +9,7 @@ use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 
 /// What callers were told.
 #[derive(Debug, Default)]
-struct Witness {
+struct Acknowledged {
     /// Answered yes.
     published: BTreeSet<String>,
     /// Tried, whatever the answer.
@@ -21,7 +21,7 @@ struct Witness {
     dead: BTreeSet<String>,
 }
 
-impl Witness {
+impl Acknowledged {
     fn publish(&mut self, queue: &Queue, ids: &[&str]) {
         self.attempted.extend(ids.iter().map(|id| (*id).to_owned()));
         let messages: Vec<NewMessage> =
@@ -107,11 +107,11 @@ fn end_outage(disk: &FaultyDisk, queue: &Queue) {
 }
 
 /// A life of the queue with everything in it: publishes, every way to settle, checkpoints that seal, free, shrink and merge.
-/// Errors are for the witness to remember.
-fn live(disk: &FaultyDisk, witness: &mut Witness) {
+/// Errors are for the acknowledged to remember.
+fn live(disk: &FaultyDisk, acknowledged: &mut Acknowledged) {
     let clock = Arc::new(HandClock::default());
     let Ok(queue) = Queue::open_at(disk, settings(), clock) else { return };
-    basics::carry_on(set_retention(&queue, Duration::ZERO), "the witness judges by messages");
+    basics::carry_on(set_retention(&queue, Duration::ZERO), "the acknowledged judges by messages");
     let reject = Action::Reject { error: "bad".to_owned(), reason: DeadReason::Rejected };
     let retry = Action::Nack { delay: None, error: "later".to_owned() };
     // Between two steps an outage ends that has cost a few calls.
@@ -119,34 +119,38 @@ fn live(disk: &FaultyDisk, witness: &mut Witness) {
         basics::carry_on(queue.engine.checkpoint(), "the next one tries again");
         end_outage(disk, &queue);
     };
-    witness.publish(&queue, &["a", "b", "c", "d", "e", "f"]);
-    witness.consume(&queue, 1, &reject);
+    acknowledged.publish(&queue, &["a", "b", "c", "d", "e", "f"]);
+    acknowledged.consume(&queue, 1, &reject);
     end_outage(disk, &queue);
-    witness.consume(&queue, 2, &Action::Ack);
+    acknowledged.consume(&queue, 2, &Action::Ack);
     checkpoint();
-    witness.publish(&queue, &["g", "h"]);
-    witness.consume(&queue, 1, &retry);
+    acknowledged.publish(&queue, &["g", "h"]);
+    acknowledged.consume(&queue, 1, &retry);
     end_outage(disk, &queue);
-    witness.consume(&queue, 2, &Action::Ack);
+    acknowledged.consume(&queue, 2, &Action::Ack);
     queue.clock.pass(5 * SECOND);
     checkpoint();
-    witness.publish(&queue, &["i"]);
-    witness.consume(&queue, 1, &reject);
-    witness.delete_dead(&queue, 0);
+    acknowledged.publish(&queue, &["i"]);
+    acknowledged.consume(&queue, 1, &reject);
+    acknowledged.delete_dead(&queue, 0);
     for id in ["j", "k", "l", "m", "n", "o", "p", "q"] {
-        witness.publish(&queue, &[id]);
+        acknowledged.publish(&queue, &[id]);
         checkpoint();
     }
-    witness.consume(&queue, 3, &Action::Ack);
+    acknowledged.consume(&queue, 3, &Action::Ack);
     checkpoint();
 }
 
 #[test]
-fn a_life_without_faults_does_all_that_the_others_are_about() {
-    let (disk, mut witness) = (FaultyDisk::new(5), Witness::default());
-    live(&disk, &mut witness);
-    assert_eq!((witness.published.len(), witness.settled.len(), witness.dead.len()), (17, 8, 1), "{witness:#?}");
-    witness.check(&Queue::open(&disk, settings()).unwrap(), "no fault");
+fn a_run_without_faults_does_all_that_the_others_are_about() {
+    let (disk, mut acknowledged) = (FaultyDisk::new(5), Acknowledged::default());
+    live(&disk, &mut acknowledged);
+    assert_eq!(
+        (acknowledged.published.len(), acknowledged.settled.len(), acknowledged.dead.len()),
+        (17, 8, 1),
+        "{acknowledged:#?}"
+    );
+    acknowledged.check(&Queue::open(&disk, settings()).unwrap(), "no fault");
 }
 
 fn at_every_call(fault: Fault, unsynced: Option<Unsynced>) {
@@ -157,14 +161,14 @@ fn at_every_call(fault: Fault, unsynced: Option<Unsynced>) {
 fn from_every_call(break_at: &dyn Fn(&FaultyDisk, usize), fault: &str, unsynced: Option<Unsynced>) {
     let count = {
         let disk = FaultyDisk::new(5);
-        live(&disk, &mut Witness::default());
+        live(&disk, &mut Acknowledged::default());
         disk.call_count()
     };
     assert!(count > 200, "{count} calls");
     for call in 0..count {
-        let (disk, mut witness) = (FaultyDisk::new(5 + call as u64), Witness::default());
+        let (disk, mut acknowledged) = (FaultyDisk::new(5 + call as u64), Acknowledged::default());
         break_at(&disk, call);
-        live(&disk, &mut witness);
+        live(&disk, &mut acknowledged);
         let told = format!("{fault} at call {call} ({:?}), then {unsynced:?}", disk.calls().get(call));
         disk.fail_no_more();
         match unsynced {
@@ -172,7 +176,7 @@ fn from_every_call(break_at: &dyn Fn(&FaultyDisk, usize), fault: &str, unsynced:
             None => disk.start_again(),
         }
         match Queue::open(&disk, settings()) {
-            Ok(queue) => witness.check(&queue, &told),
+            Ok(queue) => acknowledged.check(&queue, &told),
             Err(error) => panic!("{told}: does not open: {}", basics::error_chain(&error)),
         }
     }

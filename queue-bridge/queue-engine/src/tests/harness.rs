@@ -1,8 +1,8 @@
 //! A queue on a disk in memory, with one topic and one subscription that most tests use.
 
 use crate::{
-    Action, Delivery, Engine, EngineSettings, HeaderValue, Name, NewMessage, OpenReport, Published, PullRequest,
-    Pulled, QueueError, Receipt, Settled, SubscriptionNumber, SubscriptionRef, Surroundings, WhenDurable,
+    Action, Delivery, Engine, EngineEnvironment, EngineSettings, HeaderValue, Name, NewMessage, OpenReport, Published,
+    PullRequest, Pulled, QueueError, Receipt, Settled, SubscriptionNumber, SubscriptionRef, WhenDurable,
 };
 use basics::{Clock, Disk, GIB, MIB, MemoryBudget, TenantName, Timestamp};
 use bytes::Bytes;
@@ -106,14 +106,14 @@ impl Queue {
     ) -> Result<Queue, QueueError> {
         let ready = Arc::new(Mutex::new(Vec::new()));
         let heard = ready.clone();
-        let surroundings = Surroundings {
+        let environment = EngineEnvironment {
             disk: Arc::new(disk.clone()) as Arc<dyn Disk>,
             clock: clock.clone(),
             budget: MemoryBudget::new(GIB),
             salt_seed: 7,
             on_ready: Box::new(move |subscription| heard.lock().unwrap().push(subscription)),
         };
-        let opened = crate::open(settings, surroundings)?;
+        let opened = crate::open(settings, environment)?;
         let wal_writer = opened.wal_writer;
         let writer = std::thread::spawn(move || wal_writer.run());
         Ok(Queue { engine: opened.engine, clock, report: opened.report, ready, writer: Some(writer) })

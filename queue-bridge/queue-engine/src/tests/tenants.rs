@@ -69,7 +69,7 @@ fn a_flood_of_idempotency_keys_evicts_only_the_oldest_of_its_own_topic() {
     publish_as_other(&queue, &[once(0)]);
     assert!(!is_known("quiet", 0));
     queue.publish("orders", &(0..1_000).map(once).collect::<Vec<_>>()).unwrap();
-    queue.engine.keep_house().unwrap();
+    queue.engine.maintain().unwrap();
     assert_eq!([is_known("orders", 0), is_known("orders", 999), is_known("quiet", 0)], [false, true, true]);
     assert!(publish_as_other(&queue, &[once(0)]).is_duplicate);
 }

@@ -76,7 +76,7 @@ fn names_of_awaited_and_of_renamed_keys_are_charged() {
     let mut table = small();
     let waiting = until_refused(&mut table, |number| format!("blpop {number}{name} 0"));
     (0..waiting).for_each(|number| table.engine.forget(100 + number));
-    assert_eq!(table.engine.world.noted_bytes(), 0);
+    assert_eq!(table.engine.ctx.noted_bytes(), 0);
     (0..1_000).for_each(|number| drop(table.say(1, &format!("set kept:{number} 1"))));
     until_refused(&mut table, |number| format!("rename kept:{number} kept:{number}{name}"));
 }
@@ -90,7 +90,7 @@ fn tracked_keys_take_a_small_part_of_the_cache() {
         let request = OwnedRequest::of([b"get".as_slice(), format!("{number:10000}").as_bytes()]);
         table.engine.run(&reader, Command::Get, &request.borrow(), &mut Reply::new(&mut Vec::new(), Protocol::Two));
     }
-    assert!(table.engine.world.noted_bytes() <= 512 << 10);
+    assert!(table.engine.ctx.noted_bytes() <= 512 << 10);
 }
 
 #[test]

@@ -30,7 +30,7 @@ impl Waiter {
 pub(crate) struct Waiting {
     by_client: BTreeMap<ClientId, Waiter>,
     by_key: HashMap<DatabaseId, HashMap<Box<[u8]>, VecDeque<ClientId>>>,
-    /// Keys that have changed and that somebody waits for.
+    /// Changed keys that a client is blocked on.
     ready: VecDeque<(DatabaseId, Box<[u8]>)>,
     bytes: usize,
     large_bytes: usize,
@@ -45,7 +45,7 @@ impl Waiting {
         self.bytes
     }
 
-    /// The bytes of waits that name so many keys that serving them takes long.
+    /// The bytes of blocked commands with enough keys to make serving them slow.
     pub(crate) fn large_bytes(&self) -> usize {
         self.large_bytes
     }
@@ -71,7 +71,7 @@ impl Waiting {
         }
     }
 
-    /// Whether somebody waits for a key.
+    /// Whether any client is blocked on a key.
     pub(crate) fn is_awaited(&self, database: DatabaseId, key: &[u8]) -> bool {
         self.by_key.get(&database).is_some_and(|keys| keys.contains_key(key))
     }
@@ -84,7 +84,7 @@ impl Waiting {
         self.ready.pop_front()
     }
 
-    /// Who waits for a key, the first to come first.
+    /// The clients blocked on a key, in order of arrival.
     pub(crate) fn queue(&self, database: DatabaseId, key: &[u8]) -> Vec<ClientId> {
         let queue = self.by_key.get(&database).and_then(|keys| keys.get(key));
         queue.into_iter().flatten().copied().collect()

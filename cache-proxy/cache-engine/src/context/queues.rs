@@ -1,6 +1,7 @@
-//! Lists and sorted sets that clients pop from (`BLPOP`, `LPOP` and their family): queues, whose elements exist nowhere else.
+//! Lists and sorted sets that clients pop from (`BLPOP`, `LPOP` and their family): queues, whose elements exist nowhere
+//! else.
 //!
-//! They are never evicted, also while nobody waits at the moment.
+//! They are never evicted, even while no client is waiting.
 
 use crate::database::DatabaseId;
 use crate::limits::QUEUE_NAMES_BYTES_MAX;
@@ -10,9 +11,9 @@ use std::collections::{HashMap, HashSet};
 pub(crate) struct Queues {
     names: HashMap<DatabaseId, HashSet<Box<[u8]>>>,
     bytes: usize,
-    /// There are more than can be told apart, so each list may be one.
+    /// There are too many queues to track, so any list may be one.
     is_full: bool,
-    /// Names that clients pop from without waiting. Many programs do that with lists that are no queues.
+    /// Names that clients pop from without blocking. Many programs do that with lists that are not queues.
     polled: HashMap<DatabaseId, HashSet<Box<[u8]>>>,
     polled_bytes: usize,
 }
@@ -22,13 +23,14 @@ fn bytes_of(name: &[u8]) -> usize {
 }
 
 impl Queues {
-    /// Notes a name that a client waits for. `is_there` tells which of the others are worth to be kept when there is no room.
+    /// Records a name that a client blocks on. `is_there` tells which other names are worth keeping when the set is
+    /// full.
     pub(crate) fn note(&mut self, id: DatabaseId, name: &[u8], is_there: impl Fn(DatabaseId, &[u8]) -> bool) {
         if self.is_awaited(id, name) {
             return;
         }
         if self.bytes + bytes_of(name) > QUEUE_NAMES_BYTES_MAX {
-            // Names for a single answer come and go; those that somebody uses again are noted again.
+            // Names used for a single reply are short-lived; any that are reused get recorded again.
             self.names.iter_mut().for_each(|(id, names)| names.retain(|name| is_there(*id, name)));
             self.bytes = self.names.values().flatten().map(|name| bytes_of(name)).sum();
             self.is_full = self.bytes > QUEUE_NAMES_BYTES_MAX / 2;

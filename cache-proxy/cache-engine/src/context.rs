@@ -1,4 +1,5 @@
-//! What the databases of an engine share: the time, chance, what is charged, and who wants to hear about changes.
+//! The context that an engine's databases share: time, randomness, memory accounting, and the clients to notify of
+//! changes.
 
 mod hub;
 mod leases;
@@ -29,10 +30,10 @@ pub use tracking::TrackingSettings;
 pub(crate) use waiting::{Waiter, Waiting};
 pub(crate) use watches::Watches;
 
-/// Something for a client that it did not ask for at this moment.
+/// An out-of-band message for a client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PushMessage {
-    /// Whom it is for.
+    /// The recipient.
     pub to: ClientId,
     /// In the protocol of that client. A message to many is held once.
     pub bytes: Arc<[u8]>,
@@ -75,23 +76,23 @@ impl Class {
     }
 }
 
-/// What has happened so far, or of one namespace.
+/// Counters of an engine, or of one namespace.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Keys that were read and there.
+    /// Reads of existing keys.
     pub hits: u64,
-    /// Keys that were read and not there.
+    /// Reads of missing keys.
     pub misses: u64,
-    /// Keys that went when their time was over.
+    /// Keys that expired.
     pub expired: u64,
-    /// Keys that went for want of memory.
+    /// Keys that were evicted for lack of memory.
     pub evicted: u64,
     /// Memory that keys take at the moment.
     pub bytes: u64,
 }
 
 impl Counts {
-    /// Counts what has happened elsewhere too.
+    /// Adds the counts of `other`.
     pub fn add(&mut self, other: &Counts) {
         self.hits += other.hits;
         self.misses += other.misses;
@@ -104,7 +105,7 @@ impl Counts {
 /// A group of keys that is counted apart: those that begin with its name and a colon.
 #[derive(Debug, Clone)]
 pub struct Namespace {
-    /// What stands before the colon.
+    /// The prefix before the colon.
     pub name: String,
     /// Whether its keys outlive the process.
     pub is_durable: bool,
@@ -118,11 +119,11 @@ impl Namespace {
     }
 }
 
-/// What is gone from the engine and takes long to be freed.
+/// A removed value that takes long to free.
 pub(crate) type Gone = Box<dyn fmt::Debug + Send>;
 
 #[derive(Debug)]
-pub(crate) struct World {
+pub(crate) struct EngineContext {
     /// Milliseconds since 1970. All commands of one turn see the same time.
     pub(crate) now_ms: u64,
     /// Seconds since the engine was made, at most.
@@ -131,12 +132,12 @@ pub(crate) struct World {
     memory_bytes_max: u64,
     /// This tenant's share of the memory for requests and replies.
     pub(crate) in_flight: MemoryBudget,
-    /// What the command at hand takes beside its reply, and what is reserved for that.
+    /// The current command's working memory, excluding its reply, and the reservation for it.
     borrowed: usize,
     loan: Option<Reservation>,
     pub(crate) rng: Rng,
     pub(crate) counts: Counts,
-    /// What the heaviest value has weighed since there were none.
+    /// The largest weight of any value since the engine was last empty.
     pub(crate) heaviest: usize,
     /// The length of the longest key in that time.
     pub(crate) longest_key: usize,
@@ -159,8 +160,8 @@ pub(crate) struct World {
     pub(crate) notices: String,
 }
 
-impl World {
-    pub(crate) fn new(settings: &EngineSettings) -> World {
+impl EngineContext {
+    pub(crate) fn new(settings: &EngineSettings) -> EngineContext {
         let EngineSettings { seed, namespaces, memory } = settings;
         let named = |namespace: &NamespaceSettings| Namespace {
             name: namespace.name.clone(),
@@ -169,7 +170,7 @@ impl World {
         };
         let in_flight = memory.in_flight().fair_share();
         let keys_bytes_max = usize::try_from(memory.bytes_max()).unwrap_or(usize::MAX);
-        World {
+        EngineContext {
             now_ms: 0,
             now_s: 0,
             begun_ms: 0,
@@ -208,7 +209,7 @@ impl World {
         self.now_s = self.now_s.max(u32::try_from(passed).unwrap_or(u32::MAX));
     }
 
-    /// Reserves what the command at hand takes beside its reply, before it takes it.
+    /// Reserves working memory for the current command before it is allocated.
     pub(crate) fn borrow_memory(&mut self, bytes: usize) -> Result<(), CommandError> {
         self.borrowed = self.borrowed.saturating_add(bytes);
         if self.borrowed <= BORROWED_BYTES_FREE {
@@ -222,7 +223,7 @@ impl World {
         if is_lent { Ok(()) } else { Err(CommandError::NoMemory) }
     }
 
-    /// The command has ended.
+    /// Releases the working memory when the command has ended.
     pub(crate) fn return_memory(&mut self) {
         if self.borrowed > 0 {
             (self.borrowed, self.loan) = (0, None);
@@ -238,7 +239,7 @@ impl World {
         }
     }
 
-    /// The same with all keys of a database.
+    /// Drops all keys of a database, or puts them aside when that would take long.
     pub(crate) fn discard_all(&mut self, keys: Table<Entry>) {
         if keys.len() > DISCARDED_ELEMENTS_MIN || keys.bytes() > DISCARDED_BYTES_MIN / 4 {
             self.discarded_bytes += keys.bytes();
@@ -246,12 +247,12 @@ impl World {
         }
     }
 
-    /// What clients have asked to be remembered for them.
+    /// The memory of what is remembered on behalf of clients.
     pub(crate) fn noted_bytes(&self) -> usize {
         self.hub.bytes() + self.watches.bytes() + self.tracking.bytes() + self.waiting.bytes() + self.leases.bytes()
     }
 
-    /// How large a reply may be: as all keys together.
+    /// The largest reply: the size of all keys together.
     pub(crate) fn reply_bytes_max(&self) -> usize {
         let most = self.memory_bytes_max.max(self.counts.bytes).saturating_add(REPLY_FRAME_BYTES);
         usize::try_from(most).unwrap_or(usize::MAX)
@@ -304,10 +305,10 @@ impl World {
         }
     }
 
-    /// Tells whoever wants to know that a key has changed. `event` is its name in keyspace notifications.
+    /// Notifies all observers that a key has changed. `event` is its name in keyspace notifications.
     pub(crate) fn changed(&mut self, database: DatabaseId, key: &[u8], class: Class, event: &'static str) {
         self.changes += 1;
-        // A time that is over needs no note: it is saved with the value.
+        // An expiry needs no log entry: the expiry time is saved with the value.
         if class != Class::Expired {
             self.touch(database, key);
         }

@@ -15,7 +15,7 @@ pub(crate) struct Watches {
     bytes: usize,
 }
 
-/// What a key takes that is watched: it stands twice.
+/// The memory of a watched key, which is stored twice.
 fn bytes_of(key: &[u8]) -> usize {
     key.len() * 2 + size_of::<WatchedKey>() * 4
 }
@@ -53,7 +53,7 @@ impl Watches {
         self.by_client.get(&client).cloned().unwrap_or_default()
     }
 
-    /// The databases and keys that anybody watches.
+    /// The databases and keys that any client watches.
     pub(crate) fn all(&self) -> Vec<WatchedKey> {
         self.by_client.values().flatten().cloned().collect()
     }

@@ -1,10 +1,12 @@
-//! Keeps keys within their memory: what is seldom used goes first, and what somebody may have nowhere else goes last.
+//! Keeps keys within their memory limit: rarely used keys are evicted first, and data that may exist nowhere else last.
 //!
 //! Always true:
-//! - durable keys are never evicted, and neither are queues (lists and sorted sets that clients pop from) and their schedules;
-//! - other keys that may hold jobs are evicted only when no text is left; see [`going`].
+//! - durable keys are never evicted, and neither are queues (lists and sorted sets that clients pop from) and their
+//!   schedules;
+//! - other keys that may hold jobs are evicted only when no string is left; see [`eviction_order`].
 
 use super::{Caller, Engine};
+use crate::context::{Class, EngineContext, Gone};
 use crate::database::{Database, DatabaseId, Entry, NEVER};
 use crate::error::CommandError;
 use crate::limits::{
@@ -12,19 +14,18 @@ use crate::limits::{
     TEXT_BYTES_MAX,
 };
 use crate::value::{Value, Weigh};
-use crate::world::{Class, Gone, World};
 use basics::{KIB, MIB, Reservation};
 use resp::{Command, Request, parse_integer};
 
 /// Memory is reserved in steps, so that most commands find enough: a sixteenth more than is needed, within these bounds.
 const STEP_BYTES: (u64, u64) = (16 * KIB, MIB);
 
-/// What is kept of memory that is free, for the keys to come.
+/// Free memory that is kept reserved for new keys.
 fn slack(needed: u64) -> u64 {
     if needed == 0 { 0 } else { (needed / 8).clamp(64 * KIB, 16 * MIB) }
 }
 
-/// Values that are gone from an engine. To drop them takes long, and gives their memory back.
+/// Values removed from an engine. Dropping them takes long, and releases their memory.
 #[derive(Debug)]
 pub struct Discarded {
     _values: Vec<Gone>,
@@ -33,25 +34,25 @@ pub struct Discarded {
 
 /// In which order keys are evicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Going {
+enum EvictionOrder {
     Usual,
     Late,
     Last,
     Never,
 }
 
-fn going(world: &World, id: DatabaseId, key: &[u8], entry: &Entry) -> Going {
-    let is_beside_queues = || entry.expires_at == NEVER && world.queues.is_any_in(id);
+fn eviction_order(ctx: &EngineContext, id: DatabaseId, key: &[u8], entry: &Entry) -> EvictionOrder {
+    let is_beside_queues = || entry.expires_at == NEVER && ctx.queues.is_any_in(id);
     match &entry.value {
-        _ if world.is_durable(key) => Going::Never,
-        Value::List(_) | Value::Sorted(_) if world.queues.contains(id, key) => Going::Never,
+        _ if ctx.is_durable(key) => EvictionOrder::Never,
+        Value::List(_) | Value::Sorted(_) if ctx.queues.contains(id, key) => EvictionOrder::Never,
         // Job queues keep scheduled jobs and retries in sorted sets, which they read by range.
-        Value::Sorted(_) if is_beside_queues() => Going::Never,
+        Value::Sorted(_) if is_beside_queues() => EvictionOrder::Never,
         // RQ, for one, keeps only ids in its lists, and each job in a hash.
-        Value::Hash(_) | Value::Set(_) if is_beside_queues() => Going::Late,
-        Value::List(_) => Going::Last,
-        Value::Sorted(_) if entry.expires_at == NEVER => Going::Last,
-        Value::Sorted(_) | Value::Text(_) | Value::Hash(_) | Value::Set(_) => Going::Usual,
+        Value::Hash(_) | Value::Set(_) if is_beside_queues() => EvictionOrder::Late,
+        Value::List(_) => EvictionOrder::Last,
+        Value::Sorted(_) if entry.expires_at == NEVER => EvictionOrder::Last,
+        Value::Sorted(_) | Value::Text(_) | Value::Hash(_) | Value::Set(_) => EvictionOrder::Usual,
     }
 }
 
@@ -86,10 +87,10 @@ impl Engine {
         }
     }
 
-    /// What keys take, and what clients have asked to be remembered.
+    /// The memory of keys, and of state remembered on behalf of clients.
     fn needed(&self) -> u64 {
-        let noted = u64::try_from(self.world.noted_bytes()).unwrap_or(u64::MAX);
-        self.world.counts.bytes.saturating_add(noted)
+        let noted = u64::try_from(self.ctx.noted_bytes()).unwrap_or(u64::MAX);
+        self.ctx.counts.bytes.saturating_add(noted)
     }
 
     /// Makes sure that `more` bytes of new data fit, by eviction where that is needed.
@@ -111,7 +112,7 @@ impl Engine {
         }
     }
 
-    /// Accounts for what a command has made out of other values, of which nobody knew how large it would be.
+    /// Accounts for values that a command derived from others, whose size was not known in advance.
     pub(super) fn settle(&mut self) {
         if self.needed() > self.memory.bytes() {
             // Without room the next write is refused.
@@ -122,10 +123,10 @@ impl Engine {
     /// Makes room for subscriptions, watches and blocked commands, beyond what any tenant may have.
     pub(super) fn make_room_for_notes(&mut self, request: &Request<'_>) -> Result<(), CommandError> {
         let bytes = sent_bytes(request) * 3;
-        if self.world.noted_bytes() + bytes <= NOTED_BYTES_FREE { Ok(()) } else { self.make_room(bytes) }
+        if self.ctx.noted_bytes() + bytes <= NOTED_BYTES_FREE { Ok(()) } else { self.make_room(bytes) }
     }
 
-    /// What a command adds beyond the bytes that were sent: a text is filled up to a place far behind its end, or a value copied.
+    /// What a command adds beyond the bytes sent: padding a string to a distant offset, or copying a value.
     pub(super) fn unsent_growth(&self, caller: &Caller, command: Command, request: &Request<'_>) -> usize {
         let entry = || self.databases.get(caller.database).and_then(|database| database.keys().get(request.arg(1)));
         match command {
@@ -140,35 +141,35 @@ impl Engine {
         }
     }
 
-    /// Removes the least used of a few random keys; `false` when none may go.
+    /// Evicts the least used of a few random keys; `false` if none can be evicted.
     fn evict_one(&mut self) -> bool {
         let found = self
-            .sample(Going::Usual)
+            .sample(EvictionOrder::Usual)
             // Samples miss a few large texts among many small lists.
             .or_else(|| {
-                self.databases.iter_mut().find_map(|database| Some((database.id, database.next_text(&self.world)?)))
+                self.databases.iter_mut().find_map(|database| Some((database.id, database.next_text(&self.ctx)?)))
             })
-            .or_else(|| self.sample(Going::Late))
-            .or_else(|| self.sample(Going::Last));
+            .or_else(|| self.sample(EvictionOrder::Late))
+            .or_else(|| self.sample(EvictionOrder::Last));
         let Some((id, place)) = found else { return false };
-        let removed = self.databases.get_mut(id.0).and_then(|database| database.remove_at(&mut self.world, place));
+        let removed = self.databases.get_mut(id.0).and_then(|database| database.remove_at(&mut self.ctx, place));
         let Some(key) = removed else { return false };
-        self.world.note_evicted(&key);
-        self.world.changed(id, &key, Class::Evicted, "evicted");
+        self.ctx.note_evicted(&key);
+        self.ctx.changed(id, &key, Class::Evicted, "evicted");
         true
     }
 
-    fn sample(&mut self, wanted: Going) -> Option<(DatabaseId, u32)> {
+    fn sample(&mut self, wanted: EvictionOrder) -> Option<(DatabaseId, u32)> {
         (0..EVICTION_ATTEMPTS).find_map(|_| self.least_used(wanted))
     }
 
-    fn least_used(&mut self, wanted: Going) -> Option<(DatabaseId, u32)> {
+    fn least_used(&mut self, wanted: EvictionOrder) -> Option<(DatabaseId, u32)> {
         let total = self.key_count();
         if total == 0 {
             return None;
         }
-        // A database is chosen as often as it has keys.
-        let mut choice = self.world.rng.below(total);
+        // A database is chosen in proportion to its number of keys.
+        let mut choice = self.ctx.rng.below(total);
         let database = self.databases.iter().find(|database| {
             let count = database.keys().len();
             let is_it = choice < count;
@@ -177,12 +178,12 @@ impl Engine {
         })?;
         let mut least: Option<((u8, u32), u32)> = None;
         for _ in 0..EVICTION_SAMPLES {
-            let Some(place) = database.keys().random(&mut self.world.rng) else { continue };
+            let Some(place) = database.keys().random(&mut self.ctx.rng) else { continue };
             let Some((key, entry)) = database.keys().at(place) else { continue };
-            if going(&self.world, database.id, key, entry) != wanted {
+            if eviction_order(&self.ctx, database.id, key, entry) != wanted {
                 continue;
             }
-            let rank = (entry.frequency(self.world.now_s), entry.seen_s);
+            let rank = (entry.frequency(self.ctx.now_s), entry.seen_s);
             if least.is_none_or(|(other, _)| rank < other) {
                 least = Some((rank, place));
             }
@@ -190,7 +191,7 @@ impl Engine {
         least.map(|(_, place)| (database.id, place))
     }
 
-    /// Gives back what keys have left free, but for some.
+    /// Releases the memory that keys no longer use, except for some slack.
     pub(super) fn give_memory_back(&mut self) {
         let needed = self.needed();
         self.memory.shrink_to(needed + slack(needed));
@@ -217,20 +218,20 @@ impl Engine {
         }
     }
 
-    /// Hands over large values that were removed, for somebody who has time to drop them.
+    /// Returns large removed values, for another thread to drop.
     pub fn take_discarded(&mut self) -> Option<Discarded> {
-        if self.world.discarded.is_empty() {
+        if self.ctx.discarded.is_empty() {
             return None;
         }
-        let bytes = u64::try_from(std::mem::take(&mut self.world.discarded_bytes)).unwrap_or(u64::MAX);
+        let bytes = u64::try_from(std::mem::take(&mut self.ctx.discarded_bytes)).unwrap_or(u64::MAX);
         let needed = self.needed();
-        // Some is kept, so that no more keys go only because these are not freed yet.
+        // Some slack is kept, so that no further keys are evicted just because these are not freed yet.
         let free = self.memory.bytes().saturating_sub(needed + slack(needed));
         let memory = self.memory.split_off(bytes.min(free));
-        Some(Discarded { _values: std::mem::take(&mut self.world.discarded), _memory: memory })
+        Some(Discarded { _values: std::mem::take(&mut self.ctx.discarded), _memory: memory })
     }
 
-    /// The keys of a database, for whoever wants to know what a command is about to touch.
+    /// The keys of a database, for estimating what a command will touch.
     pub(super) fn database(&self, number: usize) -> Option<&Database> {
         self.databases.get(number)
     }

@@ -1,4 +1,4 @@
-//! Channels and patterns, and who hears what is published to them.
+//! Channels, patterns and their subscribers.
 
 use super::Outbox;
 use crate::ClientId;
@@ -49,7 +49,7 @@ pub(crate) struct Hub {
     pattern_bytes: usize,
 }
 
-/// What a subscription takes: its name stands twice.
+/// The memory of a subscription: its name is stored twice.
 fn bytes_of(name: &[u8]) -> usize {
     const PLACES: usize = size_of::<Name>() * 4 + size_of::<(ClientId, Protocol)>() * 2;
     name.len() * 2 + PLACES
@@ -96,7 +96,7 @@ impl Hub {
         }
     }
 
-    /// How many subscriptions there are: as many listeners may hear one message, and as many patterns are compared with it.
+    /// The number of subscriptions, which bounds the receivers of one message and the patterns compared with it.
     pub(crate) fn len(&self) -> usize {
         self.subscriptions
     }
@@ -116,7 +116,8 @@ impl Hub {
         own.into_iter().flatten().filter(|(way, _)| *way == channel).map(|(_, name)| name.clone()).collect()
     }
 
-    /// Whether a client listens to anything. One of RESP2 takes messages only then; else they would pass for replies.
+    /// Whether a client has any subscription. A RESP2 client gets messages only then; otherwise it would mistake them
+    /// for replies.
     pub(crate) fn is_listening(&self, client: ClientId) -> bool {
         self.by_client.contains_key(&client)
     }
@@ -141,7 +142,7 @@ impl Hub {
         }
     }
 
-    /// Sends a message to all who listen, and says how many they are.
+    /// Sends a message to all subscribers, and returns their number.
     pub(crate) fn publish(&self, name: &[u8], text: &[u8], outbox: &mut Outbox) -> usize {
         if self.listeners.is_empty() {
             return 0;
@@ -167,12 +168,12 @@ impl Hub {
         listeners.len()
     }
 
-    /// How many listen to a name in this way.
+    /// The number of subscribers of this kind to a name.
     pub(crate) fn listeners(&self, channel: Channel, name: &[u8]) -> usize {
         self.listeners.get(&(channel, name.into())).map_or(0, Vec::len)
     }
 
-    /// Names that somebody listens to in this way.
+    /// Names that have subscribers of this kind.
     pub(crate) fn active(&self, channel: Channel) -> impl Iterator<Item = &[u8]> {
         self.listeners.keys().filter(move |(way, _)| *way == channel).map(|(_, name)| &**name)
     }

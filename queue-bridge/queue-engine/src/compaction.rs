@@ -1,9 +1,9 @@
-//! Which parts of a topic go, shrink or are merged. Decides only; [`crate::checkpoint`] acts.
+//! Decides which parts of a topic are deleted, shrunk or merged; [`crate::checkpoint`] does the work.
 //!
-//! A part is needed as a whole while a cursor stands before its end, or while its messages may be replayed. After that only
-//! open messages are needed, dead letters among them: a part without any is freed, and one with few is written anew with
-//! these alone. So one old dead letter holds up nothing but itself. Messages that have expired are needed by nobody, wherever the
-//! cursors stand.
+//! A whole part is needed while a cursor is before its end, or while its messages may be replayed. After that only open
+//! messages are needed, including dead letters: a part without any is freed, and one with few is rewritten with only
+//! those. One old dead letter therefore retains nothing but itself. Expired messages are never needed, wherever the
+//! cursors are.
 
 use crate::clocks::Now;
 use crate::limits::{PART_BYTES, SMALL_PART_BYTES, SMALL_PARTS_MERGED};
@@ -20,7 +20,7 @@ use std::sync::Arc;
 /// Something to do about parts.
 #[derive(Debug)]
 pub(crate) enum Job {
-    /// Nobody needs it.
+    /// The part is no longer needed.
     Free(Arc<Part>),
     /// Its topic is full and set to drop its oldest messages, needed or not.
     Drop(Arc<Part>),
@@ -28,19 +28,19 @@ pub(crate) enum Job {
     Rewrite { parts: Vec<Arc<Part>>, kept: Option<BTreeSet<u64>> },
 }
 
-/// A topic as it is judged.
-pub(crate) struct Judged<'s> {
+/// A topic under evaluation for compaction.
+pub(crate) struct CompactionInput<'s> {
     pub(crate) topic: &'s Topic,
     pub(crate) subscriptions: Vec<&'s Subscription>,
     pub(crate) now: Now,
     /// Messages in memory behind this one are left where they are.
     pub(crate) sealed_to: u64,
-    /// The disk space of all topics runs out: what is only kept for a replay goes.
+    /// The queue is running out of disk space, so messages kept only for replay are deleted.
     pub(crate) is_short_of_space: bool,
 }
 
-impl Judged<'_> {
-    /// The lowest cursor. What nobody subscribes to is needed by whoever will.
+impl CompactionInput<'_> {
+    /// The lowest cursor. A topic without subscriptions keeps its messages for a future one.
     fn cursor(&self) -> u64 {
         self.subscriptions.iter().map(|subscription| subscription.next).min().unwrap_or(0)
     }

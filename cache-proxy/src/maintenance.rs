@@ -1,4 +1,4 @@
-//! Looks after the cache while nobody asks: keys whose time is over, and connections whose token is gone.
+//! Background maintenance of the cache: expires keys, and closes connections whose token was revoked.
 
 use crate::cache::Cache;
 use crate::limits::STANDING_INTERVAL;
@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 /// Runs until the process stops.
-pub(crate) async fn look_after(cache: Arc<Cache>, shutdown: Shutdown) {
+pub(crate) async fn maintain(cache: Arc<Cache>, shutdown: Shutdown) {
     let mut ticks = interval(SWEEP_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut standing_seen = Instant::now();
@@ -27,18 +27,17 @@ pub(crate) async fn look_after(cache: Arc<Cache>, shutdown: Shutdown) {
 }
 
 /// Keeps the log of durable namespaces short. This waits for long turns of every tenant, so it is a task of its own.
-pub(crate) async fn look_after_log(cache: Arc<Cache>, shutdown: Shutdown) {
+pub(crate) async fn maintain_log(cache: Arc<Cache>, shutdown: Shutdown) {
     let Some(durable) = &cache.durable else { return };
     loop {
         tokio::select! {
-            () = sleep(STANDING_INTERVAL) => durable.look_after(&cache).await,
+            () = sleep(STANDING_INTERVAL) => durable.maintain(&cache).await,
             () = shutdown.requested() => return,
         }
     }
 }
 
-/// Removes expired keys in small steps, between which others take their turns. A tenant whose engine is busy has its turn next
-/// time.
+/// Removes expired keys in small steps, yielding in between. A tenant whose engine is busy is swept next time.
 async fn sweep(cache: &Cache) {
     const STEPS_MAX: usize = 50;
     for tenant in cache.tenants.all() {

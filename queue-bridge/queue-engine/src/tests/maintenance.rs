@@ -183,16 +183,13 @@ fn a_full_topic_takes_messages_again_soon_after_others_were_settled() {
         }
         assert!(queue.publish("orders", &[large("c")]).is_err());
         queue.clock.pass(2 * SECOND);
-        assert!(
-            !queue.engine.keep_house().unwrap(),
-            "round {round}: nothing is settled, and a checkpoint frees nothing"
-        );
+        assert!(!queue.engine.maintain().unwrap(), "round {round}: nothing is settled, and a checkpoint frees nothing");
         for delivery in queue.pull("billing", 10) {
             queue.settle("billing", delivery.receipt, Action::Ack);
         }
         assert!(queue.publish("orders", &[large("c"), large("d")]).is_err());
         queue.clock.pass(2 * SECOND);
-        assert!(queue.engine.keep_house().unwrap(), "round {round}");
+        assert!(queue.engine.maintain().unwrap(), "round {round}");
     }
 }
 
@@ -205,10 +202,10 @@ fn settled_messages_go_when_their_retention_ends_also_when_nothing_is_written() 
     queue.engine.checkpoint().unwrap();
     assert_eq!(queue.kept_ids(), ["a"], "it can be replayed");
     queue.clock.pass(30 * 86_400 * SECOND);
-    assert!(queue.engine.keep_house().unwrap());
+    assert!(queue.engine.maintain().unwrap());
     assert!(queue.kept_ids().is_empty());
     queue.clock.pass(30 * 86_400 * SECOND);
-    assert!(!queue.engine.keep_house().unwrap(), "there is nothing left to do");
+    assert!(!queue.engine.maintain().unwrap(), "there is nothing left to do");
 }
 
 #[test]
@@ -255,12 +252,12 @@ fn a_disk_that_fails_is_not_asked_for_a_checkpoint_without_a_pause() {
     let queue = Queue::open(&disk, EngineSettings { recent_bytes_max: 4, ..settings() }).unwrap();
     queue.publish_ids(&["a"]);
     disk.fail_from(disk.call_count(), Fault::Eio);
-    assert!(queue.engine.keep_house().is_err());
-    assert!(!queue.engine.keep_house().unwrap());
+    assert!(queue.engine.maintain().is_err());
+    assert!(!queue.engine.maintain().unwrap());
     queue.clock.pass(SECOND);
-    assert!(queue.engine.keep_house().is_err());
+    assert!(queue.engine.maintain().is_err());
     queue.clock.pass(SECOND);
-    assert!(!queue.engine.keep_house().unwrap(), "the pause doubles");
+    assert!(!queue.engine.maintain().unwrap(), "the pause doubles");
 }
 
 #[test]
@@ -277,6 +274,6 @@ fn idempotency_keys_are_forgotten_after_their_time_also_in_an_idle_topic() {
     let whole = encoded(u64::MAX);
     assert!((whole / 4..whole - 90).contains(&encoded(whole - 1)), "the keys are left out");
     queue.clock.pass(601 * SECOND);
-    queue.engine.keep_house().unwrap();
+    queue.engine.maintain().unwrap();
     assert_eq!(count(), 0);
 }

@@ -1,6 +1,6 @@
-//! Clients that keep values themselves, and hear when those change (`CLIENT TRACKING`).
+//! Client-side caching (`CLIENT TRACKING`): clients cache values and are notified when they change.
 //!
-//! As in Redis, a key is told without its database, and once: whoever reads it again is told again.
+//! As in Redis, an invalidation names no database and is sent once: a client must read the key again to get another.
 
 use super::{Gone, Hub, Outbox};
 use crate::ClientId;
@@ -8,14 +8,14 @@ use crate::limits::{TRACKED_BYTES_MAX, TRACKED_KEYS_MAX};
 use resp::Protocol;
 use std::collections::{HashMap, VecDeque};
 
-/// How a client wants to hear of changes.
+/// How a client is notified of changes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct TrackingSettings {
-    /// Who hears, with its protocol: the client itself unless it names another.
+    /// The client that receives the invalidations and its protocol, if it is not the tracking client itself.
     pub redirect: Option<(ClientId, Protocol)>,
-    /// Whether all keys with certain beginnings are told, read or not.
+    /// Whether all keys with certain prefixes are reported, read or not.
     pub is_broadcast: bool,
-    /// Those beginnings; none stands for all keys.
+    /// Those prefixes; empty means all keys.
     pub prefixes: Vec<Vec<u8>>,
     /// Whether its own changes are left out.
     pub is_without_own: bool,
@@ -30,22 +30,22 @@ struct Tracker {
 #[derive(Debug, Default)]
 pub(crate) struct Tracking {
     trackers: HashMap<ClientId, Tracker>,
-    /// Clients that hear of all keys, and their prefixes: each change is compared with them.
+    /// Clients in broadcast mode, and their prefixes: each change is compared with them.
     broadcasts: usize,
-    /// Who has read a key.
+    /// The clients that have read each key.
     readers: HashMap<Box<[u8]>, Vec<ClientId>>,
-    /// Keys in the order they were first read, those told meanwhile among them.
+    /// Keys in the order of their first read, including those invalidated since.
     order: VecDeque<Box<[u8]>>,
     /// What the keys in the order take in memory. Those of the readers are among them.
     bytes: usize,
     bytes_max: usize,
     /// Readers of all keys together.
     readings: usize,
-    /// Whose command is running.
+    /// The client whose command is running.
     pub(crate) author: ClientId,
 }
 
-/// What a key takes that is remembered: it stands twice.
+/// The memory of a tracked key, which is stored twice.
 fn bytes_of(key: &[u8]) -> usize {
     const PLACES: usize = size_of::<Box<[u8]>>() * 4 + size_of::<Vec<ClientId>>() * 2;
     key.len() * 2 + PLACES
@@ -126,7 +126,7 @@ impl Tracking {
             self.bytes += bytes_of(key);
         }
         self.readings += 1;
-        // Keys that were told already are still in the order; each turn takes at least one of them away.
+        // Invalidated keys are still in the order; each iteration removes at least one of them.
         while self.readers.len() > TRACKED_KEYS_MAX
             || self.order.len() > TRACKED_KEYS_MAX * 2
             || self.bytes() > self.bytes_max
@@ -137,7 +137,7 @@ impl Tracking {
         }
     }
 
-    /// Tells all who have read a key, or want to hear of all such keys, that it has changed.
+    /// Sends an invalidation to the clients that have read a key or track its prefix.
     pub(crate) fn invalidate(&mut self, key: &[u8], hub: &Hub, outbox: &mut Outbox) {
         if self.trackers.is_empty() {
             return;
@@ -167,7 +167,7 @@ impl Tracking {
         }
     }
 
-    /// Tells all clients that nothing they keep is right any more.
+    /// Tells all clients to invalidate everything they have cached.
     pub(crate) fn invalidate_all(&mut self, hub: &Hub, outbox: &mut Outbox) {
         self.readers.clear();
         self.readings = 0;
@@ -176,8 +176,8 @@ impl Tracking {
 }
 
 impl Tracker {
-    /// Sends the message about one key, or about all. A client of RESP2 hears nothing itself; whom it redirects to does, while that
-    /// one listens to channels.
+    /// Sends the invalidation for one key, or for all. A RESP2 client gets none itself; its redirect target does, while
+    /// it is subscribed to channels.
     fn tell(&self, client: ClientId, key: Option<&[u8]>, hub: &Hub, outbox: &mut Outbox) {
         let (to, protocol) = self.settings.redirect.unwrap_or((client, self.protocol));
         let write_keys = |reply: &mut resp::Reply<'_>| match key {

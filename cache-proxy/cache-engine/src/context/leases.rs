@@ -1,6 +1,6 @@
-//! Who is making a value that is missing.
+//! Leases for computing missing values.
 //!
-//! A lease ends when anything becomes of its key, so what was made from old data is never put over newer data.
+//! A lease ends when its key changes in any way, so a value computed from stale data never overwrites newer data.
 
 use crate::database::DatabaseId;
 use crate::limits::LEASES_BYTES_MAX;
@@ -35,7 +35,8 @@ impl Leases {
         self.bytes
     }
 
-    /// Gives the lease of a key until a time. `Some(false)`: somebody has it; `None`: there is no memory for more.
+    /// Grants the lease of a key until a time. `Some(false)`: another caller holds it; `None`: there is no memory for
+    /// more.
     pub(crate) fn give(
         &mut self,
         (database, key): (DatabaseId, &[u8]),

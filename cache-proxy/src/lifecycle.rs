@@ -1,16 +1,17 @@
-//! Starts the house and stops it.
+//! Starts and stops the cache-proxy.
 
 use crate::app::{self, HttpApp};
 use crate::cache::Cache;
-use crate::caretaker;
 use crate::config::{CacheProxyConfig, HTTP_KEY};
 use crate::error::CacheProxyError;
 use crate::http_api::Api;
+use crate::maintenance;
 use crate::metrics;
 use crate::resp_listener::RespListener;
 use crate::workers::Workers;
 use service::{
-    BindRequest, DataLock, Front, Listener, ListenerGroup, Neighbour, RequestMetrics, Surroundings, Tasks, bind,
+    AccessControl, BindRequest, DataLock, Environment, Listener, ListenerGroup, LocalService, RequestMetrics, Tasks,
+    bind,
 };
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,21 +23,21 @@ const FOLDER: &str = "cache";
 /// Where it listens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Addresses {
-    /// The protocol of Redis.
+    /// The Redis protocol.
     pub resp: SocketAddr,
     /// API, health, metrics.
     pub http: SocketAddr,
 }
 
-/// A cache-proxy whose ports are bound. Whoever connects waits until it is served.
-#[must_use = "a prepared cache-proxy answers nobody before it is served"]
+/// A cache-proxy whose ports are bound. Clients that connect wait until it serves.
+#[must_use = "a prepared cache-proxy answers no request until it is served"]
 pub struct Prepared {
     http: Listener,
     resp: RespListener,
     cache: Arc<Cache>,
     workers: Workers,
     threads: Tasks,
-    surroundings: Surroundings,
+    environment: Environment,
     lock: DataLock,
 }
 
@@ -51,24 +52,24 @@ pub struct CacheProxy {
 }
 
 impl CacheProxy {
-    /// Binds the ports and opens what is on disk. Must be called inside a runtime.
+    /// Binds the ports and opens the data on disk. Must be called inside a runtime.
     ///
     /// # Errors
-    /// Why not; nothing runs then.
-    pub async fn prepare(config: &CacheProxyConfig, surroundings: Surroundings) -> Result<Prepared, CacheProxyError> {
-        let has_credentials = surroundings.auth.is_configured();
+    /// When either fails; nothing is left running.
+    pub async fn prepare(config: &CacheProxyConfig, environment: Environment) -> Result<Prepared, CacheProxyError> {
+        let has_credentials = environment.auth.is_configured();
         if !has_credentials && !config.services.is_empty() {
             return Err(CacheProxyError::NoTokens);
         }
-        let tls = surroundings.tls.clone();
-        let resp = RespListener::bind(&config.resp.listen, &surroundings)?;
+        let tls = environment.tls.clone();
+        let resp = RespListener::bind(&config.resp.listen, &environment)?;
         let http = bind(BindRequest { key: HTTP_KEY, address: &config.http.listen, has_credentials, tls })?;
-        let lock = DataLock::take(&surroundings.data_dir.join(FOLDER))?;
+        let lock = DataLock::take(&environment.data_dir.join(FOLDER))?;
         let threads = Tasks::new();
-        let cache = Cache::open(config, &surroundings, &threads, resp.address().port())?;
-        metrics::show(&surroundings.registry, &cache);
-        let workers = Workers::start(&threads, &cache, &surroundings.registry)?;
-        Ok(Prepared { http, resp, cache, workers, threads, surroundings, lock })
+        let cache = Cache::open(config, &environment, &threads, resp.address().port())?;
+        metrics::show(&environment.registry, &cache);
+        let workers = Workers::start(&threads, &cache, &environment.registry)?;
+        Ok(Prepared { http, resp, cache, workers, threads, environment, lock })
     }
 
     /// Where it listens, with the real ports.
@@ -76,19 +77,19 @@ impl CacheProxy {
         self.addresses
     }
 
-    /// Waits until the house cannot go on, and says why. The process is to stop then, and to be started again.
+    /// Waits until the cache-proxy fails, and returns why. The process should then stop and be restarted.
     pub async fn failed(&mut self) -> CacheProxyError {
         std::future::pending().await
     }
 
-    /// Stops; returns what was late and is left behind.
+    /// Stops, and returns the names of tasks that missed the deadline.
     pub async fn stop(self, deadline: Duration) -> Vec<&'static str> {
         let begun = std::time::Instant::now();
         let mut late = self.listeners.stop(deadline).await;
         while self.cache.clients.count() > 0 && begun.elapsed() < deadline / 2 {
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
-        // Connections have ended, but for those that are late: nothing more is to be made durable.
+        // All connections except late ones have ended, so no more changes need to be made durable.
         if let Some(durable) = &self.cache.durable {
             durable.close();
         }
@@ -103,14 +104,14 @@ impl Prepared {
         Addresses { resp: self.resp.address(), http: self.http.address() }
     }
 
-    /// Its API for a house of the same process.
-    pub fn neighbour(&self) -> Neighbour {
+    /// Its API for another service in the same process.
+    pub fn neighbour(&self) -> LocalService {
         let app = self.app();
         Arc::new(move |request| Box::pin(app.clone().answer(request)))
     }
 
     fn app(&self) -> HttpApp {
-        let Surroundings { health, registry, .. } = self.surroundings.clone();
+        let Environment { health, registry, .. } = self.environment.clone();
         let metrics = RequestMetrics::new(&registry, "cache_http");
         let api = Api::new(Arc::clone(&self.cache), metrics::turn_seconds(&registry));
         HttpApp { api, health, registry, metrics }
@@ -119,16 +120,16 @@ impl Prepared {
     /// Begins to answer; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> CacheProxy {
         let (addresses, app) = (self.addresses(), self.app());
-        let Prepared { http, resp, cache, workers, threads, surroundings, lock } = self;
-        let Surroundings { guard, auth, server, .. } = surroundings;
-        let front = Arc::new(Front::new(guard, auth, Arc::new(app::access)));
+        let Prepared { http, resp, cache, workers, threads, environment, lock } = self;
+        let Environment { guard, auth, server, .. } = environment;
+        let front = Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)));
         let listeners = ListenerGroup::new();
         let served = Arc::clone(&cache);
         listeners.spawn("clients of the cache", move |shutdown| resp.serve(served, workers, shutdown));
-        let looked_after = Arc::clone(&cache);
-        listeners.spawn("caretaker of the cache", move |shutdown| caretaker::look_after(looked_after, shutdown));
+        let maintained = Arc::clone(&cache);
+        listeners.spawn("maintenance of the cache", move |shutdown| maintenance::maintain(maintained, shutdown));
         let logged = Arc::clone(&cache);
-        listeners.spawn("log of the cache", move |shutdown| caretaker::look_after_log(logged, shutdown));
+        listeners.spawn("log of the cache", move |shutdown| maintenance::maintain_log(logged, shutdown));
         if let Some(backend) = cache.backend.clone() {
             listeners.spawn("monitor of the backend", |shutdown| async move {
                 tokio::select! {
