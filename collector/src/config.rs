@@ -129,7 +129,8 @@ pub struct StorageConfig {
     /// half a minute without new ones.
     #[schemars(extend("x-least" = "1s"))]
     pub head_age: ConfigDuration,
-    /// If false, all records stay in memory and in the write-ahead log until either is full. For benchmarks.
+    /// If false, all records stay in memory and in the write-ahead log until either is full. A full log refuses all
+    /// signals. For benchmarks.
     pub seal: bool,
 }
 

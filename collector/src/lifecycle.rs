@@ -179,9 +179,9 @@ impl Collector {
         self.components.api.end_streams();
         let mut late = self.listeners.stop_otlp(left().mul_f32(0.6)).await;
         late.extend(self.listeners.stop_web(left().mul_f32(0.3)).await);
-        self.components.log.stop_admission();
         self.watch_shutdown.request();
         late.extend(self.watch.join(left().mul_f32(0.1)).await);
+        self.components.log.stop_admission();
         late.extend(self.threads.stop_forwarders(left().mul_f32(0.2)).await);
         late.extend(self.threads.stop_log(&self.components, left().mul_f32(0.7)).await);
         late.extend(self.threads.stop_store(&self.components, left().mul_f32(0.7)).await);

@@ -34,13 +34,17 @@ impl OwnMetrics {
         let mut places = HashMap::new();
         loop {
             tokio::select! {
-                () = shutdown.requested() => return,
+                () = shutdown.requested() => break,
                 () = tokio::time::sleep(INTERVAL) => {}
             }
             tokio::task::block_in_place(|| {
                 self.write(&mut places);
                 self.move_log();
             });
+        }
+        // The seal at a stop needs a position that is not sealed yet.
+        if self.history.active_stats().samples > 0 {
+            tokio::task::block_in_place(|| self.move_log());
         }
     }
 

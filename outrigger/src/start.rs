@@ -72,7 +72,7 @@ async fn serve(
     let mut signals = Signals::listen()?;
     let (budget, registry) = (MemoryBudget::new(memory_budget_bytes(config)), Registry::new());
     let plan = connection_plan(config);
-    let surroundings = Environment {
+    let environment = Environment {
         disk: Arc::new(OsDisk),
         clock: Arc::new(SystemClock::new()),
         server: Server::within(&budget, &plan, &registry),
@@ -86,7 +86,7 @@ async fn serve(
         health: Health::new(),
         registry: registry.clone(),
     };
-    let prepared = PreparedServices::prepare(chosen, config, &surroundings).await?;
+    let prepared = PreparedServices::prepare(chosen, config, &environment).await?;
     // Printed first, so that the text is complete by the time any request is answered.
     print_start(&facts(loaded, &credentials, &prepared));
     let mut services = prepared.serve();
@@ -97,7 +97,7 @@ async fn serve(
 
     let (tasks, shutdown) = (Tasks::new(), Shutdown::new());
     tasks.spawn("event loop watch", service::watch_loop("main", registry.clone(), shutdown.clone()));
-    tasks.spawn("memory purge", crate::allocator::purge_above(surroundings.budget.limit_bytes(), shutdown.clone()));
+    tasks.spawn("memory purge", crate::allocator::purge_above(environment.budget.limit_bytes(), shutdown.clone()));
     tasks.spawn("credentials watch", credentials.watch(shutdown.clone()));
     let failure = tokio::select! {
         name = signals.next() => {

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use http::{Request, Response, Uri};
 use http_body_util::Full;
 use hyper::body::Incoming;
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_rustls::HttpsConnector;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::{Client, Error};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
@@ -20,6 +20,7 @@ use std::time::Duration;
 
 /// An idle connection is closed after this time.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 type Connector = HttpsConnector<HttpConnector<GuardedResolver>>;
 type HttpClient = Client<Connector, Full<Bytes>>;
@@ -34,16 +35,12 @@ pub(crate) struct WebhookClients {
 
 impl WebhookClients {
     pub(crate) fn new(resolver: GuardedResolver, idle_max: usize) -> WebhookClients {
-        let mut http = HttpConnector::new_with_resolver(resolver);
-        http.enforce_http(false);
-        http.set_connect_timeout(Some(Duration::from_secs(10)));
-        let tls = client_config(&ClientTlsFiles::default()).unwrap_or_else(|error| {
+        let tls = client_config(&ClientTlsFiles::default()).inspect_err(|error| {
             // There may be no webhooks at all; one that uses https reports this on each attempt.
-            tracing::debug!(error = error_chain(&error).as_str(), "webhooks by https will fail");
-            rustls::ClientConfig::builder().with_root_certificates(rustls::RootCertStore::empty()).with_no_client_auth()
+            tracing::debug!(error = error_chain(error).as_str(), "webhooks by https will fail");
         });
         let connector =
-            HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().wrap_connector(http);
+            service::http_client::connector(HttpConnector::new_with_resolver(resolver), tls.ok(), CONNECT_TIMEOUT);
         WebhookClients { connector, idle: Mutex::default(), idle_max }
     }
 

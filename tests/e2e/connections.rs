@@ -65,8 +65,7 @@ fn doctor_names_an_event_loop_that_stood_still() {
         process.signal(Signal::STOP).unwrap();
         std::thread::sleep(Duration::from_secs(2));
         process.signal(Signal::CONT).unwrap();
-        String::from_utf8_lossy(&doctor.output().unwrap().stdout)
-            .contains("the event loop `main` of outrigger stalled")
+        String::from_utf8_lossy(&doctor.output().unwrap().stdout).contains("the event loop `main` of outrigger stalled")
     });
     assert!(is_named);
 }

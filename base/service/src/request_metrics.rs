@@ -80,7 +80,7 @@ impl Metric {
                 SECONDS_BOUNDS,
             ),
             Metric::FrontRefusedRequests => MetricDef::counter(
-                "outrigger_front_refused_requests_total",
+                "outrigger_access_denied_requests_total",
                 "Requests refused before they reached a handler: host, origin, credentials, scope.",
                 &[],
             ),

@@ -343,6 +343,11 @@ impl Wal {
         self.shared.settings.segment_bytes
     }
 
+    /// Whether no segment begins after `earlier` and up to `later`.
+    pub fn is_same_segment(&self, earlier: Position, later: Position) -> bool {
+        !self.shared.lock().segments.iter().any(|segment| earlier.0 < segment.first && segment.first <= later.0)
+    }
+
     /// The disk space that stays in use when the log is trimmed up to `position`.
     pub fn bytes_from(&self, position: Position) -> u64 {
         let state = self.shared.lock();

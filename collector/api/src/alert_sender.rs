@@ -1,11 +1,11 @@
-//! Tells Alertmanagers and webhooks of alerts.
+//! Sends alerts to Alertmanagers and webhooks.
 //!
 //! Always true:
-//! - each receiver has a list of its own of what it has not heard: a receiver that is slow or away holds up no other;
-//! - of an alert the newest state is told, and its end too, however long the receiver was away;
-//! - a receiver that refuses one alert for good hears the others. That alert is kept ([`refused`]).
+//! - each receiver has its own list of unsent alerts, so a slow or unreachable receiver delays no other;
+//! - the newest state of an alert is sent, including its resolution, however long the receiver was unreachable;
+//! - a receiver that permanently refuses one alert still gets the others. That alert is kept ([`refused`]).
 //!
-//! The lists are in memory. After a restart alerts that last are told anew.
+//! The lists are in memory. After a restart, alerts that still fire are sent again.
 
 pub(crate) mod refused;
 
@@ -15,17 +15,12 @@ use bytes::Bytes;
 use http::header::CONTENT_TYPE;
 use http::{Request, StatusCode};
 use http_body_util::{BodyExt, Full};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
 use model::LabelSet;
 use refused::Refused;
 use rules::{Alert, AlertState};
-use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
 use service::Shutdown;
-use service::tls::{ClientTlsFiles, client_config};
+use service::http_client::HttpClient;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -34,27 +29,28 @@ use tokio::task::JoinSet;
 
 /// Longest wait for an answer.
 const DEADLINE: Duration = Duration::from_secs(10);
-/// The first and the longest pause before a receiver that could not be told is told again.
+/// The first and the longest pause before a failed delivery is retried.
 const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
-/// The beginning of an answer that is kept as the reason of a refusal.
+/// Bytes of a response that are kept as the reason for a refusal.
 const REASON_BYTES_MAX: usize = 300;
 /// Alerts in one message.
 const MESSAGE_ALERTS_MAX: usize = 500;
-/// Alerts that one receiver has not heard of. Beyond it new ones are dropped and counted; those that last come again a minute later.
-const UNTOLD_MAX: usize = 10_000;
+/// Unsent alerts per receiver. Beyond this new ones are dropped and counted; those that still fire return a minute
+/// later.
+const UNSENT_MAX: usize = 10_000;
 /// How long sending may continue at shutdown. Alerts that still fire are sent again after the next start.
-const LAST_NEWS: Duration = Duration::from_millis(500);
+const STOP_GRACE: Duration = Duration::from_millis(500);
 
 /// Alerts to be sent.
 #[derive(Debug)]
 pub struct AlertNews {
-    /// Firing, or over.
+    /// Firing or resolved.
     pub alerts: Vec<Alert>,
-    /// How long one that fires may be believed without hearing more of it.
+    /// How long a firing alert stays valid without an update.
     pub patience: Duration,
 }
 
-/// The task that tells them.
+/// The task that sends alerts.
 pub struct AlertSender {
     receivers: Vec<Arc<Receiver>>,
     news: mpsc::Receiver<AlertNews>,
@@ -67,24 +63,24 @@ pub struct AlertReceivers(Vec<Arc<Receiver>>);
 /// Figures of one receiver, in alerts.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct AlertCounts {
-    /// Taken since the start.
+    /// Accepted since the start.
     pub sent: u64,
-    /// Refused for good.
+    /// Refused permanently.
     pub refused: u64,
     /// Not queued, because too many were waiting.
     pub dropped: u64,
-    /// Refused, and removed at the ceilings of what is kept.
+    /// Refused, and later removed at the retention limits.
     pub expired: u64,
-    /// To be sent, at the moment.
+    /// Currently waiting to be sent.
     pub waiting: u64,
-    /// Refused and kept, at the moment.
+    /// Refused and currently kept.
     pub kept: u64,
 }
 
 impl AlertReceivers {
     /// The name and the figures of each.
     pub fn counts(&self) -> impl Iterator<Item = (&str, AlertCounts)> {
-        self.0.iter().map(|receiver| (receiver.name.as_str(), receiver.untold().counts()))
+        self.0.iter().map(|receiver| (receiver.name.as_str(), receiver.unsent().counts()))
     }
 }
 
@@ -92,17 +88,17 @@ struct Receiver {
     name: String,
     url: String,
     is_webhook: bool,
-    client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
-    untold: Mutex<Untold>,
-    /// There is something to tell, or there will be nothing more.
+    client: HttpClient,
+    unsent: Mutex<UnsentAlerts>,
+    /// Signals new alerts, or that no more will come.
     changed: Notify,
 }
 
-/// What a receiver has not heard.
+/// The alerts that a receiver has not accepted yet.
 #[derive(Default)]
-struct Untold {
+struct UnsentAlerts {
     alerts: BTreeMap<LabelSet, Alert>,
-    /// How long it may believe an alert that fires.
+    /// How long a firing alert stays valid at the receiver.
     patience: Duration,
     /// No more rules are evaluated.
     is_last: bool,
@@ -110,7 +106,7 @@ struct Untold {
     counts: AlertCounts,
 }
 
-impl Untold {
+impl UnsentAlerts {
     fn expire(&mut self) {
         self.counts.expired += self.refused.expire(Instant::now());
     }
@@ -125,7 +121,7 @@ impl Untold {
         self.patience = news.patience;
         let mut dropped = 0;
         for alert in &news.alerts {
-            if self.alerts.len() >= UNTOLD_MAX && !self.alerts.contains_key(&alert.labels) {
+            if self.alerts.len() >= UNSENT_MAX && !self.alerts.contains_key(&alert.labels) {
                 dropped += 1;
             } else {
                 self.alerts.insert(alert.labels.clone(), alert.clone());
@@ -135,7 +131,7 @@ impl Untold {
         dropped
     }
 
-    /// Forgets what was told, unless there is newer news of it.
+    /// Removes the alerts that were sent, unless they have a newer state.
     fn forget(&mut self, told: &[Alert]) {
         for alert in told {
             if self.alerts.get(&alert.labels).is_some_and(|newest| newest.told_ms() == alert.told_ms()) {
@@ -145,39 +141,39 @@ impl Untold {
     }
 }
 
-/// What a receiver made of a message.
+/// The outcome of sending a message.
 #[derive(Debug, PartialEq, Eq)]
-enum Heard {
+enum SendOutcome {
     Yes,
-    /// It is to be told again.
+    /// The message should be retried.
     Later(String),
-    /// Told again it would refuse again.
+    /// A retry would be refused again.
     Refused(String),
     /// It failed, perhaps because of one of these alerts.
     Failed(String),
 }
 
 impl AlertSender {
-    /// For these addresses.
+    /// Creates a sender for these addresses.
     pub fn new(alertmanagers: &[String], webhooks: &[String], news: mpsc::Receiver<AlertNews>) -> AlertSender {
         let trimmed = |url: &str| url.trim_end_matches('/').to_owned();
         let managers = alertmanagers.iter().map(|url| (format!("{}/api/v2/alerts", trimmed(url)), false));
         let hooks = webhooks.iter().map(|url| (url.clone(), true));
         let receivers = managers.chain(hooks).zip(1..).map(|((url, is_webhook), number): (_, u32)| {
-            let (client, untold, changed) = (client(&url), Mutex::default(), Notify::new());
+            let (client, unsent, changed) = (client(&url), Mutex::default(), Notify::new());
             Arc::new(Receiver {
                 name: format!("{number} {}", origin_of(&url)),
                 url,
                 is_webhook,
                 client,
-                untold,
+                unsent,
                 changed,
             })
         });
         AlertSender { receivers: receivers.collect(), news }
     }
 
-    /// What others see of its receivers.
+    /// Returns a shared view of its receivers.
     pub fn receivers(&self) -> AlertReceivers {
         AlertReceivers(self.receivers.clone())
     }
@@ -190,14 +186,14 @@ impl AlertSender {
                 self.receivers.iter().for_each(|receiver| receiver.add(&news));
             }
             for receiver in &self.receivers {
-                receiver.untold().is_last = true;
+                receiver.unsent().is_last = true;
                 receiver.changed.notify_one();
             }
             while telling.join_next().await.is_some() {}
         };
         let given_up = async {
             shutdown.requested().await;
-            tokio::time::sleep(LAST_NEWS).await;
+            tokio::time::sleep(STOP_GRACE).await;
         };
         tokio::select! {
             () = told => {}
@@ -207,18 +203,18 @@ impl AlertSender {
 }
 
 impl Receiver {
-    fn untold(&self) -> MutexGuard<'_, Untold> {
-        self.untold.lock().unwrap_or_else(PoisonError::into_inner)
+    fn unsent(&self) -> MutexGuard<'_, UnsentAlerts> {
+        self.unsent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn add(&self, news: &AlertNews) {
-        let dropped = self.untold().add(news);
+        let dropped = self.unsent().add(news);
         if dropped > 0 {
             let receiver = self.name.as_str();
             tracing::error!(
                 receiver,
                 dropped,
-                "alerts are dropped: {UNTOLD_MAX} others already wait for their receiver"
+                "alerts are dropped: {UNSENT_MAX} others already wait for their receiver"
             );
         }
         self.changed.notify_one();
@@ -228,9 +224,9 @@ impl Receiver {
         let (mut pause, mut is_away) = (PAUSE.0, false);
         loop {
             let (alerts, patience, is_last) = {
-                let untold = self.untold();
-                let alerts: Vec<Alert> = untold.alerts.values().take(MESSAGE_ALERTS_MAX).cloned().collect();
-                (alerts, untold.patience, untold.is_last)
+                let unsent = self.unsent();
+                let alerts: Vec<Alert> = unsent.alerts.values().take(MESSAGE_ALERTS_MAX).cloned().collect();
+                (alerts, unsent.patience, unsent.is_last)
             };
             if alerts.is_empty() {
                 if is_last {
@@ -248,7 +244,7 @@ impl Receiver {
                     (pause, is_away) = (PAUSE.0, false);
                 }
                 Err(problem) => {
-                    // Said once.
+                    // Logged once per outage.
                     if !is_away {
                         tracing::warn!(
                             receiver,
@@ -264,13 +260,13 @@ impl Receiver {
         }
     }
 
-    /// Tells of alerts, one by one when they are refused together.
+    /// Sends alerts, one by one if they are refused together.
     async fn tell(&self, alerts: &[Alert], patience: Duration) -> Result<(), String> {
         match (self.send(alerts, patience).await, alerts) {
-            (Heard::Yes, _) => self.note_sent(alerts),
-            (Heard::Later(problem), _) | (Heard::Failed(problem), [_]) => return Err(problem),
-            (Heard::Refused(reason), [alert]) => self.keep(alert, reason),
-            (Heard::Refused(_) | Heard::Failed(_), _) => return self.tell_each(alerts, patience).await,
+            (SendOutcome::Yes, _) => self.note_sent(alerts),
+            (SendOutcome::Later(problem), _) | (SendOutcome::Failed(problem), [_]) => return Err(problem),
+            (SendOutcome::Refused(reason), [alert]) => self.keep(alert, reason),
+            (SendOutcome::Refused(_) | SendOutcome::Failed(_), _) => return self.tell_each(alerts, patience).await,
         }
         Ok(())
     }
@@ -281,13 +277,13 @@ impl Receiver {
         for alert in alerts {
             let one = std::slice::from_ref(alert);
             match self.send(one, patience).await {
-                Heard::Yes => {
+                SendOutcome::Yes => {
                     self.note_sent(one);
                     is_well = true;
                 }
-                Heard::Later(problem) => return Err(problem),
-                Heard::Refused(reason) => self.keep(alert, reason),
-                Heard::Failed(reason) => failed.push((alert, reason)),
+                SendOutcome::Later(problem) => return Err(problem),
+                SendOutcome::Refused(reason) => self.keep(alert, reason),
+                SendOutcome::Failed(reason) => failed.push((alert, reason)),
             }
         }
         for (alert, reason) in failed {
@@ -297,39 +293,39 @@ impl Receiver {
             // An outage may have ended since this alert failed, so it gets one more attempt.
             let one = std::slice::from_ref(alert);
             match self.send(one, patience).await {
-                Heard::Yes => self.note_sent(one),
-                Heard::Later(problem) => return Err(problem),
-                Heard::Refused(reason) | Heard::Failed(reason) => self.keep(alert, reason),
+                SendOutcome::Yes => self.note_sent(one),
+                SendOutcome::Later(problem) => return Err(problem),
+                SendOutcome::Refused(reason) | SendOutcome::Failed(reason) => self.keep(alert, reason),
             }
         }
         Ok(())
     }
 
     fn note_sent(&self, alerts: &[Alert]) {
-        let mut untold = self.untold();
-        untold.counts.sent += alerts.len() as u64;
-        untold.forget(alerts);
-        alerts.iter().for_each(|alert| untold.refused.forget(alert));
+        let mut unsent = self.unsent();
+        unsent.counts.sent += alerts.len() as u64;
+        unsent.forget(alerts);
+        alerts.iter().for_each(|alert| unsent.refused.forget(alert));
     }
 
     fn keep(&self, alert: &Alert, reason: String) {
         let (receiver, name) = (self.name.as_str(), alert.labels.get("alertname"));
         tracing::error!(receiver, reason, alert = name, "a refused alert is kept, see /api/v1/alerts/receivers");
-        let mut untold = self.untold();
-        untold.counts.refused += 1;
-        untold.forget(std::slice::from_ref(alert));
-        untold.refused.keep(alert, reason);
-        untold.expire();
+        let mut unsent = self.unsent();
+        unsent.counts.refused += 1;
+        unsent.forget(std::slice::from_ref(alert));
+        unsent.refused.keep(alert, reason);
+        unsent.expire();
     }
 
-    async fn send(&self, alerts: &[Alert], patience: Duration) -> Heard {
+    async fn send(&self, alerts: &[Alert], patience: Duration) -> SendOutcome {
         let body = if self.is_webhook { for_webhook(alerts) } else { for_alertmanager(alerts, patience) };
         let request = Request::post(&self.url)
             .header(CONTENT_TYPE, "application/json")
             .body(Full::new(Bytes::from(body.to_string())));
         let request = match request {
             Ok(request) => request,
-            Err(error) => return Heard::Later(error_chain(&error)),
+            Err(error) => return SendOutcome::Later(error_chain(&error)),
         };
         match tokio::time::timeout(DEADLINE, self.client.request(request)).await {
             Ok(Ok(answer)) => {
@@ -339,8 +335,8 @@ impl Receiver {
                 said.truncate(REASON_BYTES_MAX);
                 heard(status, format!("{status} {}", String::from_utf8_lossy(&said)).trim_end().to_owned())
             }
-            Ok(Err(error)) => Heard::Later(error_chain(&error)),
-            Err(_) => Heard::Later(format!("no answer within {} s", DEADLINE.as_secs())),
+            Ok(Err(error)) => SendOutcome::Later(error_chain(&error)),
+            Err(_) => SendOutcome::Later(format!("no answer within {} s", DEADLINE.as_secs())),
         }
     }
 }
@@ -354,29 +350,22 @@ fn origin_of(url: &str) -> String {
     }
 }
 
-/// What an answer means. A wrong token or path is mended by an operator, and the alert is told then.
-fn heard(status: StatusCode, reason: String) -> Heard {
+/// Classifies a response. An operator can fix a wrong token or path, so those are retried.
+fn heard(status: StatusCode, reason: String) -> SendOutcome {
     match status.as_u16() {
-        200..=299 => Heard::Yes,
-        400 | 413 | 415 | 422 => Heard::Refused(reason),
-        500 => Heard::Failed(reason),
-        _ => Heard::Later(reason),
+        200..=299 => SendOutcome::Yes,
+        400 | 413 | 415 | 422 => SendOutcome::Refused(reason),
+        500 => SendOutcome::Failed(reason),
+        _ => SendOutcome::Later(reason),
     }
 }
 
-fn client(url: &str) -> Client<HttpsConnector<HttpConnector>, Full<Bytes>> {
-    let without = || ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth();
-    let tls = if url.starts_with("https://") {
-        // Without authorities every connection fails, and says so.
-        client_config(&ClientTlsFiles { ca: None, identity: None }).unwrap_or_else(|_| without())
-    } else {
-        without()
-    };
-    let connector = HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().build();
-    Client::builder(TokioExecutor::new()).pool_max_idle_per_host(1).build(connector)
+fn client(url: &str) -> HttpClient {
+    // Without authorities every connection fails, and its error says why.
+    HttpClient::for_url(url, None, DEADLINE).unwrap_or_else(|_| HttpClient::new(None, DEADLINE))
 }
 
-/// What the second version of Alertmanager's API takes.
+/// Builds the body for version 2 of Alertmanager's API.
 fn for_alertmanager(alerts: &[Alert], patience: Duration) -> Value {
     let patience_ms = i64::try_from(patience.as_millis()).unwrap_or(i64::MAX);
     let one = |alert: &Alert| {
@@ -392,7 +381,7 @@ fn for_alertmanager(alerts: &[Alert], patience: Duration) -> Value {
     alerts.iter().map(one).collect()
 }
 
-/// What Alertmanager itself sends to a webhook, version 4.
+/// Builds the body that Alertmanager itself sends to a webhook, version 4.
 fn for_webhook(alerts: &[Alert]) -> Value {
     let one = |alert: &Alert| {
         let (status, end) = match alert.state {

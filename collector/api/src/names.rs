@@ -49,7 +49,7 @@ pub(crate) struct NamesParams {
     signal: Option<String>,
     /// Only the values of this field, the operations of this service, or the names of this bridge.
     parent: Option<String>,
-    /// Most names, from 1 to 500; 20 by default.
+    /// Maximum number of names, from 1 to 500; 20 by default.
     limit: Option<String>,
 }
 
@@ -156,7 +156,10 @@ pub(crate) async fn find(
     access.require(Scope::Query)?;
     let asked = state.clock.monotonic();
     let request = parse(given(params)?, &access)?;
-    let (tenant, credential) = (access.tenant().clone(), access.name().to_owned());
+    let tenant = access.tenant().clone();
+    // A token and a certificate can have the same name, and a token can lose the scope admin.
+    let proof = extensions.get::<service::Caller>().map(|caller| caller.proof);
+    let credential = format!("{proof:?} {} {}", access.allows(Scope::Admin), access.name());
     let entry = state.names.of(&tenant, asked);
     let missing_bridges = match extensions.get::<Bridges>() {
         Some(bridges) if request.signal.is_none() => {

@@ -34,6 +34,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+const NOT_KEPT: &str = "the log was trimmed before they were sent, or is damaged";
+
 /// Statistics of one signal and one destination.
 #[derive(Debug, Default)]
 pub struct ForwardStats {
@@ -162,9 +164,8 @@ impl Forwarder {
         let mut saved = tokio::time::Instant::now();
         while !shutdown.is_requested() {
             let requests = match tokio::task::block_in_place(|| self.reader.read(STEP_REQUESTS, STEP_BYTES)) {
-                Ok(ReadRequests { requests, skipped: 0 }) => requests,
                 Ok(ReadRequests { requests, skipped }) => {
-                    self.note_skipped(skipped, "the log was trimmed before they were sent, or is damaged");
+                    self.note_skipped(skipped, NOT_KEPT);
                     requests
                 }
                 Err(error) => {
@@ -193,6 +194,9 @@ impl Forwarder {
                 wait(POLL_INTERVAL, &shutdown).await;
             }
         }
+        // After a restart the signals of trimmed entries are unknown, so they are counted now.
+        let skipped = self.reader.skip_trimmed();
+        self.note_skipped(skipped, NOT_KEPT);
         tokio::task::block_in_place(|| self.save());
     }
 
@@ -357,6 +361,9 @@ impl Forwarder {
     }
 
     fn note_skipped(&self, requests: u64, why: &'static str) {
+        if requests == 0 {
+            return;
+        }
         self.route.stats.skipped.fetch_add(requests, Ordering::Relaxed);
         tracing::warn!(
             destination = self.destination.name(),

@@ -5,7 +5,7 @@ use crate::error::IngestError;
 use crate::ledger::{Ledger, RejectedSums};
 use crate::limits::{
     ATTRIBUTES_MAX, DEPTH_MAX, IngestSettings, MESSAGE_BYTES_MAX, QUEUE_BYTES, RECORD_BYTES_MAX, RECORDS_MAX,
-    SPARED_SHARE_OF_BUDGET,
+    SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
 };
 use crate::log_consumer::LogConsumer;
 use crate::pace::{Pacer, StoreState};
@@ -154,7 +154,7 @@ impl Ingest {
     /// A store that cannot write to disk at all does not slow senders: acknowledged data is safe in the log, and the
     /// memory budget decides when to refuse.
     pub fn is_store_behind(&self) -> bool {
-        // During a replay requests wait behind it, up to the memory budget.
+        // During a replay requests wait behind it, up to their share of the memory budget.
         let is_queue_long = self.log.queue.bytes(self.signal) >= QUEUE_BYTES && !self.is_replaying();
         is_queue_long || self.is_sealing_behind()
     }
@@ -408,6 +408,9 @@ impl Ingest {
         let limit_bytes = self.budget.limit_bytes();
         if to_bytes > limit_bytes {
             return Err(IngestError::TooLargeForBudget { needed_bytes: to_bytes, limit_bytes });
+        }
+        if self.is_replaying() && self.log.queue.reserved_bytes() >= limit_bytes / WAITING_SHARE_OF_BUDGET {
+            return Err(IngestError::Memory { limit_bytes });
         }
         let spared = to_bytes.min((limit_bytes - to_bytes) / SPARED_SHARE_OF_BUDGET);
         let leaves_room = to_bytes.saturating_sub(reservation.bytes()) + spared <= self.budget.free_bytes();

@@ -30,6 +30,9 @@ pub const REPLAY_MEMORY_WAIT: Duration = Duration::from_secs(2);
 pub const REPLAY_READ_PATIENCE: Duration = Duration::from_secs(5);
 /// A replay may exceed the budget by this share of it.
 pub const OVERDRAFT_SHARE_OF_BUDGET: u64 = 4;
+/// Requests that wait for a replay hold at most this part of the memory budget; further ones are refused with a retry hint. The
+/// replay needs the rest: a series that finds no memory would lose its acknowledged samples.
+pub const WAITING_SHARE_OF_BUDGET: u64 = 3;
 /// Longest text that tells a sender why records were rejected.
 pub const MESSAGE_BYTES_MAX: usize = 4 * 1024;
 /// The writer takes requests of at most this many bytes in one go, so that a burst becomes searchable in steps.
@@ -60,7 +63,7 @@ pub const PINNED_FOR: Duration = Duration::from_secs(15);
 pub const UNSEALED_METRICS_BYTES_MAX: u64 = 256 * MIB;
 /// The log is kept for forwarding destinations up to this many eighths of its budget; beyond that they skip the oldest requests.
 pub const READERS_EIGHTHS_OF_LOG: u64 = 3;
-/// This last part of the log's budget is refused to the signal that has filled it, so that the others still get in.
+/// This last part of the log's budget is refused to the signal whose store prevents the trim, so that the others still get in.
 pub const LAST_SHARE_OF_LOG: u64 = 8;
 
 /// A request with the same bytes as one received within this time is a retry of it. Senders give up well before that.

@@ -118,6 +118,9 @@ impl LogReader {
                     (next, bytes) = (entry.position.0 + 1, bytes + entry.body.len());
                     if entry.kind == entry_kind(self.signal) {
                         read.requests.push(request_of(entry.position.0, entry.body.into()));
+                        if !self.has_next_in_segment(next) {
+                            break;
+                        }
                     }
                 }
                 Ok(None) => break,
@@ -151,13 +154,11 @@ impl LogReader {
     /// When the disk refuses the trim; a later one makes up for it.
     pub fn release(&self) -> Result<(), WalError> {
         let before = std::mem::replace(&mut self.log.positions().readers[self.slot], self.position);
-        let wal = &self.log.wal;
-        let has_left_segment = wal.bytes_from(Position(self.position)) < wal.bytes_from(Position(before));
-        if has_left_segment { self.log.trim() } else { Ok(()) }
+        if self.log.wal.is_same_segment(Position(before), Position(self.position)) { Ok(()) } else { self.log.trim() }
     }
 
     /// Moves to the oldest entry that the log still has, and returns how many requests that passes over.
-    fn skip_trimmed(&mut self) -> u64 {
+    pub fn skip_trimmed(&mut self) -> u64 {
         let (first, from, entries_before) = (self.log.kept().start, self.position, self.entries_before);
         if from >= first {
             self.move_to(from);
@@ -189,6 +190,12 @@ impl LogReader {
             entries.entries_before(lost.end) - entries.entries_before(lost.start)
         });
         lost.end - lost.start - others.sum::<u64>()
+    }
+
+    /// Whether reading on from `position` reaches another request of the signal within the same segment.
+    fn has_next_in_segment(&self, position: u64) -> bool {
+        let own = self.log.positions().signals[index_of(self.signal)].entries.first_from(position);
+        own.is_some_and(|own| own == position || self.log.wal.is_same_segment(Position(position), Position(own)))
     }
 
     fn move_to(&mut self, position: u64) {

@@ -62,15 +62,29 @@ pub(crate) struct StoreQueue {
 #[derive(Default)]
 struct QueueState {
     pending: VecDeque<Pending>,
+    /// The memory that they hold.
+    reserved_bytes: u64,
     is_closed: bool,
 }
 
+impl Pending {
+    fn reserved_bytes(&self) -> u64 {
+        self.reservation.as_ref().map_or(0, Reservation::bytes)
+    }
+}
+
 impl StoreQueue {
+    /// The memory that the waiting requests hold.
+    pub(crate) fn reserved_bytes(&self) -> u64 {
+        self.lock().reserved_bytes
+    }
+
     pub(crate) fn push(&self, pending: Pending) {
         let mut state = self.lock();
         let bytes = pending.message.len() as u64;
         self.bytes[index_of(pending.signal)].fetch_add(bytes, Ordering::Relaxed);
         self.unstored_bytes[index_of(pending.signal)].fetch_add(bytes, Ordering::Relaxed);
+        state.reserved_bytes += pending.reserved_bytes();
         state.pending.push_back(pending);
         // One reader sleeps at most, and only when the queue was empty.
         if state.pending.len() == 1 {
@@ -85,6 +99,7 @@ impl StoreQueue {
             if !state.pending.is_empty() {
                 let step = take_step(&mut state.pending);
                 for pending in &step {
+                    state.reserved_bytes -= pending.reserved_bytes();
                     self.bytes[index_of(pending.signal)].fetch_sub(pending.message.len() as u64, Ordering::Relaxed);
                 }
                 return Some(step);

@@ -196,16 +196,15 @@ impl TelemetryLog {
         positions.stored = positions.stored.max(next);
     }
 
-    /// Keeps the last part of a nearly full log for the other signals: refuses the signal with the most unsealed bytes.
+    /// Keeps the last part of a nearly full log for the other signals: refuses the signal whose store prevents the trim.
     pub(crate) fn check_share(&self, signal: Telemetry) -> Result<(), WalError> {
         let wal::WalStats { used_bytes, limit_bytes, .. } = self.wal.stats();
         if used_bytes < limit_bytes - limit_bytes / LAST_SHARE_OF_LOG {
             return Ok(());
         }
-        let unsealed = self.positions().signals.each_ref().map(SignalPositions::unsealed_bytes);
-        let own = unsealed[index_of(signal)];
-        let is_largest = own > 0 && unsealed.iter().all(|other| *other <= own);
-        if is_largest { Err(WalError::Full { used_bytes, limit_bytes }) } else { Ok(()) }
+        let oldest = self.positions().signals.each_ref().map(SignalPositions::oldest_unsealed);
+        let is_oldest = oldest[index_of(signal)].is_some_and(|own| oldest.iter().flatten().all(|other| own <= *other));
+        if is_oldest { Err(WalError::Full { used_bytes, limit_bytes }) } else { Ok(()) }
     }
 
     /// Frees what no consumer needs. Readers that are too far behind lose their oldest entries.

@@ -156,9 +156,9 @@ impl TenantNames {
             Some(metrics) => self.metrics.update(&mut self.catalog, metrics, sources.clock, guard)?,
             None => None,
         };
-        let of_records = self.update_records(sources, guard)?;
+        let (of_records, is_behind) = self.update_records(sources, guard)?;
         let of_index = self.update_index(sources.clock, guard)?;
-        self.was_behind = of_records.is_some();
+        self.was_behind = is_behind;
         let of_catalog = self.catalog.take_eviction().then_some(CutShort::Memory);
         let cut_short = [of_metrics, of_records, of_index, of_catalog].into_iter().flatten().min();
         let answer = self.find(request, guard).inspect_err(|_| self.index = None)?;
@@ -166,11 +166,12 @@ impl TenantNames {
     }
 
     /// Drops the sources that are gone or had records deleted, and reads the missing ones, newest first.
+    /// Also returns whether the time ran out before the last one.
     fn update_records(
         &mut self,
         sources: &NameSources<'_>,
         guard: &QueryGuard,
-    ) -> Result<Option<CutShort>, QueryError> {
+    ) -> Result<(Option<CutShort>, bool), QueryError> {
         let mut unread: Vec<_> = sources.records.iter().flat_map(records::sources_of).collect();
         let present: HashSet<&SourceId> = unread.iter().map(|source| &source.id).collect();
         self.catalog.retain(|id| !id.has_records() || present.contains(id));
@@ -200,7 +201,7 @@ impl TenantNames {
                 break;
             }
         }
-        Ok(CutShort::first(is_replaying, has_damage, stopped))
+        Ok((CutShort::first(is_replaying, has_damage, stopped), stopped == Some(CutShort::Deadline)))
     }
 
     /// Builds a new index when the catalog has other names than the present one.

@@ -109,7 +109,7 @@ impl MetricStore {
     /// Lets `batch` add samples of a tenant; every later snapshot has them. Queries on the head wait meanwhile. Only one thread at a
     /// time writes or freezes.
     ///
-    /// The number of a series stays valid for an hour after its last sample; then [`SeriesSink::append`] reports it as unknown.
+    /// The number of a series stays valid for six seals after its last sample; then [`SeriesSink::append`] reports it as unknown.
     pub fn write<T>(&self, tenant: TenantId, batch: impl FnOnce(&mut dyn SeriesSink) -> T) -> T {
         let head = self.store.active_head();
         let mut writer = HeadWriter::new(&head, tenant, &self.hash);

@@ -53,7 +53,7 @@ pub fn render(filter: &Filter, signal: Signal) -> Option<String> {
         }
         Filter::Exists(field) => Some(format!("{}:*", name_of(field, signal))),
         Filter::Compare { field, comparison, literal } => {
-            Some(format!("{}{}{}", name_of(field, signal), sign(*comparison), render_literal(literal)))
+            Some(format!("{}{}{}", name_of(field, signal), sign(*comparison), render_literal(*comparison, literal)))
         }
     }
 }
@@ -141,12 +141,18 @@ fn is_askable(field: &Field, value: &str) -> bool {
     }
 }
 
-fn render_literal(literal: &Literal) -> String {
+fn render_literal(comparison: Comparison, literal: &Literal) -> String {
     match literal {
         Literal::Number(number) => format!("{number:?}"),
         Literal::Int(number) => number.to_string(),
         Literal::Amount(amount) => amount.to_string(),
         Literal::Text(text) => quote(text),
+        // With fewer digits the time would stand for its whole second, and these two compare with the end of that.
+        Literal::Time(time) if matches!(comparison, Comparison::LessOrEqual | Comparison::Greater) => {
+            let text = time.to_string();
+            let to_the_second = text.split(['.', 'Z']).next().unwrap_or(&text);
+            format!("{to_the_second}.{:09}Z", time.0.rem_euclid(1_000_000_000))
+        }
         Literal::Time(time) => time.to_string(),
         Literal::Level(level) => level.to_string(),
     }

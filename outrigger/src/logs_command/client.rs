@@ -135,7 +135,8 @@ impl ApiClient {
         }
         let error = &answer["error"];
         let place = |key: &str| error["span"][key].as_u64().and_then(|at| usize::try_from(at).ok());
-        let mut more = place("start").zip(place("end")).map(|(start, end)| marked(query, start, end)).unwrap_or_default();
+        let mut more =
+            place("start").zip(place("end")).map(|(start, end)| marked(query, start, end)).unwrap_or_default();
         if let Some(suggestion) = error["suggestion"].as_str() {
             more.push_str(&format!("\n  did you mean: {}", escaped(suggestion)));
         }

@@ -1,7 +1,7 @@
-//! Alerts that a receiver refused for good: kept with the reason, shown, and sent again on demand.
+//! Alerts that a receiver refused permanently: kept with the reason, listed, and resent on demand.
 //!
-//! Always true: only the newest state of an alert is kept, and only until the receiver takes a state of it. So sending again never
-//! revives an alert that is over.
+//! Always true: only the newest state of an alert is kept, and only until the receiver accepts some state of it.
+//! Resending therefore never revives a resolved alert.
 
 use super::{AlertCounts, AlertReceivers, Receiver};
 use crate::error::ApiError;
@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 
 /// Memory for the refused alerts of one receiver. Beyond it the oldest expire, and are counted.
 pub(super) const KEPT_BYTES_MAX: usize = 1 << 20;
-/// The same for their age.
+/// How long refused alerts are kept. Older ones expire, and are counted.
 pub(super) const KEPT_FOR: Duration = Duration::from_secs(30 * 86_400);
 /// The memory of a kept alert without its texts.
 const ALERT_BYTES: usize = 512;
@@ -73,10 +73,10 @@ impl AlertReceivers {
     pub(super) fn retry(&self) -> usize {
         let mut count = 0;
         for receiver in &self.0 {
-            let untold = &mut *receiver.untold();
-            untold.expire();
-            for Kept { alert, .. } in &untold.refused.0 {
-                untold.alerts.entry(alert.labels.clone()).or_insert_with(|| alert.clone());
+            let unsent = &mut *receiver.unsent();
+            unsent.expire();
+            for Kept { alert, .. } in &unsent.refused.0 {
+                unsent.alerts.entry(alert.labels.clone()).or_insert_with(|| alert.clone());
                 count += 1;
             }
             receiver.changed.notify_one();
@@ -157,8 +157,8 @@ fn shown(receiver: &Receiver) -> AlertReceiver {
         time: Time::of_unix_ms(alert.told_ms()),
         reason: reason.clone(),
     };
-    let mut untold = receiver.untold();
-    let AlertCounts { sent, refused, dropped, expired, waiting, kept } = untold.counts();
-    let kept_alerts = untold.refused.0.iter().rev().take(SHOWN_MAX).map(one).collect();
+    let mut unsent = receiver.unsent();
+    let AlertCounts { sent, refused, dropped, expired, waiting, kept } = unsent.counts();
+    let kept_alerts = unsent.refused.0.iter().rev().take(SHOWN_MAX).map(one).collect();
     AlertReceiver { receiver: receiver.name.clone(), waiting, sent, refused, dropped, expired, kept, kept_alerts }
 }

@@ -2,31 +2,22 @@
 
 use super::BridgeFailure;
 use basics::error_chain;
-use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderName, Request, Response};
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
-use rustls::{ClientConfig, RootCertStore};
-use service::tls::{ClientTlsFiles, TlsError, client_config};
+use service::http_client::HttpClient;
+use service::tls::TlsError;
 use service::{Body, BoxError, Caller, ResponseBody, ShownCredential};
 use std::path::PathBuf;
 use std::time::Duration;
 
 /// Longest wait for a connection.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(3);
-/// Connections that are open and not used.
-const IDLE_MAX: usize = 4;
 /// Longest body of a request: ten thousand sequences of dead letters.
 const REQUEST_BYTES_MAX: usize = 256 * 1024;
 /// For whom: the tenant that the caller was let in for here. A bridge without credentials lets in everybody on its own machine for
 /// the tenant `default`, and would show that to the callers of all others.
 const TENANT: HeaderName = HeaderName::from_static("x-scope-orgid");
-
-type HttpClient = Client<HttpsConnector<HttpConnector>, Full<Bytes>>;
 
 /// A bridge in another process.
 pub struct RemoteBridge {
@@ -39,13 +30,10 @@ pub struct RemoteBridge {
 impl RemoteBridge {
     /// The bridge at a URL. `ca_file` names the authorities to trust instead of those of the system.
     pub fn new(url: &str, ca_file: Option<PathBuf>) -> RemoteBridge {
-        let tls = if url.starts_with("https://") {
-            client_config(&ClientTlsFiles { ca: ca_file, identity: None })
-        } else {
-            // Never used: who speaks no TLS need have no authorities.
-            Ok(ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth())
-        };
-        RemoteBridge { client: tls.map(client), url: url.trim_end_matches('/').to_owned() }
+        RemoteBridge {
+            client: HttpClient::for_url(url, ca_file, CONNECT_DEADLINE),
+            url: url.trim_end_matches('/').to_owned(),
+        }
     }
 
     /// Asks for a path of the bridge, with the method, the body and the credential of a request.
@@ -74,13 +62,4 @@ impl RemoteBridge {
         let answer = client.request(asked).await.map_err(|error| BridgeFailure::Away(error_chain(&error)))?;
         Ok(answer.map(|body| body.map_err(BoxError::from).boxed_unsync()))
     }
-}
-
-fn client(tls: ClientConfig) -> HttpClient {
-    let mut http = HttpConnector::new();
-    http.enforce_http(false);
-    http.set_connect_timeout(Some(CONNECT_DEADLINE));
-    let connector =
-        HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().wrap_connector(http);
-    Client::builder(TokioExecutor::new()).pool_max_idle_per_host(IDLE_MAX).build(connector)
 }

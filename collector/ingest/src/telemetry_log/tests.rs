@@ -6,7 +6,7 @@ use crate::{
     Format, Ingest, IngestError, IngestRequest, IngestSettings, Ledger, LogReader, Receipt, Signal, StoreWriter,
     Telemetry, TelemetryLog, TenantDirectory, seal_metrics,
 };
-use basics::{Disk, GIB, KIB, MIB, MemoryBudget};
+use basics::{Disk, KIB, MIB, MemoryBudget};
 use bytes::Bytes;
 use fleet_metrics::{FleetMetrics, FleetSettings};
 use metric_store::{MetricStore, MetricStoreSettings};
@@ -45,7 +45,7 @@ impl Pipeline {
 
     fn open(disk: &FaultyDisk, log_bytes: u64) -> Outcome<Pipeline> {
         let (disk, data): (Arc<dyn Disk>, _) = (Arc::new(disk.clone()), Path::new("/data"));
-        let (clock, budget) = (Arc::new(HandClock::new()), MemoryBudget::new(GIB));
+        let (clock, budget) = (Arc::new(HandClock::new()), MemoryBudget::new(64 * MIB));
         let settings = WalSettings {
             segment_bytes: SEGMENT_BYTES,
             budget_bytes: log_bytes,
@@ -256,6 +256,37 @@ fn a_signal_that_fills_the_log_leaves_its_last_part_to_the_others() {
     }
     pipeline.seal(Logs).unwrap();
     pipeline.deliver(Logs, 1_000).unwrap();
+}
+
+#[test]
+fn a_store_that_does_not_seal_loses_the_last_part_of_the_log_to_busier_signals() {
+    let mut pipeline = Pipeline::new(MIB);
+    pipeline.deliver(Spans, 0).unwrap();
+    while pipeline.log.view().used_bytes < MIB / 8 * 7 {
+        pipeline.fill_with_logs(1);
+    }
+    assert!(pipeline.deliver(Spans, 1).is_err());
+    pipeline.deliver(Logs, 1).unwrap();
+}
+
+#[test]
+fn requests_that_wait_for_a_replay_leave_it_the_memory_for_acknowledged_samples() {
+    let disk = FaultyDisk::new(7);
+    Pipeline::open(&disk, 64 * MIB).unwrap().deliver(Metrics, 1).unwrap();
+    disk.start_again();
+    let mut pipeline = Pipeline::open(&disk, 64 * MIB).unwrap();
+    let budget = pipeline.ingest(Logs).budget().clone();
+    let error = loop {
+        let answer = pipeline.admit(Logs, Format::Protobuf, encoded(vec![record(&"x".repeat(100_000))]));
+        while pipeline.wal_writer.step() == Step::Worked {}
+        if let Err(error) = answer.try_recv().unwrap() {
+            break error;
+        }
+    };
+    assert!(matches!(error, IngestError::Memory { .. }), "{error}");
+    assert!(budget.free_bytes() > budget.limit_bytes() / 2, "{} bytes are free", budget.free_bytes());
+    pipeline.store_writer.replay().unwrap();
+    assert_eq!(pipeline.history.refused_series(), 0);
 }
 
 #[test]

@@ -1,5 +1,5 @@
 // What the logs page asks of the API.
-import { get, type Params, type Record_ } from '../../api/client';
+import { get, type Params } from '../../api/client';
 import { asked, type Range } from '../../frame/range';
 import { zone } from '../../frame/time';
 import { width, type Bar } from '../../parts/scale';

@@ -6,7 +6,6 @@ import { memo } from '../../parts/memo';
 import { bodyText, Message } from '../../parts/message';
 import { sign } from '../../parts/levels';
 import { colourOf } from '../../parts/services';
-import { positionOf } from './calls';
 import { Detail } from './detail';
 
 export interface Row {
@@ -55,7 +54,7 @@ export const RecordRow = memo(function RecordRow({ record, above, columns, isOpe
   const time = timeOf(record, zone);
   const same = repeated(time, above);
   const mark = sign(record.level);
-  const position = positionOf(record);
+  const position = record.id;
   return (
     <>
       <button type="button" class="time" aria-expanded={isOpen} data-position={position} title={told(ofNanoseconds(record.time_unix_nano), zone)}>
