@@ -579,7 +579,7 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description Most keys: up to 100, and 10 when absent. */
+                    /** @description Maximum number of keys: up to 100, and 10 when absent. */
                     limit?: string;
                 };
                 header?: never;
@@ -733,7 +733,7 @@ export interface paths {
                     end?: string;
                     /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description Most findings of each kind; the clearest are kept. */
+                    /** @description Maximum findings of each kind; the clearest are kept. */
                     limit?: number;
                     /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
                     since?: string;
@@ -1178,9 +1178,9 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description Most records after it. */
+                    /** @description Maximum number of records after it. */
                     after?: number;
-                    /** @description Most records before it. */
+                    /** @description Maximum number of records before it. */
                     before?: number;
                     /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
                     explain?: boolean;
@@ -1355,7 +1355,7 @@ export interface paths {
                     /** @description The end of the range, exclusive; open when absent. */
                     end?: string;
                     format?: "ndjson" | "csv";
-                    /** @description Most records; all when absent. */
+                    /** @description Maximum number of records; all when absent. */
                     limit?: number;
                     /** @description The query, in the search language. Empty matches every record. */
                     q?: string;
@@ -1422,7 +1422,7 @@ export interface paths {
                     explain?: boolean;
                     /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
                     field: string;
-                    /** @description Most values in the answer. */
+                    /** @description Maximum number of values in the answer. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
@@ -1478,7 +1478,7 @@ export interface paths {
                     end?: string | number;
                     /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description Most fields in the answer. */
+                    /** @description Maximum number of fields in the answer. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
@@ -1603,7 +1603,7 @@ export interface paths {
                      *     about 30 buckets of a round width.
                      */
                     interval?: string;
-                    /** @description Most patterns in the answer. */
+                    /** @description Maximum number of patterns in the answer. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
@@ -1668,7 +1668,10 @@ export interface paths {
                     explain?: boolean;
                     /** @description When absent, the Accept header decides; the default is `json`. */
                     format?: "json" | "ndjson";
-                    /** @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent. */
+                    /**
+                     * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
+                     *     absent.
+                     */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
@@ -1743,7 +1746,8 @@ export interface paths {
                         format?: "json" | "ndjson" | null;
                         /**
                          * Format: uint
-                         * @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent.
+                         * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
+                         *     absent.
                          * @default null
                          */
                         limit?: number | null;
@@ -1814,7 +1818,10 @@ export interface paths {
                     explain?: boolean;
                     /** @description When absent, the Accept header decides; the default is `json`. */
                     format?: "json" | "ndjson";
-                    /** @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent. */
+                    /**
+                     * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
+                     *     absent.
+                     */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
@@ -1886,7 +1893,8 @@ export interface paths {
                         format?: "json" | "ndjson" | null;
                         /**
                          * Format: uint
-                         * @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent.
+                         * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
+                         *     absent.
                          * @default null
                          */
                         limit?: number | null;
@@ -2088,7 +2096,7 @@ export interface paths {
                 query?: {
                     /** @description Only these kinds, separated by commas: `service`, `operation`, `metric`, `topic`, `namespace`, `field`, `value`. */
                     kind?: string;
-                    /** @description Most names, from 1 to 500; 20 by default. */
+                    /** @description Maximum number of names, from 1 to 500; 20 by default. */
                     limit?: string;
                     /** @description Only the values of this field, the operations of this service, or the names of this bridge. */
                     parent?: string;
@@ -2701,7 +2709,7 @@ export interface paths {
                 query?: {
                     /** @description The first sequence. */
                     from?: string;
-                    /** @description Most dead letters: up to 1,000, and 100 when absent. */
+                    /** @description Maximum number of dead letters: up to 1,000, and 100 when absent. */
                     limit?: string;
                 };
                 header?: never;
@@ -3255,9 +3263,9 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description Most records after it. */
+                    /** @description Maximum number of records after it. */
                     after?: number;
-                    /** @description Most records before it. */
+                    /** @description Maximum number of records before it. */
                     before?: number;
                     /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
                     explain?: boolean;
@@ -3432,7 +3440,7 @@ export interface paths {
                     /** @description The end of the range, exclusive; open when absent. */
                     end?: string;
                     format?: "ndjson" | "csv";
-                    /** @description Most records; all when absent. */
+                    /** @description Maximum number of records; all when absent. */
                     limit?: number;
                     /** @description The query, in the search language. Empty matches every record. */
                     q?: string;
@@ -3499,7 +3507,7 @@ export interface paths {
                     explain?: boolean;
                     /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
                     field: string;
-                    /** @description Most values in the answer. */
+                    /** @description Maximum number of values in the answer. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
@@ -3555,7 +3563,7 @@ export interface paths {
                     end?: string | number;
                     /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description Most fields in the answer. */
+                    /** @description Maximum number of fields in the answer. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
@@ -3680,7 +3688,7 @@ export interface paths {
                      *     about 30 buckets of a round width.
                      */
                     interval?: string;
-                    /** @description Most patterns in the answer. */
+                    /** @description Maximum number of patterns in the answer. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
@@ -3745,7 +3753,10 @@ export interface paths {
                     explain?: boolean;
                     /** @description When absent, the Accept header decides; the default is `json`. */
                     format?: "json" | "ndjson";
-                    /** @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent. */
+                    /**
+                     * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
+                     *     absent.
+                     */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
@@ -3820,7 +3831,8 @@ export interface paths {
                         format?: "json" | "ndjson" | null;
                         /**
                          * Format: uint
-                         * @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent.
+                         * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
+                         *     absent.
                          * @default null
                          */
                         limit?: number | null;
@@ -3891,7 +3903,10 @@ export interface paths {
                     explain?: boolean;
                     /** @description When absent, the Accept header decides; the default is `json`. */
                     format?: "json" | "ndjson";
-                    /** @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent. */
+                    /**
+                     * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
+                     *     absent.
+                     */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
@@ -3963,7 +3978,8 @@ export interface paths {
                         format?: "json" | "ndjson" | null;
                         /**
                          * Format: uint
-                         * @description Most records in the answer: up to 5,000, and 100 when absent. With pipes most rows: up to 10,000, and 1,000 when absent.
+                         * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
+                         *     absent.
                          * @default null
                          */
                         limit?: number | null;
@@ -4157,7 +4173,7 @@ export interface paths {
                     end?: string | number;
                     /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description Most traces in the answer. */
+                    /** @description Maximum number of traces in the answer. */
                     limit?: number;
                     /** @description `slowest` returns the longest matches of the whole range. */
                     order?: "newest" | "slowest";
