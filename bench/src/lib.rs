@@ -2,10 +2,11 @@
 //! `cargo xtask bench`.
 //!
 //! Two sides of a comparison always take turns in short rounds (ABAB), because the speed of a shared machine drifts;
-//! a figure is the median over rounds. Start at [`wal_ratio`], [`ack`], [`cache`], [`lines`], [`logs`], [`metrics_out`], [`queue`], [`spans`], [`ui`] and [`store_cost`].
+//! a figure is the median over rounds. Start at [`wal_ratio`], [`ack`], [`cache`], [`footprint`], [`lines`], [`logs`], [`metrics_out`], [`queue`], [`spans`], [`ui`] and [`store_cost`].
 
 pub mod ack;
 pub mod cache;
+pub mod footprint;
 pub mod lines;
 pub mod logs;
 pub mod metrics;

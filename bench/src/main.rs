@@ -21,6 +21,8 @@ fn main() -> ExitCode {
     let result = match arguments.as_slice() {
         [name] if name == "ack" => bench::ack::run(),
         [name] if name == "cache" => bench::cache::run(),
+        [name] if name == "footprint" => bench::footprint::run(None),
+        [name, word, binary] if name == "footprint" && word == "--before" => bench::footprint::run(Some(binary.into())),
         [name, rest @ ..] if name == "store" => match store_arguments(rest) {
             Some((signal, records)) => bench::store_cost::run(signal, records),
             None => {
@@ -66,7 +68,7 @@ fn main() -> ExitCode {
         },
         other => {
             eprintln!(
-                "no measurement is called {:?}; there are: ack, cache, lines, logs, metrics, metrics-out, queue, spans, store, ui, wal",
+                "no measurement is called {:?}; there are: ack, cache, footprint, lines, logs, metrics, metrics-out, queue, spans, store, ui, wal",
                 other.join(" ")
             );
             return ExitCode::from(EXIT_USAGE);
