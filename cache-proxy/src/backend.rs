@@ -98,6 +98,9 @@ pub(crate) enum BackendError {
     Away(#[from] io::Error),
     #[error("it refuses the login or the database of cache.backend.url")]
     Login,
+    /// This concerns only the clients that have chosen the setting.
+    #[error("it refuses a setting of this connection ({0})")]
+    Setting(String),
     #[error("it is BUSY running a script, which SCRIPT KILL or FUNCTION KILL can end")]
     Busy,
     #[error("no Sentinel of cache.backend.sentinels knows its primary")]
@@ -119,6 +122,21 @@ pub(crate) struct Node {
     pool: Pool,
 }
 
+impl Node {
+    /// Notes that the node may hang. No pooled connection is used until a probe has been answered.
+    pub(crate) fn note_timeout(&self) {
+        self.breaker.doubt(Instant::now());
+        self.pool.close_idle();
+    }
+}
+
+/// A request that sets up a relayed connection.
+struct SetupRequest {
+    bytes: Vec<u8>,
+    /// A client has asked for it, so a refusal says nothing about the node's health.
+    is_from_client: bool,
+}
+
 impl fmt::Debug for Node {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "Node({:?})", self.address)
@@ -133,6 +151,7 @@ pub(crate) struct Backend {
     /// The address that the Sentinels last gave.
     primary: Mutex<Option<String>>,
     failovers: AtomicU64,
+    failed_over: Notify,
     tls: Option<TlsConnector>,
     /// How long a reply may take.
     pub(crate) timeout: Duration,
@@ -173,6 +192,7 @@ impl Backend {
             sentinels,
             primary: Mutex::default(),
             failovers: AtomicU64::new(0),
+            failed_over: Notify::new(),
             timeout,
             layout: watch::Sender::new(Arc::new(layout)),
             outdated: Notify::new(),
@@ -201,9 +221,22 @@ impl Backend {
         self.failovers.load(Ordering::Relaxed)
     }
 
-    /// Notes that the primary has become a replica.
+    /// Notes that the primary has been replaced. The old one may hang, and then closes no connection and invalidates no value.
     pub(crate) fn note_failover(&self) {
         self.failovers.fetch_add(1, Ordering::Relaxed);
+        if let Some(near) = &self.near {
+            near.note_lost(Instant::now());
+        }
+        self.failed_over.notify_waiters();
+    }
+
+    /// Returns once [`Backend::failovers`] differs from `known`.
+    pub(crate) async fn wait_for_failover(self: Arc<Self>, known: u64) {
+        // Created before the check, so that no notification is missed.
+        let notified = self.failed_over.notified();
+        if self.failovers() == known {
+            notified.await;
+        }
     }
 
     /// Takes one retry from the retry budget, if any is left.
@@ -260,9 +293,12 @@ impl Backend {
         }
         let result = within(BACKEND_CONNECT_TIMEOUT, connecting).await;
         match &result {
-            Ok(_) | Err(BackendError::Busy) => node.breaker.note_success(),
+            Ok(_) | Err(BackendError::Busy | BackendError::Setting(_)) => node.breaker.note_success(),
             Err(error) => {
                 node.breaker.note_failure(Instant::now());
+                if matches!(error, BackendError::Away(error) if error.kind() == io::ErrorKind::TimedOut) {
+                    node.note_timeout();
+                }
                 self.doubt_layout();
                 let address = node.address.as_deref().unwrap_or(&self.url.address);
                 tracing::warn!(backend = address, error = %error, "the backend of the cache cannot be used");
@@ -290,18 +326,20 @@ impl Backend {
     /// Opens a stream to a node, or to the primary. Also returns the current [`Backend::failovers`].
     async fn reach(&self, address: Option<&str>) -> Result<(Wire, u64), BackendError> {
         let (address, failovers) = match address {
-            None if self.may_fail_over() => {
-                let address =
-                    sentinels::primary(&self.sentinels, &self.url.host).await.ok_or(BackendError::NoPrimary)?;
-                let mut primary = self.primary.lock().unwrap_or_else(PoisonError::into_inner);
-                if primary.replace(address.clone()).is_some_and(|old| old != address) {
-                    self.note_failover();
-                }
-                (address, self.failovers())
-            }
+            None if self.may_fail_over() => self.find_primary().await.ok_or(BackendError::NoPrimary)?,
             address => (address.unwrap_or(&self.url.address).to_owned(), self.failovers()),
         };
         Ok((Wire::connect(&address, self.tls.as_ref()).await?, failovers))
+    }
+
+    /// Asks the Sentinels for the primary, and notes a change. Also returns the current [`Backend::failovers`].
+    async fn find_primary(&self) -> Option<(String, u64)> {
+        let address = sentinels::primary(&self.sentinels, &self.url.host).await?;
+        let mut primary = self.primary.lock().unwrap_or_else(PoisonError::into_inner);
+        if primary.replace(address.clone()).is_some_and(|old| old != address) {
+            self.note_failover();
+        }
+        Some((address, self.failovers()))
     }
 
     fn login(&self) -> RedisConnectionInfo {
@@ -317,19 +355,27 @@ impl Backend {
     }
 
     /// Lists the requests that set up a relayed connection. The last one is the health check.
-    fn handshake_requests(&self, settings: &ConnectionSettings) -> Vec<Vec<u8>> {
+    fn handshake_requests(&self, settings: &ConnectionSettings) -> Vec<SetupRequest> {
         let login = self.url.password.as_ref().map(|password| {
             let words = [b"AUTH".as_slice(), self.url.user.as_bytes(), password.expose().as_bytes()];
             encode(words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>())
         });
         let default_database = (self.url.database != 0).then(|| self.url.database.to_string().into_bytes());
+        let own = |bytes| SetupRequest { bytes, is_from_client: false };
+        let chosen = |bytes| SetupRequest { bytes, is_from_client: true };
+        let select = |database: &[u8]| encode([b"SELECT".as_slice(), database]);
+        let default_database = default_database.as_deref().map(select).map(own);
         let requests = [
-            login,
-            settings.hello.as_deref().map(|version| encode([b"HELLO".as_slice(), version])),
-            settings.database.clone().or(default_database).map(|database| encode([b"SELECT".as_slice(), &database])),
-            settings.name.as_deref().map(|name| encode([b"CLIENT".as_slice(), b"SETNAME", name])),
-            settings.is_tracking.then(|| encode([b"CLIENT".as_slice(), b"TRACKING", b"ON"])),
-            Some(if self.may_fail_over() { encode([b"ROLE".as_slice()]) } else { encode([b"ECHO".as_slice(), b""]) }),
+            login.map(own),
+            settings.hello.as_deref().map(|version| chosen(encode([b"HELLO".as_slice(), version]))),
+            settings.database.as_deref().map(select).map(chosen).or(default_database),
+            settings.name.as_deref().map(|name| chosen(encode([b"CLIENT".as_slice(), b"SETNAME", name]))),
+            settings.is_tracking.then(|| own(encode([b"CLIENT".as_slice(), b"TRACKING", b"ON"]))),
+            Some(own(if self.may_fail_over() {
+                encode([b"ROLE".as_slice()])
+            } else {
+                encode([b"ECHO".as_slice(), b""])
+            })),
         ];
         requests.into_iter().flatten().collect()
     }
@@ -370,8 +416,9 @@ async fn within<T>(limit: Duration, work: impl Future<Output = Result<T, Backend
 /// Sends requests in one write, and returns the reply to the last. All others must succeed.
 ///
 /// The `redis` crate cannot do this: it does not give a stream back.
-async fn handshake(stream: &mut Wire, requests: &[Vec<u8>]) -> Result<Vec<u8>, BackendError> {
-    stream.write_all(&requests.concat()).await?;
+async fn handshake(stream: &mut Wire, requests: &[SetupRequest]) -> Result<Vec<u8>, BackendError> {
+    let bytes: Vec<u8> = requests.iter().flat_map(|request| &request.bytes).copied().collect();
+    stream.write_all(&bytes).await?;
     stream.flush().await?;
     let (mut scanner, mut input, mut scanned_bytes, mut reply_begin) = (ReplyScanner::default(), Vec::new(), 0, 0);
     let mut left = requests.len();
@@ -384,10 +431,14 @@ async fn handshake(stream: &mut Wire, requests: &[Vec<u8>]) -> Result<Vec<u8>, B
         if !scanned.is_complete {
             continue;
         }
+        let is_from_client = requests[requests.len() - left].is_from_client;
         left -= 1;
         match &input[std::mem::replace(&mut reply_begin, scanned_bytes)..scanned_bytes] {
             reply if left == 0 => return Ok(reply.to_vec()),
             reply if reply.starts_with(b"-BUSY") => return Err(BackendError::Busy),
+            [b'-', error @ ..] if is_from_client => {
+                return Err(BackendError::Setting(String::from_utf8_lossy(error.trim_ascii_end()).into_owned()));
+            }
             [b'-', ..] => return Err(BackendError::Login),
             _ => {}
         }

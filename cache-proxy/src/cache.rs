@@ -25,6 +25,8 @@ pub(crate) struct Cache {
     pub(crate) tenants: Tenants,
     /// The memory for requests of clients that have not logged in.
     pub(crate) anonymous_budget: MemoryBudget,
+    /// The budget of the whole process, for copies that last no longer than a turn.
+    pub(crate) process_budget: MemoryBudget,
     /// The log of durable namespaces, when there are some.
     pub(crate) durable: Option<Durable>,
     /// The server behind this address, when one is configured.
@@ -80,6 +82,7 @@ impl Cache {
             services: services(&config.services, &environment.registry),
             tenants,
             anonymous_budget,
+            process_budget: environment.budget.clone(),
             durable,
             backend,
             clients,

@@ -77,7 +77,7 @@ pub(crate) const DEDICATED_PIPELINE_MAX: usize = 10_000;
 /// Replies that one client may have asked for and not read, estimated from its recent ones. At the ceiling its next requests wait.
 pub(crate) const ASKED_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// Each byte of a pipeline raises that ceiling by this much. Many clients read nothing until they have written a whole pipeline,
-/// so one with long requests has to be taken whole.
+/// and the part of it that is not sent on waits in memory.
 pub(crate) const ASKED_BYTES_PER_SENT_BYTE: usize = 64;
 /// While this much waits for a client, its dedicated connection is not read. One more read then needs no reservation.
 pub(crate) const DEDICATED_UNSENT_BYTES: usize = UNCHARGED_BYTES - READ_BYTES;
@@ -90,7 +90,9 @@ pub(crate) const BACKEND_PAUSE: Duration = Duration::from_millis(200);
 /// How long one Sentinel may take to say where the primary is. Two can be silent before connecting takes too long.
 pub(crate) const SENTINEL_TIMEOUT: Duration = Duration::from_millis(300);
 const _: () = assert!(SENTINEL_TIMEOUT.as_millis() * 3 < BACKEND_CONNECT_TIMEOUT.as_millis());
-/// The longest such pause, after repeated failures.
+/// How often the Sentinels are asked for the primary. Writes to a replaced primary are lost for this long.
+pub(crate) const SENTINEL_INTERVAL: Duration = Duration::from_millis(250);
+/// The longest [`BACKEND_PAUSE`], after repeated failures.
 pub(crate) const BACKEND_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Longest reply to the proxy's own commands, such as the one for a cluster's slots. A longer one is invalid.
 pub(crate) const CONTROL_REPLY_BYTES_MAX: usize = 16 * 1024 * 1024;

@@ -7,6 +7,8 @@
 //! Always true:
 //! - each request has one reply, in order, whether it comes from the backend or from the proxy;
 //! - a request never overtakes an earlier one of its client, unless a cluster keeps their keys on different nodes;
+//! - a command of a transaction never runs outside it;
+//! - the writes of a client that has left are carried out, up to its first blocking command;
 //! - a reply that has begun is completed, or the client is disconnected;
 //! - a bounded number of bytes waits in each direction, apart from what is charged to the memory budget.
 //!
@@ -35,6 +37,7 @@ use dispatch::Next;
 #[cfg(test)]
 pub(crate) use reply_queue::Expected;
 pub(crate) use reply_queue::ReplyQueue;
+use resp::Trust;
 use routing::Router;
 use service::Activity;
 use service::metrics::Histogram;
@@ -69,6 +72,10 @@ pub(crate) struct Relay {
     is_admitted: bool,
     /// No more requests are taken, and the connection closes after the last reply.
     is_ending: bool,
+    /// The client has sent its last byte. Its requests may still be in the buffer.
+    is_input_closed: bool,
+    /// A write to the client has failed, so its replies are discarded.
+    is_output_closed: bool,
     /// Requests until the next one whose key is counted, and a seed for the gap after that.
     until_counted: u64,
     counted: u64,
@@ -79,6 +86,15 @@ pub(crate) struct Relay {
     timer: Pin<Box<Sleep>>,
     /// When the client stopped reading its pending replies.
     stalled_since: Option<Instant>,
+}
+
+/// What the client is read for.
+#[derive(Clone, Copy)]
+enum Reading {
+    /// The rest of a request of at least this length.
+    Request { at_least: usize },
+    /// Requests behind one that has to wait.
+    Ahead,
 }
 
 impl Relay {
@@ -112,6 +128,8 @@ impl Relay {
             current: None,
             is_admitted: false,
             is_ending: false,
+            is_input_closed: false,
+            is_output_closed: false,
             burst_since: None,
             seconds,
             stalled_since: None,
@@ -131,12 +149,19 @@ impl Relay {
     async fn serve(&mut self) -> io::Result<()> {
         let mut reader = RequestReader::default();
         loop {
-            let wanted_bytes = self.dispatch_all(&mut reader).await;
+            let reading = self.dispatch_all(&mut reader).await;
+            if self.is_ending {
+                reader = RequestReader::default();
+            }
+            let wanted_bytes = reading.map(|reading| match reading {
+                Reading::Request { at_least } => at_least,
+                Reading::Ahead => 0,
+            });
             let has_room = wanted_bytes.is_none_or(|bytes| reader.make_room(bytes, &self.budget));
             let is_charged = has_room && self.dedicated.charge(&self.budget);
             if !is_charged && !self.is_ending {
-                reader = RequestReader::default();
                 self.end_with(NO_MEMORY_FOR_REQUEST);
+                continue;
             }
             let is_answered = self.replies.status().pending == 0;
             if self.is_ending && is_answered && !self.has_unsent_replies() {
@@ -144,20 +169,21 @@ impl Relay {
             }
             let is_resting = is_answered && !self.dedicated.is_active;
             self.client.note(if is_resting { Activity::Resting } else { Activity::Working });
-            let mut input = wanted_bytes.filter(|_| !self.is_ending).map(|_| reader.buffer());
-            if !poll_fn(|context| self.poll_event(input.as_deref_mut(), context)).await? {
+            let is_waiting = !matches!(reading, Some(Reading::Request { .. }));
+            let mut input = reading.map(|_| reader.buffer());
+            if !poll_fn(|context| self.poll_event(input.as_deref_mut(), is_waiting, context)).await? {
                 return Ok(());
             }
         }
     }
 
-    /// Dispatches requests until I/O is needed. Returns the known length of the next request if the client is to be read.
-    async fn dispatch_all(&mut self, reader: &mut RequestReader) -> Option<usize> {
+    /// Dispatches requests until I/O is needed. Returns `None` if the client is not to be read.
+    async fn dispatch_all(&mut self, reader: &mut RequestReader) -> Option<Reading> {
         loop {
             match self.take_requests(reader) {
-                Next::Read { at_least } => return Some(at_least),
-                // A blocked client is read on, or its departure would go unnoticed and it would take a job along.
-                Next::Wait => return (self.is_blocked() && reader.len() < RELAYED_BYTES).then_some(0),
+                Next::Read { .. } if self.is_input_closed => self.is_ending = true,
+                Next::Read { at_least } => return Some(Reading::Request { at_least }),
+                Next::Wait => return self.reads_ahead(reader).then_some(Reading::Ahead),
                 Next::LearnLayout => self.layout = self.backend.wait_for_layout().await,
                 Next::Punish(refusal) => {
                     punish(&self.cache.auth, &self.client, refusal).await;
@@ -175,6 +201,15 @@ impl Relay {
         }
     }
 
+    /// Tells whether to read the client although no request can be dispatched.
+    fn reads_ahead(&self, reader: &RequestReader) -> bool {
+        // Many clients read nothing until they have written a whole pipeline. Only the memory budget bounds this.
+        let may_be_writing = self.stalled_since.is_some() && self.state.identity.trust != Trust::Anonymous;
+        // The departure of a blocked client must be noticed, or it would take a job along.
+        let may_leave = self.is_blocked() && !self.is_ending && reader.len() < RELAYED_BYTES;
+        !self.is_input_closed && (may_be_writing || may_leave)
+    }
+
     /// Sends an error after the pending replies, and then closes the connection.
     fn end_with(&mut self, error: &str) {
         self.replies.answer(Instant::now(), format!("-{error}\r\n").as_bytes(), None);
@@ -188,9 +223,19 @@ impl Relay {
     }
 
     /// Does all I/O that is possible. Ready when requests may be able to go on; `false` at the end of the connection.
-    fn poll_event(&mut self, input: Option<&mut Vec<u8>>, context: &mut Context<'_>) -> Poll<io::Result<bool>> {
+    /// `is_waiting` means that they wait for something other than input.
+    fn poll_event(
+        &mut self,
+        input: Option<&mut Vec<u8>>,
+        is_waiting: bool,
+        context: &mut Context<'_>,
+    ) -> Poll<io::Result<bool>> {
         let has_relayed = self.poll_dedicated(context).is_ready();
+        let was_stalled = self.stalled_since.is_some();
         let has_sent = self.write_replies(context)?;
+        if self.is_output_closed && self.is_blocked() {
+            return Poll::Ready(Ok(false));
+        }
         if has_sent
             && let Some(since) = self.burst_since
             && self.replies.status().pending == 0
@@ -198,13 +243,14 @@ impl Relay {
             self.burst_since = None;
             self.client.note_time(&self.seconds, &self.tenant_seconds, since.elapsed());
         }
-        let may_go_on = has_relayed || (has_sent && (input.is_none() || self.dedicated.is_active));
-        if let Some(input) = input.filter(|_| !self.is_ending)
-            && let Poll::Ready(count) = pin!(self.stream.read_buf(input)).poll(context)?
+        let has_stalled = !was_stalled && self.stalled_since.is_some();
+        let may_go_on = has_relayed || has_stalled || (has_sent && (is_waiting || self.dedicated.is_active));
+        if let Some(input) = input
+            && let Poll::Ready(read) = pin!(self.stream.read_buf(input)).poll(context)
         {
             // A client that has only closed its sending side still gets the replies that will come soon.
-            self.is_ending = count == 0;
-            return Poll::Ready(Ok(count > 0 || !self.is_blocked()));
+            self.is_input_closed = !matches!(read, Ok(1..));
+            return Poll::Ready(Ok(!self.is_input_closed || !self.is_blocked()));
         }
         if self.client.mailbox.poll(context).is_ready() {
             return Poll::Ready(Ok(false));
@@ -212,18 +258,26 @@ impl Relay {
         if may_go_on { Poll::Ready(Ok(true)) } else { self.poll_deadlines(context).map(Ok) }
     }
 
-    /// Writes replies until there are none or the client takes no more. Tells whether any byte was written.
+    /// Writes replies until there are none or the client takes no more. Tells whether any byte was written or discarded.
     fn write_replies(&mut self, context: &mut Context<'_>) -> io::Result<bool> {
         let mut has_sent = false;
         loop {
             if self.out.is_empty() && self.replies.poll(context, &mut self.out)?.is_pending() {
                 // TLS may hold bytes back until it is flushed.
-                let _is_flushed = Pin::new(&mut self.stream).poll_flush(context)?.is_ready();
+                self.is_output_closed |= matches!(Pin::new(&mut self.stream).poll_flush(context), Poll::Ready(Err(_)));
                 return Ok(has_sent);
             }
-            match Pin::new(&mut self.stream).poll_write(context, &self.out)? {
-                Poll::Ready(0) => return Err(io::ErrorKind::WriteZero.into()),
-                Poll::Ready(count) => drop(self.out.drain(..count)),
+            let written = if self.is_output_closed {
+                Poll::Ready(Ok(0))
+            } else {
+                Pin::new(&mut self.stream).poll_write(context, &self.out)
+            };
+            match written {
+                Poll::Ready(Ok(count @ 1..)) => drop(self.out.drain(..count)),
+                Poll::Ready(Ok(0) | Err(_)) => {
+                    self.is_output_closed = true;
+                    self.out.clear();
+                }
                 Poll::Pending => {
                     self.stalled_since.get_or_insert_with(Instant::now);
                     return Ok(has_sent);

@@ -71,10 +71,11 @@ impl RequestReader {
 
     /// Drops the requests that were passed, and frees memory that only a long one needed.
     pub(crate) fn compact(&mut self) {
-        let begin = std::mem::take(&mut self.begin);
-        if begin == 0 {
+        // A long backlog behind a waiting request must not be moved again and again.
+        if self.begin == 0 || (self.length.is_some() && self.len() > self.begin.max(UNCHARGED_BYTES)) {
             return;
         }
+        let begin = std::mem::take(&mut self.begin);
         let is_rest_short = self.input.len() - begin <= READ_BYTES;
         if is_rest_short && self.input.capacity() > UNCHARGED_BYTES {
             self.input = self.input[begin..].to_vec();
@@ -111,8 +112,9 @@ impl RequestReader {
         &mut self.input
     }
 
+    /// Returns the bytes that were not passed yet.
     pub(crate) fn len(&self) -> usize {
-        self.input.len()
+        self.input.len() - self.begin
     }
 }
 

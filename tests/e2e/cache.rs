@@ -4,6 +4,7 @@ mod backend;
 mod ceilings;
 mod cluster;
 mod encrypted;
+mod failover;
 mod histories;
 mod http;
 mod near;

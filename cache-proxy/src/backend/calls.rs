@@ -123,6 +123,10 @@ impl Default for Pool {
 }
 
 impl Pool {
+    pub(super) fn close_idle(&self) {
+        self.idle().clear();
+    }
+
     fn idle(&self) -> MutexGuard<'_, Vec<(RedisClient, u64)>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -196,7 +200,7 @@ impl Backend {
                 Err(_) => {
                     // A healthy server may hold writes back: see CLIENT PAUSE.
                     if call.is_read() {
-                        target.node.breaker.doubt(Instant::now());
+                        target.node.note_timeout();
                     }
                     self.doubt_layout();
                     return Err(CallError::Unavailable(outcome_unknown("did not answer in time")));
@@ -224,7 +228,7 @@ impl Backend {
             Err(BackendError::NoMemory) => return Err(Failure::Final(CallError::NoMemory)),
             Err(_) => {
                 // The idle connections are probably broken too.
-                node.pool.idle().clear();
+                node.pool.close_idle();
                 return Err(Failure::Broken);
             }
         };
@@ -240,10 +244,11 @@ impl Backend {
         Ok(replies)
     }
 
+    /// An idle connection is used whatever the breaker says: a server that refuses new connections still serves its old ones.
     async fn pooled_client(&self, node: &Node) -> Result<(RedisClient, u64), BackendError> {
         loop {
             let Some((mut client, failovers)) = node.pool.idle().pop() else { break };
-            if node.breaker.is_closed() && failovers == self.failovers() && client.is_reusable() {
+            if failovers == self.failovers() && client.is_reusable() {
                 return Ok((client, failovers));
             }
         }

@@ -1,6 +1,7 @@
 //! The topology of the backend: one server, or the primaries of a cluster with their slots.
 //!
 //! The server of the URL is asked which it is. A cluster is asked again after a redirect, after a failure, and periodically.
+//! Sentinels are asked periodically too.
 //! A node whose circuit breaker is open gets health checks, so it counts as up again even while no client uses it.
 //!
 //! Start at [`Backend::monitor`].
@@ -8,7 +9,9 @@
 use super::client::RedisClient;
 use super::sentinels::join_address;
 use super::{Backend, BackendError, Node, within};
-use crate::limits::{BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, BACKEND_PAUSE_MAX, LAYOUT_INTERVAL, NEAR_LAYOUT_INTERVAL};
+use crate::limits::{
+    BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, BACKEND_PAUSE_MAX, LAYOUT_INTERVAL, NEAR_LAYOUT_INTERVAL, SENTINEL_INTERVAL,
+};
 use redis::{Value, from_redis_value_ref};
 use resp::SLOTS;
 use std::sync::Arc;
@@ -171,7 +174,15 @@ impl Backend {
 
     /// Keeps the layout and the health of the nodes up to date. Never returns.
     pub(crate) async fn monitor(&self) {
-        tokio::join!(self.follow_layout(), self.check_health());
+        tokio::join!(self.follow_layout(), self.follow_primary(), self.check_health());
+    }
+
+    /// Notices a failover that no connection does: the old primary may hang, or go on accepting writes that are then lost.
+    async fn follow_primary(&self) {
+        while self.may_fail_over() {
+            self.find_primary().await;
+            sleep(SENTINEL_INTERVAL).await;
+        }
     }
 
     /// Returns once the backend is known to be a single server.

@@ -106,13 +106,14 @@ impl Keys for EmbeddedKeys<'_> {
     }
 
     fn put(&self, entry: Entry, precondition: Precondition, lease: Option<u64>) -> KeysFuture<'_, String> {
+        let budget = self.context.cache.process_budget.clone();
         self.step(Footprint::of_key(&entry.key, entry.value.len()), move |turn| {
             check(turn, &entry.key, &precondition)?;
             if lease.is_some_and(|token| !turn.engine.has_lease(&CALLER, &entry.key, token)) {
                 return Err(ApiError::NoLease);
             }
-            // The command holds a copy of the value.
-            let _memory = super::context::reserve(&turn.tenant().budget, entry.value.len())?;
+            // The command holds a copy of the value. The tenant's share is already charged for the body.
+            let _memory = super::context::reserve(&budget, entry.value.len())?;
             set(turn, &entry)?;
             Ok(etag(&entry.value))
         })

@@ -23,6 +23,8 @@ pub(super) struct ServerState {
     pub(super) is_watching: bool,
     /// Tracking, or another flag of the connection.
     has_flags: bool,
+    /// A setting was queued in a transaction, so only the server knows whether it has taken effect.
+    pub(super) has_unknown_settings: bool,
     /// The proxy drops the replies itself. They need the flow control of a dedicated connection all the same.
     mute: Mute,
 }
@@ -38,7 +40,11 @@ enum Mute {
 
 impl ServerState {
     pub(super) fn exists(self) -> bool {
-        self.has_logged_in || self.in_transaction() || self.has_flags || self.mute != Mute::None
+        self.has_logged_in
+            || self.in_transaction()
+            || self.has_flags
+            || self.has_unknown_settings
+            || self.mute != Mute::None
     }
 
     pub(super) fn in_transaction(self) -> bool {
@@ -52,6 +58,8 @@ impl ServerState {
             Some(Command::Auth) => self.has_logged_in = true,
             Some(Command::Hello) => self.has_logged_in |= is_word(2, "auth"),
             Some(Command::Multi) => self.in_multi = true,
+            // The server refuses these, and the transaction stays open.
+            Some(Command::Discard | Command::Unwatch) if request.len() > 1 => {}
             Some(Command::Watch) if !self.in_multi => self.is_watching = true,
             Some(Command::Unwatch) if !self.in_multi => self.is_watching = false,
             Some(Command::Exec | Command::Discard) if self.in_multi => {
@@ -91,10 +99,11 @@ pub(super) enum Plan {
     Stateful(Option<Setting>),
     /// The dedicated connection, on which everything is passed on from then on.
     Subscribe,
-    /// `HELLO`, to be sent as `request`.
+    /// `HELLO`, to be sent as `request`, or as `named_request` over a dedicated connection.
     Hello {
         version: Option<Vec<u8>>,
         request: Vec<u8>,
+        named_request: Vec<u8>,
     },
     SetName(Vec<u8>),
     /// A new connection, because it ends what other requests are waiting for.
@@ -239,7 +248,7 @@ impl ClientState {
     fn plan_hello(&mut self, request: &Request<'_>) -> Plan {
         let version = request.get(1).map(<[u8]>::to_vec);
         let mut words: Vec<&[u8]> = request.from(0).take(2).collect();
-        let mut index = 2;
+        let (mut index, mut naming) = (2, Vec::new());
         while let Some(word) = request.get(index) {
             if word.eq_ignore_ascii_case(b"auth") {
                 if !self.cache.auth.is_configured() {
@@ -254,6 +263,7 @@ impl ClientState {
             {
                 self.client.facts().name.clone_from(&name);
                 self.settings.name = Some(name.into_bytes());
+                naming = vec![word, request.arg(index + 1)];
                 index += 2;
             } else {
                 words.push(word);
@@ -262,7 +272,10 @@ impl ClientState {
         }
         match version.as_deref() {
             _ if self.identity.trust == Trust::Anonymous => error(self.identity.no_entry),
-            None | Some(b"2" | b"3") => Plan::Hello { version, request: encode(words) },
+            None | Some(b"2" | b"3") => {
+                let named_request = encode([words.as_slice(), &naming].concat());
+                Plan::Hello { version, request: encode(words), named_request }
+            }
             Some(_) => error("NOPROTO unsupported protocol version"),
         }
     }

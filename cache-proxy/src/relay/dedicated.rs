@@ -87,6 +87,11 @@ impl Dedicated {
         self.charge.set(if bytes > RELAYED_BYTES * 2 { bytes } else { 0 }, budget)
     }
 
+    /// Tells whether the connection leads to a former primary. It takes no more requests, and closes after its last reply.
+    fn is_outdated(&self) -> bool {
+        self.connection.as_ref().is_some_and(|connection| connection.is_outdated())
+    }
+
     fn push(&mut self, in_flight: InFlight, request: &[u8]) {
         if let Some(connection) = &mut self.connection {
             connection.push(in_flight, request);
@@ -103,12 +108,20 @@ impl Relay {
     /// Sends a request over the dedicated connection. `setting` is what it changes if it succeeds.
     pub(super) fn send_dedicated(&mut self, outgoing: &Outgoing<'_>, setting: Option<Setting>) -> Dispatched {
         let Outgoing { command, request, raw, .. } = *outgoing;
+        if self.dedicated.is_outdated() {
+            return Break(Next::Wait);
+        }
         if outgoing.queue.pending == 0 {
             self.dedicated.burst_bytes = 0;
         } else if !self.dedicated.is_active || !self.dedicated.may_ask_for_more(outgoing) {
             return Break(Next::Wait);
         }
         self.dedicated.is_active = true;
+        let is_queued = self.state.server_state.in_multi;
+        if is_queued && setting.is_some() && self.is_cluster() {
+            let error = "ERR a client of a cluster cannot change its connection's settings during a transaction";
+            return self.refuse(error, outgoing.arrived);
+        }
         if let Break(dispatched) = self.choose_node(outgoing) {
             return dispatched;
         }
@@ -125,11 +138,15 @@ impl Relay {
         self.state.server_state.note(command, &request);
         let (needs_whole_reply, is_read) = (rewrite.is_some(), outgoing.is_read());
         let number = self.expect(Expected { rewrite, forget, ..Expected::at(outgoing.arrived) });
-        if let Some(setting) = setting {
-            self.dedicated.settings.push_back((number, setting));
-            self.router.forget_connections();
+        match setting {
+            Some(_) if is_queued => self.state.server_state.has_unknown_settings = true,
+            Some(setting) => {
+                self.dedicated.settings.push_back((number, setting));
+                self.router.forget_connections();
+            }
+            None => {}
         }
-        let may_block = command.is_some_and(|command| command.flags().blocks() || command == Command::Wait);
+        let may_block = outgoing.may_block();
         if may_block {
             self.dedicated.last_blocking = Some(number);
         }
@@ -141,7 +158,12 @@ impl Relay {
 
     /// Sends the request that makes the client a subscriber. Nothing else is in flight.
     pub(super) fn subscribe(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
-        if self.dedicated.connection.as_ref().is_some_and(|connection| !connection.is_idle()) {
+        if self
+            .dedicated
+            .connection
+            .as_ref()
+            .is_some_and(|connection| !connection.is_idle() || connection.is_outdated())
+        {
             return Break(Next::Wait);
         }
         let layout = Arc::clone(&self.layout);
@@ -196,8 +218,9 @@ impl Relay {
         else {
             return Poll::Pending;
         };
-        let closed = if connection.is_idle() && (*is_demoted || connection.is_outdated()) {
-            Closed::Broken("has become a replica")
+        let is_replaced = *is_demoted || connection.is_outdated();
+        let closed = if is_replaced && !connection.is_reply_due() {
+            Closed::Broken("has another primary")
         } else {
             let (backend, replies, state) = (&*self.backend, &*self.replies, &mut self.state);
             let wants_replies = self.out.len() + replies.status().unsent_bytes < DEDICATED_UNSENT_BYTES;
@@ -222,10 +245,8 @@ impl Relay {
         self.dedicated.is_demoted = false;
         match closed {
             Closed::NotConnected(_) if self.dedicated.is_subscribed => self.end_with(&format!("UNAVAILABLE {error}")),
-            // A transaction that has not begun has nothing to lose.
-            Closed::NotConnected(_) => {
-                (self.state.server_state.in_multi, self.state.server_state.is_watching) = (false, false)
-            }
+            // The rest of a transaction may be on its way, and must not run without its beginning.
+            Closed::NotConnected(_) => self.is_ending |= self.state.server_state.in_transaction(),
             Closed::TimedOut | Closed::Broken(_) => {
                 self.is_ending |= self.dedicated.is_subscribed || self.state.server_state.exists();
             }
@@ -310,7 +331,7 @@ impl Relay {
                 Some(OK)
             }
             Command::Exec => Some(if self.dedicated.deferred_multi.take()?.is_spoiled { ABORTED } else { b"*0\r\n" }),
-            Command::Discard => self.dedicated.deferred_multi.take().map(|_| OK),
+            Command::Discard if outgoing.request.len() == 1 => self.dedicated.deferred_multi.take().map(|_| OK),
             _ => None,
         }
     }

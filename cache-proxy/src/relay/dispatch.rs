@@ -64,6 +64,10 @@ impl Outgoing<'_> {
         }
     }
 
+    pub(super) fn may_block(&self) -> bool {
+        self.command.is_some_and(|command| command.flags().blocks() || command == Command::Wait)
+    }
+
     pub(super) fn is_read(&self) -> bool {
         self.command.is_some_and(|command| command.flags().reads())
     }
@@ -121,6 +125,11 @@ impl Relay {
         if !has_room || self.out.len() + queue.unsent_bytes >= RELAYED_BYTES {
             return Break(Next::Wait);
         }
+        let is_read = command.is_some_and(|command| command.flags().reads());
+        if self.is_output_closed && is_read && !self.state.server_state.in_multi {
+            // Its reply would be discarded.
+            return Continue(());
+        }
         self.current = Some(Asked::of(command, &request, now));
         if !std::mem::replace(&mut self.is_admitted, true)
             && let Err(refusal) = self.state.identity.admit(command, &request)
@@ -139,15 +148,26 @@ impl Relay {
         }
         let (now, is_quiet) = (outgoing.arrived, outgoing.queue.pending == 0);
         let is_dedicated = self.dedicated.is_active || self.state.server_state.exists();
-        match self.state.plan(outgoing.command, &outgoing.request) {
+        let plan = self.state.plan(outgoing.command, &outgoing.request);
+        if (self.is_input_closed || self.is_output_closed) && (outgoing.may_block() || matches!(plan, Plan::Subscribe))
+        {
+            // It would take a job along, or wait for ever.
+            self.is_ending = true;
+            return Continue(());
+        }
+        match plan {
+            // A subscriber may change its node, and the transaction would not follow.
+            Plan::Subscribe if self.state.server_state.in_transaction() && self.is_cluster() => {
+                self.refuse("ERR a client of a cluster cannot subscribe during a transaction", now)
+            }
             Plan::Stateless if self.prefers_dedicated(outgoing) => self.send_dedicated(outgoing, None),
             Plan::Stateless => self.send_multiplexed(outgoing),
             Plan::Stateful(Some(Setting::Database(database))) if !is_dedicated && self.is_selected(&database) => {
                 self.answered(OK, now)
             }
             Plan::Stateful(setting) => self.send_dedicated(outgoing, setting),
-            Plan::Hello { version, request } if is_dedicated => {
-                self.send_dedicated(&Outgoing { raw: &request, ..*outgoing }, version.map(Setting::Protocol))
+            Plan::Hello { version, named_request, .. } if is_dedicated => {
+                self.send_dedicated(&Outgoing { raw: &named_request, ..*outgoing }, version.map(Setting::Protocol))
             }
             Plan::SetName(name) if is_dedicated => self.send_dedicated(outgoing, Some(Setting::Name(name))),
             Plan::Urgent if self.state.server_state.in_multi => self.send_dedicated(outgoing, None),
@@ -155,7 +175,7 @@ impl Relay {
             Plan::Hello { .. } | Plan::SetName(_) | Plan::Reset | Plan::Urgent | Plan::Subscribe if !is_quiet => {
                 Break(Next::Wait)
             }
-            Plan::Hello { version, request } => {
+            Plan::Hello { version, request, .. } => {
                 if let Some(version) = version {
                     self.change_settings(Setting::Protocol(version));
                 }
@@ -225,6 +245,9 @@ impl Relay {
     pub(super) fn without_nodes(&mut self, layout: &Layout, now: Instant) -> Dispatched {
         let Layout::Away(reason) = layout else { return Break(Next::LearnLayout) };
         self.backend.failed.fetch_add(1, Ordering::Relaxed);
+        // The rest of the transaction would run outside it as soon as a node answers.
+        self.is_ending |=
+            matches!(self.current.as_ref().and_then(Asked::command), Some(Command::Multi | Command::Watch));
         self.refuse(&format!("UNAVAILABLE {}", not_carried_out(reason)), now)
     }
 

@@ -223,7 +223,7 @@ impl Relay {
         }
     }
 
-    fn is_cluster(&self) -> bool {
+    pub(super) fn is_cluster(&self) -> bool {
         matches!(*self.layout, Layout::Cluster(_))
     }
 

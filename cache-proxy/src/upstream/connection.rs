@@ -191,6 +191,8 @@ pub(crate) struct BackendConnection {
     pub(crate) node: Arc<Node>,
     budget: MemoryBudget,
     state: State,
+    /// Wakes the user of an open connection when Sentinels replace its primary.
+    failover: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
     output: Vec<u8>,
     /// Where the first byte of `output` that is still needed is.
     begin: usize,
@@ -214,6 +216,7 @@ impl BackendConnection {
             node,
             budget,
             state: State::Idle,
+            failover: None,
             output: Vec::new(),
             begin: 0,
             written: 0,
@@ -252,6 +255,11 @@ impl BackendConnection {
         self.in_flight.is_empty()
     }
 
+    /// Tells whether the oldest request is one that the server answers without waiting.
+    pub(crate) fn is_reply_due(&self) -> bool {
+        self.in_flight.front().is_some_and(|first| !first.may_block)
+    }
+
     /// Tells whether the primary has changed since the connection was opened.
     pub(crate) fn is_outdated(&self) -> bool {
         matches!(self.state, State::Open(_, failovers) if failovers != self.backend.failovers())
@@ -288,7 +296,7 @@ impl BackendConnection {
         match read {
             Poll::Ready(Ok(1..)) => Poll::Ready(self.dispatch_replies(user)),
             Poll::Ready(Ok(0) | Err(_)) => Poll::Ready(Err(CLOSED)),
-            Poll::Pending if has_drained => Poll::Ready(Ok(())),
+            Poll::Pending if has_drained || self.poll_failover(context).is_ready() => Poll::Ready(Ok(())),
             Poll::Pending => self.poll_timeout(context, wants_replies.then(|| user.timeout())).map(Err),
         }
     }
@@ -316,14 +324,23 @@ impl BackendConnection {
             self.state = State::Idle;
             let (stream, failovers) = connected.map_err(Closed::NotConnected)?;
             self.state = State::Open(stream, failovers);
+            if self.backend.may_fail_over() {
+                self.failover = Some(Box::pin(Arc::clone(&self.backend).wait_for_failover(failovers)));
+            }
         }
         Poll::Ready(Ok(()))
     }
 
+    /// Ready once, when the connection has become outdated.
+    fn poll_failover(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        self.failover
+            .take_if(|failover| failover.as_mut().poll(context).is_ready())
+            .map_or(Poll::Pending, |_| Poll::Ready(()))
+    }
+
     /// Ready when the server has been silent for too long. The timer is reset only when it fires early, not for each request.
     fn poll_timeout(&mut self, context: &mut Context<'_>, timeout: Option<Duration>) -> Poll<Closed> {
-        let is_reply_due = self.in_flight.front().is_some_and(|first| !first.may_block);
-        let Some(timeout) = timeout.filter(|_| is_reply_due) else {
+        let Some(timeout) = timeout.filter(|_| self.is_reply_due()) else {
             self.silent_since = None;
             return Poll::Pending;
         };

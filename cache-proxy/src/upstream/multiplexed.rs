@@ -102,7 +102,7 @@ impl Task<'_> {
             if !connection.is_outdated() {
                 self.handle.empty_inbox_into(connection, context);
             } else if connection.is_idle() {
-                return Poll::Ready(Closed::Broken("has become a replica"));
+                return Poll::Ready(Closed::Broken("has another primary"));
             }
             if let Err(closed) = std::task::ready!(connection.poll(context, self)) {
                 return Poll::Ready(closed);
@@ -119,7 +119,7 @@ impl Task<'_> {
         }
         // A healthy server may hold back writes and scripts.
         if matches!(closed, Closed::TimedOut) && self.handle.class == Class::Read {
-            self.handle.node.breaker.doubt(Instant::now());
+            self.handle.node.note_timeout();
         }
         if let Some(near) = backend.near.as_ref().filter(|_| self.handle.settings.is_tracking) {
             near.note_lost(Instant::now());

@@ -34,6 +34,20 @@ impl RedisServer {
         RedisServer::run(&program, address, more)
     }
 
+    /// A Sentinel that knows the primary as `shop`, and replaces it after it has been silent for `patience`.
+    pub(super) fn sentinel(address: SocketAddr, primary: SocketAddr, dir: &Path, patience: Duration) -> RedisServer {
+        let file = dir.join("sentinel.conf");
+        let config = format!(
+            "port {}\nbind 127.0.0.1\nsentinel monitor shop 127.0.0.1 {} 1\nsentinel down-after-milliseconds shop {}\n\
+             sentinel failover-timeout shop 2000\n",
+            address.port(),
+            primary.port(),
+            patience.as_millis()
+        );
+        std::fs::write(&file, config).unwrap();
+        RedisServer(Command::new("redis-server").arg(&file).arg("--sentinel").stdout(Stdio::null()).spawn().unwrap())
+    }
+
     fn run(program: &Path, address: SocketAddr, more: &[&str]) -> RedisServer {
         let port = address.port().to_string();
         // Some of its commands write a file all the same.
@@ -344,16 +358,7 @@ fn a_client_keeps_its_connection_when_the_primary_fails_over() {
     let dir = tempfile::tempdir().unwrap();
     let primary = RedisServer::with(first, &[]);
     let _replica = RedisServer::with(second, &["--replicaof", "127.0.0.1", &first.port().to_string()]);
-    let file = dir.path().join("sentinel.conf");
-    let watched = format!(
-        "port {}\nbind 127.0.0.1\nsentinel monitor shop 127.0.0.1 {} 1\nsentinel down-after-milliseconds shop 300\n\
-         sentinel failover-timeout shop 2000\n",
-        sentinel.port(),
-        first.port()
-    );
-    std::fs::write(&file, watched).unwrap();
-    let mut command = Command::new("redis-server");
-    let _sentinel = RedisServer(command.arg(&file).arg("--sentinel").stdout(Stdio::null()).spawn().unwrap());
+    let _sentinel = RedisServer::sentinel(sentinel, first, dir.path(), Duration::from_millis(300));
     let backend = format!("backend: {{ url: \"redis://shop\", sentinels: [\"{sentinel}\"], timeout: 500ms }}");
     let cache = CacheProcess::start_in(dir.path(), &backend, "");
     let mut client = cache.open();

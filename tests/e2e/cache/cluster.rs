@@ -108,6 +108,10 @@ fn a_cluster_looks_like_one_server() {
     let told = client.say("exec");
     assert!(told.starts_with("EXECABORT") || told.starts_with("CROSSSLOT"), "{told}");
     assert_eq!(client.say("get key:1"), "1");
+    for line in ["subscribe news", "hello 3"] {
+        let replies = cache.talk(&["multi", line, "set key:1 new", "exec"]);
+        assert!(replies[1].contains("during a transaction") && replies[3].starts_with("EXECABORT"), "{replies:?}");
+    }
     check_script_leads_nowhere(&cache);
     for line in ["auth kim secret", "client tracking on", "wait 0 1"] {
         let told = client.say(line);

@@ -115,3 +115,11 @@ fn the_http_api_answers_its_table_on_a_server_with_a_user_and_a_database() {
     assert_eq!(super::ask(&cache, "GET", "/v1/cache/l/1", &[], ""), (200, "page".to_owned()));
     cache.stop();
 }
+
+#[test]
+fn the_longest_value_is_stored_with_a_small_budget() {
+    let cache = CacheProcess::start("memory: { budget: 128MiB }\n");
+    let (status, body) = super::ask(&cache, "PUT", "/v1/cache/big/1", &[], &"x".repeat(16 * 1024 * 1024));
+    assert_eq!(status, 204, "{body}");
+    cache.stop();
+}

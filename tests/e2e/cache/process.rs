@@ -65,6 +65,7 @@ impl CacheProcess {
     pub(crate) fn connect(&self) -> TcpStream {
         let stream = TcpStream::connect(self.resp).unwrap();
         stream.set_read_timeout(Some(NETWORK_DEADLINE)).unwrap();
+        stream.set_write_timeout(Some(NETWORK_DEADLINE)).unwrap();
         stream
     }
 
@@ -154,6 +155,11 @@ impl Typist {
     /// Says a line without waiting for what comes.
     pub(crate) fn send(&mut self, line: &str) {
         self.0.get_mut().write_all(format!("{line}\r\n").as_bytes()).unwrap();
+    }
+
+    /// Like [`Typist::send`], on a connection that the other side may have closed.
+    pub(crate) fn send_unless_closed(&mut self, line: &str) {
+        basics::carry_on(self.0.get_mut().write_all(format!("{line}\r\n").as_bytes()), "it may be closed");
     }
 
     /// All that is still said, when there is nothing more to come from here.

@@ -25,11 +25,20 @@ impl Setup {
 
     /// `link` returns the address at which the proxy reaches the server.
     fn start_behind(link: fn(SocketAddr) -> SocketAddr) -> Setup {
+        Setup::start_with(link, "")
+    }
+
+    fn start_with(link: fn(SocketAddr) -> SocketAddr, more_yaml: &str) -> Setup {
         let (address, dir) = (free_address().unwrap(), tempfile::tempdir().unwrap());
-        let server = RedisServer::with(address, &["--busy-reply-threshold", "100"]);
-        let cache =
-            CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{}\" }}", link(address)), "");
-        Setup { cache, direct: Typist::to(address), _server: server, _dir: dir }
+        let server = RedisServer::with(address, &["--busy-reply-threshold", "100", "--requirepass", "behind"]);
+        let cache = CacheProcess::start_in(
+            dir.path(),
+            &format!("backend: {{ url: \"redis://:behind@{}\" }}", link(address)),
+            more_yaml,
+        );
+        let mut direct = Typist::to(address);
+        assert_eq!(direct.say("auth behind"), "OK");
+        Setup { cache, direct, _server: server, _dir: dir }
     }
 
     /// Waits until the server's reply to a command contains a text.
@@ -174,6 +183,117 @@ fn a_client_that_does_not_read_asks_the_server_for_a_bounded_amount_and_one_that
     let (mut late, value) = (setup.cache.open(), "v".repeat(50_000));
     late.send(&vec![format!("set a {value}\r\nget a"); 600].join("\r\n"));
     assert!((0..600).all(|_| late.hear() == "OK" && late.hear() == value));
+    setup.cache.stop();
+}
+
+#[test]
+fn no_part_of_a_transaction_runs_when_its_connection_cannot_be_opened() {
+    let mut setup = Setup::start();
+    let mut clients = [(); 3].map(|()| setup.cache.open());
+    // The multiplexed connections are open, and stay usable.
+    clients.iter_mut().for_each(|client| check(client, "set a 1|get a", "OK|1"));
+    assert_eq!(setup.direct.say("config set maxclients 1"), "OK");
+    let reads = ["get a"; 28].join("\r\n");
+    let parts = [
+        (format!("multi\r\nset debit 1\r\n{reads}\r\nset credit 1\r\nexec"), "ping"),
+        ("multi".to_owned(), "set credit 1\r\nexec"),
+        ("watch a".to_owned(), "set credit 1"),
+    ];
+    for (client, (first, rest)) in clients.iter_mut().zip(parts) {
+        let refusal = client.say(&first);
+        assert!(refusal.contains("was not carried out"), "{refusal}");
+        client.send_unless_closed(rest);
+        client.hear_all();
+        assert_eq!(setup.direct.say("exists debit credit"), "0", "{first}");
+    }
+    setup.cache.stop();
+}
+
+#[test]
+fn a_server_that_takes_no_more_connections_still_answers_over_http() {
+    let mut setup = Setup::start();
+    assert_eq!(ask(&setup.cache, "PUT", "/v1/cache/a/1", &[], "x").0, 204);
+    assert_eq!(setup.direct.say("config set maxclients 1"), "OK");
+    assert!(setup.cache.say("multi").starts_with("UNAVAILABLE"));
+    assert_eq!(ask(&setup.cache, "GET", "/v1/cache/a/1", &[], ""), (200, "x".to_owned()));
+    setup.cache.stop();
+}
+
+#[test]
+fn a_setting_applies_only_when_the_server_has_applied_it() {
+    let setup = Setup::start();
+    assert_eq!(setup.cache.say("set a 1"), "OK");
+    for (end, replies, value) in [
+        ("select 99|discard", "QUEUED|OK", "1"),
+        ("select 1|discard", "QUEUED|OK", "1"),
+        ("select 99|exec", "QUEUED|1|ERR DB index is out of range", "1"),
+        ("select 1|exec", "QUEUED|1|OK", ""),
+    ] {
+        let client = &mut setup.cache.open();
+        check(client, &format!("multi|{end}"), &format!("OK|{replies}"));
+        check(client, "get a", value);
+    }
+    setup.cache.stop();
+}
+
+#[test]
+fn a_setting_that_the_server_refuses_fails_only_the_client_that_chose_it() {
+    let mut setup = Setup::start();
+    assert_eq!(setup.direct.say("acl setuser default -client|setname"), "OK");
+    let (named, other) = (&mut setup.cache.open(), &mut setup.cache.open());
+    check(named, "client setname kim", "OK");
+    let refusal = named.say("blpop jobs 1");
+    check(other, "multi|exec", "OK|0");
+    assert!(refusal.contains("refuses a setting of this connection (NOPERM"), "{refusal}");
+    setup.cache.stop();
+}
+
+#[test]
+fn hello_renames_a_dedicated_connection() {
+    let setup = Setup::start();
+    let client = &mut setup.cache.open();
+    check(client, "client setname a|watch x", "OK|OK");
+    client.send("hello 2 setname b\r\nclient getname");
+    assert!(client.hear_all().ends_with("$1\r\nb\r\n"));
+    setup.cache.stop();
+}
+
+#[test]
+fn the_writes_of_a_client_that_leaves_without_reading_are_carried_out_and_it_takes_no_job() {
+    let mut setup = Setup::start();
+    let script = "eval \"return redis.call('incr', 'n')\" 0";
+    let reads = ["get a"; 6].join("\r\n");
+    let pipelines = [
+        format!("{reads}\r\nincr n"),
+        format!("get a\r\nset b 1\r\n{script}"),
+        format!("{reads}\r\nmulti\r\nincr n\r\nexec"),
+        format!("{reads}\r\nincr n\r\nblpop later 0"),
+    ];
+    for pipeline in &pipelines {
+        assert_eq!(setup.direct.say("set n 0"), "OK");
+        (0..20).for_each(|_| setup.cache.open().send(pipeline));
+        setup.wait_for("get n", "20");
+    }
+    setup.wait_for("info clients", "blocked_clients:0");
+    setup.cache.stop();
+}
+
+/// Like redis-py, the client writes its whole pipeline before it reads. The replies to its beginning fill the sockets.
+#[test]
+fn a_pipeline_that_is_written_whole_before_any_reply_is_read_is_answered_or_refused() {
+    let setup = Setup::start_with(|server| server, "memory: { budget: 128MiB }\n");
+    assert_eq!(setup.cache.say("setrange big 299999 x"), "300000");
+    let write = format!("set a {}\r\n", "v".repeat(2_000));
+    let send = |writes: usize| {
+        let mut client = setup.cache.open();
+        client.send(&(format!("get big\r\n{write}").repeat(100) + &write.repeat(writes)));
+        client
+    };
+    let mut client = send(8_000);
+    assert!((0..100).all(|_| client.hear().len() == 300_000 && client.hear() == "OK"));
+    assert!((0..8_000).all(|_| client.hear() == "OK"));
+    let replies = send(40_000).hear_all();
+    assert!(replies.lines().last().unwrap().starts_with("-OOM"), "80 MB do not fit");
     setup.cache.stop();
 }
 
