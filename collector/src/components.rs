@@ -258,12 +258,19 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     Ok((Components { log, logs, spans, metrics, otlp, api, forwarded, alert_receivers }, workers))
 }
 
+/// Fails if the data directory has a write-ahead log for each signal. A new log beside those would leave out what they hold.
+///
+/// # Errors
+/// [`CollectorError::EarlierBuild`].
+pub fn refuse_earlier_build(disk: &dyn Disk, data_dir: &Path) -> Result<(), CollectorError> {
+    match disk.list(&data_dir.join(WAL_DIR).join(Signal::Logs.name())) {
+        Ok(_) => Err(CollectorError::EarlierBuild { data_dir: data_dir.to_owned() }),
+        Err(_) => Ok(()),
+    }
+}
+
 fn open_log(disk: &Arc<dyn Disk>, settings: &ComponentSettings, salt_seed: u64) -> Result<wal::Opened, CollectorError> {
     let dir = settings.data_dir.join(WAL_DIR);
-    // A new log beside those of an earlier build would silently leave out what they hold.
-    if disk.list(&dir.join(Signal::Logs.name())).is_ok() {
-        return Err(CollectorError::EarlierBuild { data_dir: settings.data_dir.clone() });
-    }
     let (segment_bytes, budget_bytes) = (settings.segment_bytes, settings.wal_budget_bytes);
     let wal_settings = WalSettings { segment_bytes, budget_bytes, ..WalSettings::new(dir) };
     wal::open(disk.clone(), wal_settings, salt_seed).map_err(CollectorError::Log)

@@ -25,7 +25,7 @@ mod rules_file;
 mod rules_runner;
 mod threads;
 
-pub use components::{check_data, rebuild_indexes};
+pub use components::{check_data, rebuild_indexes, refuse_earlier_build};
 pub use config::{
     BridgeConfig, BridgesConfig, CollectorConfig, ForwardConfig, ForwardSignal, HttpConfig, LocalBridges,
     MetricsConfig, OtlpConfig, OtlpGrpcConfig, OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig, RulesConfig,

@@ -42,10 +42,14 @@ fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Fai
         Some(dir) => dir.clone(),
         None => config::load(config)?.config.data_dir,
     };
-    match dir.is_dir() {
-        true => Ok(dir),
-        false => Err(Failure::usage(format!("there is no directory {}", dir.display()))),
+    if !dir.is_dir() {
+        return Err(Failure::usage(format!("there is no directory {}", dir.display())));
     }
+    if !["logs", "wal", "queue", "cache"].iter().any(|folder| dir.join(folder).is_dir()) {
+        return Err(Failure::usage(format!("{} is neither a data directory nor a backup", dir.display())));
+    }
+    collector::refuse_earlier_build(&OsDisk, &dir).map_err(|error| Failure::of(error.class(), &error))?;
+    Ok(dir)
 }
 
 /// Prints the findings; fails with exit code 65 when something is damaged.

@@ -36,6 +36,9 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
     if let Some(data_dir) = &args.data_dir {
         loaded.config.data_dir.clone_from(data_dir);
     }
+    // Before any service opens its files.
+    collector::refuse_earlier_build(&OsDisk, &loaded.config.data_dir)
+        .map_err(|error| Failure::of(error.class(), &error))?;
     let credentials = Credentials::open(&loaded.config)?;
     if credentials.has_secrets() {
         forbid_core_dumps();

@@ -155,15 +155,20 @@ fn a_wrong_command_line_ends_with_64() {
 }
 
 #[test]
-fn a_data_directory_with_a_log_for_each_signal_is_refused_and_keeps_its_log() {
+fn a_data_directory_with_a_log_for_each_signal_is_refused_and_left_untouched() {
     let dir = tempfile::tempdir().unwrap();
     let old_log = dir.path().join("data/wal/logs");
     fs::create_dir_all(&old_log).unwrap();
-    let ports = "otlp: { grpc: { listen: \"127.0.0.1:0\" }, http: { listen: \"127.0.0.1:0\" } }";
-    let config = format!("data_dir: data\ncollector: {{ {ports}, http: {{ listen: \"127.0.0.1:0\" }} }}\n");
-    fs::write(dir.path().join("outrigger.yaml"), config).unwrap();
-    let output = outrigger(dir.path(), &["collector", "--config", "outrigger.yaml"]);
-    let printed = all_printed(&output);
-    assert!(output.status.code() == Some(65) && printed.contains("written by an earlier build"), "{printed}");
-    assert_eq!(fs::read_dir(dir.path().join("data/wal")).unwrap().count(), 1, "no new log was begun");
+    for arguments in
+        [&["--data-dir", "data"][..], &["data", "check", "data"], &["data", "backup", "copy", "--data-dir", "data"]]
+    {
+        let output = outrigger(dir.path(), arguments);
+        let printed = all_printed(&output);
+        assert!(output.status.code() == Some(65) && printed.contains("written by an earlier build"), "{printed}");
+    }
+    let entries = |folder: &str| fs::read_dir(dir.path().join(folder)).unwrap().count();
+    assert_eq!((entries("data"), entries("data/wal")), (1, 1), "nothing was created in it");
+
+    let elsewhere = outrigger(dir.path(), &["data", "check", "."]);
+    assert_eq!(elsewhere.status.code(), Some(64), "a check of the wrong directory does not pass");
 }

@@ -30,7 +30,7 @@ const text = texts({
     rejections: 'Rejected and dropped records', records: (number: string) => `${number} records`,
     room: 'Room', disk: 'On disk', parts: (size: string, records: string) => `${size} in ${records} records`, daily: 'Grows by', aDay: (size: string) => `${size} a day`,
     left: 'Lasts for', days: (days: string) => `${days} more days at this rate`, byAge: 'old records expire by age before the room ends',
-    wal: 'Write-ahead log', walUsed: (used: string, limit: string) => `${used} of ${limit}`, damaged: 'Damaged', damagedParts: (parts: string) => `${parts} parts are put aside; outrigger data check tells more`,
+    wal: 'Write-ahead log of all signals', walUsed: (used: string, limit: string) => `${used} of ${limit}`, damaged: 'Damaged', damagedParts: (parts: string) => `${parts} parts are put aside; outrigger data check tells more`,
     senders: 'Who sends', service: 'Service', version: 'Version', another: 'Send from another service', none: 'Nobody sent anything in this range.',
   },
   ko: {
@@ -42,7 +42,7 @@ const text = texts({
     rejections: '거절되거나 잃은 레코드', records: (number: string) => `레코드 ${number}건`,
     room: '저장 공간', disk: '디스크', parts: (size: string, records: string) => `${size}, ${records}건`, daily: '증가', aDay: (size: string) => `하루 ${size}`,
     left: '남은 기간', days: (days: string) => `이 속도로 ${days}일`, byAge: '공간이 차기 전에 오래된 레코드가 만료됨',
-    wal: '쓰기 로그', walUsed: (used: string, limit: string) => `${limit} 중 ${used}`, damaged: '손상', damagedParts: (parts: string) => `파트 ${parts}개 격리됨, outrigger data check로 확인`,
+    wal: '모든 신호의 쓰기 로그', walUsed: (used: string, limit: string) => `${limit} 중 ${used}`, damaged: '손상', damagedParts: (parts: string) => `파트 ${parts}개 격리됨, outrigger data check로 확인`,
     senders: '보내는 서비스', service: '서비스', version: '버전', another: '다른 서비스에서 보내기', none: '이 범위에 데이터를 보낸 서비스가 없습니다.',
   },
 });
