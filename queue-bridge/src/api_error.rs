@@ -8,7 +8,7 @@ use http::{HeaderValue, StatusCode, header};
 use queue_engine::QueueError;
 use schemars::JsonSchema;
 use serde::Serialize;
-use service::CollectError;
+use service::{CollectError, Refusal, ResponseBody};
 
 /// The message that callers get when the disk fails.
 const DISK_FAILED: &str = "the queue cannot use its disk at the moment";
@@ -70,6 +70,12 @@ impl ApiError {
 
 /// The map from class and code to status. 507 tells a publisher that waiting alone does not help; 504 that the message may
 /// have been stored.
+/// Answers a request that was refused before it reached a route, in the form of all other errors.
+pub(crate) fn refuse(refusal: &Refusal, _request: &http::request::Parts) -> http::Response<ResponseBody> {
+    let error = ApiError::new(refusal.class(), refusal.name(), refusal.to_string());
+    service::refusal::refuse_with(refusal, &serde_json::json!(error))
+}
+
 fn status_of(class: ErrorClass, code: &str) -> StatusCode {
     match (class, code) {
         (_, "id_reused" | "has_dead_letters") => StatusCode::CONFLICT,

@@ -103,7 +103,11 @@ impl Refusal {
 
 /// Answers a refusal in JSON: `{"error":"…","message":"…"}`. Listeners with another protocol supply their own renderer.
 pub fn refuse_in_json(refusal: &Refusal, _request: &http::request::Parts) -> Response<ResponseBody> {
-    let body = serde_json::json!({ "error": refusal.name(), "message": refusal.to_string() });
+    refuse_with(refusal, &serde_json::json!({ "error": refusal.name(), "message": refusal.to_string() }))
+}
+
+/// Answers a refusal with its status and headers, and a body in the listener's own form.
+pub fn refuse_with(refusal: &Refusal, body: &serde_json::Value) -> Response<ResponseBody> {
     let mut response = Response::new(full(body.to_string()));
     *response.status_mut() = refusal.status();
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));

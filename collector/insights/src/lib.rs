@@ -23,8 +23,8 @@ pub use names::{
 };
 pub use nothing::{CountedFilter, Near, NothingAnswer, NothingRequest, nothing};
 pub use services::{
-    Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ServicesAnswer, ServicesRequest, operations,
-    service_graph, services,
+    Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ServicesAnswer, ServicesRequest, of_service,
+    operations, service_graph, services,
 };
 
 #[cfg(test)]

@@ -90,6 +90,15 @@ pub fn services(
     grouped(snapshot, request, false, guard)
 }
 
+/// Matches the records of a service. `unknown_service` also stands for senders without a name.
+pub fn of_service(service: &str) -> Filter {
+    let named = Filter::Equals { field: Field::Service, value: service.into() };
+    match service {
+        UNNAMED_SERVICE => Filter::Or(vec![Filter::Not(Box::new(Filter::Exists(Field::Service))), named]),
+        _ => named,
+    }
+}
+
 /// Like [`services`], for each operation of a service. All of its spans count, whatever their kind.
 pub fn operations(
     snapshot: &Snapshot,
@@ -97,12 +106,10 @@ pub fn operations(
     request: &ServicesRequest,
     guard: &QueryGuard,
 ) -> Result<ServicesAnswer, QueryError> {
-    let of_service = match service {
-        UNNAMED_SERVICE => Filter::Not(Box::new(Filter::Exists(Field::Service))),
-        _ => Filter::Equals { field: Field::Service, value: service.into() },
+    let request = ServicesRequest {
+        filter: Filter::And(vec![of_service(service), request.filter.clone()]),
+        range: request.range,
     };
-    let request =
-        ServicesRequest { filter: Filter::And(vec![of_service, request.filter.clone()]), range: request.range };
     grouped(snapshot, &request, true, guard)
 }
 

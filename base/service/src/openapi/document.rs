@@ -30,6 +30,7 @@ impl Document {
 
     fn generate_with(&self, error: SchemaFn, operations: &[Operation]) -> Value {
         let responses = settings().for_serialize().with_transform(RecursiveTransform(omitted_is_not_null));
+        let responses = responses.with_transform(RecursiveTransform(properties_as_objects));
         let mut generators = Generators { requests: request_generator(), responses: responses.into_generator() };
         let mut paths = json!({});
         for operation in operations {
@@ -152,6 +153,7 @@ fn parameter(location: &str, name: &str, mut schema: Value) -> Value {
 
 fn media_type(content: &Content, generator: &mut SchemaGenerator) -> Value {
     let mut out = json!({ "schema": (content.schema)(generator) });
+    as_object(&mut out["schema"]);
     for Example { name, target, body, answer } in &content.examples {
         let value = if content.media_type == JSON { parse_example(answer) } else { json!(answer) };
         out["examples"][name] = json!({ "x-target": target, "value": value });
@@ -160,6 +162,22 @@ fn media_type(content: &Content, generator: &mut SchemaGenerator) -> Value {
         }
     }
     out
+}
+
+/// Writes "any value" as `{}`. OpenAPI 3.1 allows `true` as well, but openapi-python-client and redocly reject it.
+fn as_object(schema: &mut Value) {
+    if *schema == Value::Bool(true) {
+        *schema = json!({});
+    }
+}
+
+fn properties_as_objects(schema: &mut Schema) {
+    schema
+        .get_mut("properties")
+        .and_then(Value::as_object_mut)
+        .into_iter()
+        .flat_map(Map::values_mut)
+        .for_each(as_object);
 }
 
 fn parse_example(text: &str) -> Value {

@@ -1,8 +1,11 @@
 //! The query that shows the data of a name.
 
-use insights::{Name, NameKind};
+use insights::{Name, NameKind, of_service};
 use model::{Field, Filter, RecordField, Signal, Telemetry};
-use query::engine::UNNAMED_SERVICE;
+
+/// Words of PromQL, which must be quoted to be names.
+const KEYWORDS: &str = "and or unless atan2 by without on ignoring group_left group_right bool offset start end inf nan sum avg \
+    count min max group stddev stdvar topk bottomk count_values quantile limitk limit_ratio";
 
 /// Returns `None` where the signal cannot have such a name.
 pub(super) fn query_for(name: &Name, signal: Telemetry) -> Option<String> {
@@ -15,10 +18,6 @@ pub(super) fn query_for(name: &Name, signal: Telemetry) -> Option<String> {
 
 fn search_for(name: &Name, signal: Signal) -> Option<String> {
     let equals = |field: Field| Filter::Equals { field, value: name.text.clone() };
-    let of_service = |service: &str| match service {
-        UNNAMED_SERVICE => Filter::Not(Box::new(Filter::Exists(Field::Service))),
-        _ => Filter::Equals { field: Field::Service, value: service.into() },
-    };
     let filter = match name.kind {
         NameKind::Service => of_service(&name.text),
         NameKind::Operation => Filter::And(vec![of_service(&name.parent), equals(Field::Record(RecordField::Name))]),
@@ -33,7 +32,8 @@ fn promql_for(name: &Name) -> Option<String> {
     let text = &*name.text;
     // A string of JSON is also one of PromQL.
     let quoted = |text: &str| serde_json::Value::from(text).to_string();
-    let is_plain = !text.starts_with(|first: char| first.is_ascii_digit())
+    let is_plain = !KEYWORDS.split(' ').any(|keyword| keyword.eq_ignore_ascii_case(text))
+        && !text.starts_with(|first: char| first.is_ascii_digit())
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b':'));
     let series = |suffix: &str| match is_plain {
         true => format!("{text}{suffix}"),
@@ -44,6 +44,8 @@ fn promql_for(name: &Name) -> Option<String> {
         (NameKind::Metric, "histogram") => {
             format!("histogram_quantile(0.95, sum by (job, le) (rate({}[5m])))", series("_bucket"))
         }
+        // A summary may have no quantiles, but always has a count.
+        (NameKind::Metric, "summary") => format!("sum by (job) (rate({}[5m]))", series("_count")),
         (NameKind::Metric, _) => series(""),
         (NameKind::Service, _) => format!("count by (__name__) ({{job={}}})", quoted(text)),
         (NameKind::Field, _) => {
@@ -53,3 +55,6 @@ fn promql_for(name: &Name) -> Option<String> {
         (NameKind::Operation | NameKind::Value | NameKind::Topic | NameKind::Namespace, _) => return None,
     })
 }
+
+#[cfg(test)]
+mod tests;

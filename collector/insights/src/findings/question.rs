@@ -8,7 +8,8 @@ const FIXED_CHARACTERS_MAX: usize = 160;
 
 /// The records of a service.
 pub(super) fn of_service(service: &str) -> String {
-    if service == UNNAMED_SERVICE { "NOT service:*".to_owned() } else { equals("service", service) }
+    let named = equals("service", service);
+    if service == UNNAMED_SERVICE { format!("(NOT service:* OR {named})") } else { named }
 }
 
 /// `field=value`.

@@ -18,7 +18,7 @@ fn values_are_quoted_where_the_language_would_read_them_otherwise() {
     check(&equals("name", "결제"), r#"name="결제""#);
     check(&one_of("name", ["a", "b c"].into_iter()), r#"name in (a, "b c")"#);
     check(&one_of("name", ["a"].into_iter()), "name=a");
-    check(&of_service(UNNAMED_SERVICE), "NOT service:*");
+    check(&of_service(UNNAMED_SERVICE), "(NOT service:* OR service=unknown_service)");
 }
 
 #[test]

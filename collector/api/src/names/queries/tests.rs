@@ -1,0 +1,22 @@
+use super::*;
+
+fn name(kind: NameKind, text: &str, metric_type: &'static str) -> Name {
+    Name { kind, text: text.into(), parent: "".into(), metric_type, help: "".into() }
+}
+
+#[test]
+fn the_query_for_a_metric_or_label_is_valid_promql_whatever_its_name() {
+    for text in KEYWORDS.split(' ').chain(["OR", "Inf", "http.requests", "5xx", "up"]) {
+        for (kind, metric_type) in [(NameKind::Metric, "gauge"), (NameKind::Metric, "counter"), (NameKind::Field, "")] {
+            let query = promql_for(&name(kind, text, metric_type)).unwrap();
+            let parsed = promql::Query::parse(&query, &promql::Settings::default());
+            assert!(parsed.is_ok(), "{query}: {:?}", parsed.err());
+        }
+    }
+}
+
+#[test]
+fn unknown_service_finds_senders_without_a_name_and_those_that_call_themselves_so() {
+    let query = search_for(&name(NameKind::Service, "unknown_service", ""), Signal::Logs).unwrap();
+    assert!(query.contains("service:*") && query.contains("unknown_service"), "{query}");
+}
