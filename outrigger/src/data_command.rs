@@ -45,7 +45,9 @@ fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Fai
     if !dir.is_dir() {
         return Err(Failure::usage(format!("there is no directory {}", dir.display())));
     }
-    if !["logs", "wal", "queue", "cache"].iter().any(|folder| dir.join(folder).is_dir()) {
+    let has_data = ["logs", "wal", "queue", "cache"].iter().any(|folder| dir.join(folder).is_dir());
+    let has_other_files = OsDisk.list(&dir).is_ok_and(|entries| entries.iter().any(|entry| entry.name != "lock"));
+    if has_other_files && !has_data {
         return Err(Failure::usage(format!("{} is neither a data directory nor a backup", dir.display())));
     }
     collector::refuse_earlier_build(&OsDisk, &dir).map_err(|error| Failure::of(error.class(), &error))?;
