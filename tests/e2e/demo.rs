@@ -64,7 +64,7 @@ fn a_demo_without_a_server_says_what_to_start() {
     let output = Command::new(binary_path()).args(["demo", "--once", "--otlp", "http://127.0.0.1:9"]).output().unwrap();
     let complaints = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(69), "{complaints}");
-    assert!(complaints.contains("start a server with `outrigger`"), "{complaints}");
+    assert!(complaints.contains("start one with `outrigger`, or name another with --otlp"), "{complaints}");
 }
 
 /// Reads one request of HTTP: its path and its body.

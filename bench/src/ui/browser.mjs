@@ -125,7 +125,7 @@ async function searches() {
     times.push(await page.evaluate(() => window.searched));
     const shown = await page.locator('.log .time').first().getAttribute('data-position');
     const [newest] = (await (await fetch(`${web}/api/v1/logs/search?q=${word}&limit=1&${RANGE}`)).json()).records;
-    const position = `${newest.time_unix_nano}_${newest.sequence}`;
+    const position = newest.id;
     if (shown !== position) throw new Error(`${word}: the page begins with ${shown}, the answer with ${position}`);
   }
   await context.close();

@@ -47,7 +47,7 @@ test('none of them does anything on any page', { timeout: 300_000 }, async () =>
     }
   };
   await look('/ui/logs?since=5m&wrap=1', '.log .time');
-  const answer = (await (await fetch(`${WEB}/api/v1/logs/search?since=5m&limit=5000&q=level:error`)).json()) as { records: { time_unix_nano: string; sequence: string; trace_id?: string }[] };
+  const answer = (await (await fetch(`${WEB}/api/v1/logs/search?since=5m&limit=5000&q=level:error`)).json()) as { records: { id: string; trace_id?: string }[] };
   const hostile = answer.records.filter((record) => record.trace_id?.startsWith('aaaa'));
   expect(hostile.length).toBe(PAYLOADS.length);
   // Each is opened once, with all its fields.
@@ -57,7 +57,7 @@ test('none of them does anything on any page', { timeout: 300_000 }, async () =>
       history.replaceState(null, '', `/ui/logs?since=5m&q=level:error&open=${position}`);
       dispatchEvent(new PopStateEvent('popstate'));
       scrollTo(0, top);
-    }, { position: `${record.time_unix_nano}_${record.sequence}`, top: index * 20 });
+    }, { position: record.id, top: index * 20 });
     await page.locator('.record').waitFor();
   }
   await look('/ui/services?since=5m', '.services tbody tr');
