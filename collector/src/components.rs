@@ -291,10 +291,12 @@ fn open_signal(
     budget: &MemoryBudget,
     admission: &Ingest,
 ) -> Result<(RecordComponents, StorePlan), CollectorError> {
+    // Seals and merges leave an eighth of their budget free. This leaves a second one, so bodies can still be read beside them.
+    let work_budget = admission.budget().fair_share();
     let part_settings = PartSettings::SEALED.fit_into(budget.limit_bytes());
     let dir = settings.data_dir.join(store_dir(signal));
-    let store = RecordStore::open_for(id, signal, disk.clone(), &dir, part_settings)
-        .map(|store| store.charging(admission.budget()));
+    let store =
+        RecordStore::open_for(id, signal, disk.clone(), &dir, part_settings).map(|store| store.charging(&work_budget));
     let store = Arc::new(store.map_err(|source| CollectorError::Store { signal: signal.into(), source })?);
     check_log_covers(admission.log(), signal.into(), store.parts().reached())?;
     for (tenant, records) in store.parts().ledger_bases() {

@@ -4,8 +4,8 @@ use crate::entry::{IngestEntry, entry_kind};
 use crate::error::IngestError;
 use crate::ledger::{Ledger, RejectedSums};
 use crate::limits::{
-    ATTRIBUTES_MAX, DEPTH_MAX, IngestSettings, MESSAGE_BYTES_MAX, QUEUE_BYTES, RECORD_BYTES_MAX, RECORDS_MAX,
-    SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
+    ATTRIBUTES_MAX, DEPTH_MAX, HOLD_BACK_SHARE_OF_BUDGET, IngestSettings, MESSAGE_BYTES_MAX, QUEUE_BYTES,
+    QUEUE_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
 };
 use crate::log_consumer::LogConsumer;
 use crate::pace::{Pacer, StoreState};
@@ -155,8 +155,13 @@ impl Ingest {
     /// memory budget decides when to refuse.
     pub fn is_store_behind(&self) -> bool {
         // During a replay requests wait behind it, up to their share of the memory budget.
-        let is_queue_long = self.log.queue.bytes(self.signal) >= QUEUE_BYTES && !self.is_replaying();
-        is_queue_long || self.is_sealing_behind()
+        let queued_bytes = if self.is_replaying() { 0 } else { self.log.queue.bytes(self.signal) };
+        let limit_bytes = self.budget.limit_bytes();
+        let is_queue_long = queued_bytes >= QUEUE_BYTES.min(limit_bytes / QUEUE_SHARE_OF_BUDGET);
+        // A seal that is under way frees memory soon, so senders wait for it instead of being refused.
+        let is_sealing = self.pace.as_ref().is_some_and(|pace| pace.store.parts().is_sealing());
+        let is_memory_short = self.budget.free_bytes() < limit_bytes / HOLD_BACK_SHARE_OF_BUDGET;
+        is_queue_long || (is_sealing && is_memory_short) || self.is_sealing_behind()
     }
 
     pub(crate) fn is_sealing_behind(&self) -> bool {

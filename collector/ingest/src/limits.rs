@@ -40,6 +40,10 @@ pub const WRITER_STEP_BYTES: u64 = 16 * MIB;
 /// Requests of a signal are held back while more than this of its bodies waits for the store writer. Two of its steps,
 /// so that it never runs out of work.
 pub const QUEUE_BYTES: u64 = 2 * WRITER_STEP_BYTES;
+/// With a small memory budget the limit is this part of it, because a waiting request holds about three times its body.
+pub const QUEUE_SHARE_OF_BUDGET: u64 = 24;
+/// Requests are also held back during a seal while less than this part of the budget is free. Bodies are refused below an eighth.
+pub const HOLD_BACK_SHARE_OF_BUDGET: u64 = 5;
 /// While no more than this is on its way to the store, a request is answered only once its records are searchable. This
 /// covers what a person or a script sends by hand. Batches are answered as soon as they are durable; if they waited
 /// too, a sender on one connection would deliver a third less with 50 records per request, and half with 500.
