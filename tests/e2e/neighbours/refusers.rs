@@ -2,7 +2,7 @@
 //!
 //! Always true: what they refuse for good is told by the content, so a message that is sent again is refused again.
 
-use super::witnesses::{PUBLISHED, SENT};
+use super::witnesses::{PUBLISHED, SENT, UNACKNOWLEDGED};
 use super::{Place, ask};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -108,9 +108,9 @@ impl Refusers {
         let found = get(place.web, "/api/v1/logs/export?q=witness&since=1d").text();
         let found: BTreeSet<usize> =
             found.lines().filter_map(|line| number_behind("witness ", line.as_bytes())).collect();
-        lost.extend(
-            (0..all).filter(|number| !found.contains(number)).map(|number| format!("record {number} is not found")),
-        );
+        let unacknowledged = UNACKNOWLEDGED.lock().unwrap().clone();
+        let missing = (0..all).filter(|number| !found.contains(number) && !unacknowledged.contains(number));
+        lost.extend(missing.map(|number| format!("record {number} is not found")));
         // It came to the destination too, or is kept for it.
         let mut kept = BTreeSet::new();
         for file in fs::read_dir(dir.join("data/forward/moody-logs.refused")).into_iter().flatten() {

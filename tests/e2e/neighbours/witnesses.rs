@@ -36,6 +36,9 @@ pub(super) struct Witnesses {
 /// Records that the witness of OTLP has sent, of all tests of this process.
 pub(super) static SENT: AtomicUsize = AtomicUsize::new(0);
 
+/// The numbers of those that were not acknowledged. They count as failures of the witness, not as lost.
+pub(super) static UNACKNOWLEDGED: Mutex<Vec<usize>> = Mutex::new(Vec::new());
+
 /// Messages that the witness of the queue has published.
 pub(super) static PUBLISHED: AtomicUsize = AtomicUsize::new(0);
 
@@ -113,10 +116,11 @@ fn call(number: usize, place: &Place) -> io::Result<()> {
     };
     match number {
         0 => {
-            let text = format!("witness {}", SENT.fetch_add(1, Ordering::Relaxed));
-            let record = json!({ "body": { "stringValue": text } });
+            let sent = SENT.fetch_add(1, Ordering::Relaxed);
+            let record = json!({ "body": { "stringValue": format!("witness {sent}") } });
             let body = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [record] }] }] });
             http(place.otlp_http, "POST", "/v1/logs", &body.to_string())
+                .inspect_err(|_| UNACKNOWLEDGED.lock().unwrap().push(sent))
         }
         1 => http(place.web, "GET", "/healthz", ""),
         2 => http(place.web, "GET", "/api/v1/logs/search?q=witness&limit=5", ""),
