@@ -15,8 +15,11 @@ use crate::limits::{CHARGE_BYTES, IDLE_SEALS_MAX, SERIES_AT_ONCE, SERIES_SHARE_O
 use crate::open_samples::OpenSamples;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, TextHash};
 use hashbrown::HashTable;
-use model::{LabelSet, NAME_LABEL, SeriesNumber, SeriesSink};
-use parts::series::LabelHash;
+use model::limits::{EXEMPLAR_LABEL_BYTES_MAX, HISTOGRAM_BUCKETS_MAX};
+use model::{
+    BucketLayout, Exemplar, LabelSet, NAME_LABEL, NativeHistogram, Sample, SampleValue, SeriesNumber, SeriesSink,
+};
+use parts::series::{HISTOGRAM_COUNTS, LabelHash};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
@@ -41,9 +44,11 @@ impl Moment {
 pub struct HeadStats {
     /// Series that had a sample recently.
     pub series: u64,
-    /// Samples that are not sealed yet.
+    /// Samples and exemplars that are not sealed yet.
     pub samples: u64,
-    /// The approximate memory of both.
+    /// What histograms and exemplars add to their size, in buckets.
+    pub buckets: u64,
+    /// The approximate memory of all these.
     pub bytes: u64,
     /// The part of it that did not fit into the memory budget.
     pub uncharged_bytes: u64,
@@ -71,6 +76,7 @@ struct Table {
     label_bytes: usize,
     sample_bytes: usize,
     samples: u64,
+    buckets: u64,
     charged: Reservation,
     budget: MemoryBudget,
 }
@@ -96,6 +102,8 @@ pub(crate) struct Slot {
 
 /// The manifest stores times in nanoseconds, which cover the years 1678 to 2261.
 const TIMES_MS: std::ops::Range<i64> = -9_200_000_000_000..9_200_000_000_000;
+/// An exemplar takes about as much as this many packed buckets.
+const EXEMPLAR_BUCKETS: usize = 64;
 const PAIR_BYTES: usize = size_of::<(Arc<str>, Arc<str>)>();
 /// The reference counts of an `Arc`.
 const ARC_BYTES: usize = 16;
@@ -118,6 +126,7 @@ impl Head {
             label_bytes: 0,
             sample_bytes: 0,
             samples: 0,
+            buckets: 0,
             charged,
             budget: budget.clone(),
         };
@@ -138,6 +147,7 @@ impl Head {
         HeadStats {
             series: table.by_hash.len() as u64,
             samples: table.samples,
+            buckets: table.buckets,
             bytes,
             uncharged_bytes: bytes.saturating_sub(table.charged.bytes()),
         }
@@ -171,6 +181,7 @@ impl Head {
             label_bytes,
             sample_bytes: 0,
             samples: 0,
+            buckets: 0,
             charged: table.charged.split_off((text_bytes + label_bytes) as u64),
             budget: table.budget.clone(),
         };
@@ -230,7 +241,7 @@ pub(crate) struct HeadWriter<'a> {
     hash: &'a LabelHash,
     /// Series that were refused for lack of memory.
     pub(crate) refused_series: u64,
-    /// Samples whose time a part cannot store.
+    /// Samples that a part cannot store, because of their time or their number of buckets.
     pub(crate) refused_samples: u64,
 }
 
@@ -250,13 +261,31 @@ impl SeriesSink for HeadWriter<'_> {
         found
     }
 
-    fn append(&mut self, series: SeriesNumber, time_ms: i64, value: f64) -> bool {
-        if !TIMES_MS.contains(&time_ms) {
+    fn append_sample(&mut self, series: SeriesNumber, sample: Sample<'_>) -> bool {
+        let buckets = match sample.value {
+            SampleValue::Float(_) => Some(0),
+            SampleValue::Histogram(histogram) => {
+                fits_a_row(histogram).then(|| HISTOGRAM_COUNTS + histogram.bucket_count())
+            }
+        };
+        let Some(buckets) = buckets.filter(|_| TIMES_MS.contains(&sample.time_ms)) else {
             self.refused_samples += 1;
             return true;
-        }
-        self.table.append(series, time_ms, value)
+        };
+        self.table.append(series, buckets, |open| open.push(sample))
     }
+
+    fn append_exemplar(&mut self, series: SeriesNumber, exemplar: &Exemplar) -> bool {
+        let label_bytes: usize = exemplar.labels.iter().map(|(name, value)| name.len() + value.len()).sum();
+        let is_storable = TIMES_MS.contains(&exemplar.time_ms) && label_bytes <= EXEMPLAR_LABEL_BYTES_MAX;
+        !is_storable || self.table.append(series, EXEMPLAR_BUCKETS, |open| open.push_exemplar(exemplar))
+    }
+}
+
+fn fits_a_row(histogram: &NativeHistogram) -> bool {
+    let has_many_bounds =
+        matches!(&histogram.layout, BucketLayout::Custom(bounds) if bounds.len() > HISTOGRAM_BUCKETS_MAX);
+    histogram.bucket_count() <= HISTOGRAM_BUCKETS_MAX && !has_many_bounds
 }
 
 impl Drop for HeadWriter<'_> {
@@ -343,25 +372,28 @@ impl Table {
         text.clone()
     }
 
-    fn append(&mut self, SeriesNumber(number): SeriesNumber, time_ms: i64, value: f64) -> bool {
+    /// Lets `push` add to a series; it says whether that now holds one more. False when the number is not known.
+    fn append(
+        &mut self,
+        SeriesNumber(number): SeriesNumber,
+        buckets: usize,
+        push: impl FnOnce(&mut OpenSamples) -> bool,
+    ) -> bool {
         let (birth, place) = (number >> u32::BITS, number & u64::from(u32::MAX));
         let slot = usize::try_from(place).ok().and_then(|place| self.slots.get_mut(place));
         let Some(slot) = slot.filter(|slot| !slot.is_free && u64::from(slot.birth) == birth) else { return false };
-        match &mut slot.open {
-            Some(open) if open.is_repeated(time_ms, value) => return true,
-            Some(open) => {
-                let before = open.heap_bytes();
-                open.push(time_ms, value);
-                self.sample_bytes += open.heap_bytes() - before;
-            }
-            none => {
-                let open = none.insert(Box::new(OpenSamples::new(time_ms, value)));
-                self.sample_bytes += size_of::<OpenSamples>() + open.heap_bytes();
-                // Batches are numbered from 1; a snapshot taken after a batch contains it.
-                slot.first_write = self.writes.wrapping_sub(1);
-            }
+        let open = slot.open.get_or_insert_with(|| {
+            self.sample_bytes += size_of::<OpenSamples>();
+            // Batches are numbered from 1; a snapshot taken after a batch contains it.
+            slot.first_write = self.writes.wrapping_sub(1);
+            Box::new(OpenSamples::new())
+        });
+        let before = open.heap_bytes();
+        if push(open) {
+            self.samples += 1;
+            self.buckets += buckets as u64;
         }
-        self.samples += 1;
+        self.sample_bytes = self.sample_bytes + open.heap_bytes() - before;
         true
     }
 

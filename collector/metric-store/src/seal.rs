@@ -2,11 +2,11 @@
 
 use crate::head::Slot;
 use basics::{Disk, TenantId};
-use model::{LabelSet, Samples};
-use parts::series::{LabelTexts, SeriesSettings, SeriesWriter, WrittenSeries, compare_labels};
+use model::{Exemplar, LabelSet, Samples};
+use parts::series::{LabelTexts, RowKinds, SeriesColumns, SeriesSettings, SeriesWriter, WrittenSeries, compare_labels};
 use parts::{PartError, SealWriter, StoreError};
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasherDefault, Hasher};
 use std::ops::Range;
 use std::path::Path;
@@ -52,23 +52,18 @@ fn write_day(
     day: i32,
     settings: SeriesSettings,
 ) -> Result<Option<WrittenSeries>, PartError> {
-    let mut writer = SeriesWriter::create(disk, dir, settings)?;
-    let (mut texts, mut labels, mut samples) = (TextNumbers::default(), Vec::new(), Samples::default());
     let start = i64::from(day) * MILLIS_PER_DAY;
-    for slot in series {
-        let Some(open) = &slot.open else { continue };
-        if open.most_ms < start || open.least_ms >= start + MILLIS_PER_DAY {
-            continue;
-        }
-        samples.clear();
-        open.unpack(&mut samples.times_ms, &mut samples.values);
-        let from = samples.times_ms.partition_point(|time_ms| *time_ms < start);
-        let to = samples.times_ms.partition_point(|time_ms| *time_ms < start + MILLIS_PER_DAY);
-        if from < to {
-            labels.clear();
-            texts.number(writer.texts(), &slot.labels, &mut labels);
-            writer.push(&labels, &samples.times_ms[from..to], &samples.values[from..to])?;
-        }
+    let range = (start, start + MILLIS_PER_DAY - 1);
+    let of_day = series.iter().filter_map(|slot| Some((&slot.labels, slot.open.as_deref()?)));
+    let of_day = of_day.filter(|(_, open)| open.meets(RowKinds::ALL, range));
+    let columns = of_day.clone().map(|(_, open)| open.columns()).max().unwrap_or(SeriesColumns::Basic);
+    let mut writer = SeriesWriter::create(disk, dir, settings, columns)?;
+    let (mut texts, mut labels, mut slice) = (TextNumbers::default(), Vec::new(), Samples::default());
+    for (label_set, open) in of_day {
+        labels.clear();
+        texts.number(writer.texts(), label_set, &mut labels);
+        open.unpack(range, &mut slice, &mut |samples| writer.push(&labels, samples, 0..samples.times_ms.len()))?;
+        writer.push_exemplars(&labels, &open.exemplars(range).cloned().collect::<Vec<Exemplar>>())?;
     }
     writer.finish(disk)
 }
@@ -108,34 +103,19 @@ fn in_order(slots: &[Slot], order: Vec<SortedSeries>) -> Vec<SortedSeries> {
     all
 }
 
-/// The days that the series have samples of.
-fn days(series: &[&Slot]) -> Vec<i32> {
-    let mut days: Vec<i32> = Vec::new();
-    let mut times: Vec<i64> = Vec::new();
+/// The days that the series have samples or exemplars of.
+fn days(series: &[&Slot]) -> BTreeSet<i32> {
+    let mut days = BTreeSet::new();
     for open in series.iter().filter_map(|slot| slot.open.as_deref()) {
-        let (first, last) = (day_of(open.least_ms), day_of(open.most_ms));
-        match last - first {
-            0 => add(&mut days, first),
-            1 => {
-                add(&mut days, first);
-                add(&mut days, last);
-            }
+        let (first, last) = (day_of(open.times_ms.0), day_of(open.times_ms.1));
+        match last.saturating_sub(first) {
+            0 | 1 => days.extend([first, last]),
             // The days between two distant samples may have none.
-            _ => {
-                times.clear();
-                open.unpack(&mut times, &mut Vec::new());
-                times.iter().for_each(|time_ms| add(&mut days, day_of(*time_ms)));
-            }
+            _ => days.extend(open.each_time().map(day_of)),
         }
+        days.extend(open.exemplars((i64::MIN, i64::MAX)).map(|exemplar| day_of(exemplar.time_ms)));
     }
-    days.sort_unstable();
     days
-}
-
-fn add(days: &mut Vec<i32>, day: i32) {
-    if !days.contains(&day) {
-        days.push(day);
-    }
 }
 
 fn day_of(time_ms: i64) -> i32 {

@@ -10,7 +10,10 @@ use crate::store::MetricStoreSettings;
 use basics::{Disk, error_chain};
 use parts::manifest::{ManifestState, PartEntry};
 use parts::merge_plan::MergePolicy;
-use parts::series::{LabelHash, SERIES_FORMAT, SeriesContext, SeriesPart, SeriesSettings, merge_series};
+use parts::series::{
+    LabelHash, ROW_COUNTS, SAMPLE_BYTES, SERIES_FORMAT, SLICE_COUNTS, SeriesContext, SeriesPart, SeriesSettings,
+    merge_series,
+};
 use parts::{
     FrozenHead, MergeFailure, MergeJob, MergedPart, PartError, PartFiles, PartFormat, PartKind, SealWriter, Store,
     StoreCheck, StoreError,
@@ -20,6 +23,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// The memory for sorting one series of a head and numbering the texts of its labels.
 const SORT_BYTES_PER_SERIES: u64 = 64;
+/// The memory of a bucket while its histogram is unpacked and its row is read or written.
+const UNPACKED_BYTES_PER_BUCKET: u64 = 32;
 /// A stored index takes this many times its size once it is decoded.
 const INDEX_EXPANSION: u64 = 24;
 
@@ -67,7 +72,10 @@ impl PartKind for SeriesKind {
 
     fn seal_memory_bytes(&self, head: &Head) -> u64 {
         let head = head.stats();
-        self.group_bytes(head.samples, head.series) + head.series * SORT_BYTES_PER_SERIES
+        let slice_bytes = head.buckets.min(SLICE_COUNTS as u64) * UNPACKED_BYTES_PER_BUCKET;
+        self.group_bytes(head.samples + head.buckets / 2, head.series)
+            + head.series * SORT_BYTES_PER_SERIES
+            + slice_bytes
     }
 
     fn write_head(store: &Store<Self>, frozen: &FrozenHead<Self>, out: &mut SealWriter<'_>) -> Result<(), StoreError> {
@@ -87,7 +95,11 @@ impl PartKind for SeriesKind {
         let page_bytes =
             |part: &&PartEntry| part.records.min(self.settings.page_samples as u64) * WRITE_BYTES_PER_SAMPLE;
         let input_bytes: u64 = inputs.iter().map(|part| index_bytes(part) * INDEX_EXPANSION + page_bytes(part)).sum();
-        input_bytes + self.group_bytes(inputs.iter().map(|part| part.records).sum(), 0)
+        // What the raw size has beyond times and values is mostly buckets. A slice may overlap one more row of each input.
+        let buckets: u64 =
+            inputs.iter().map(|part| part.raw_bytes.saturating_sub(part.records * SAMPLE_BYTES) / 8).sum();
+        let slice_bytes = buckets.min((SLICE_COUNTS + inputs.len() * ROW_COUNTS) as u64) * UNPACKED_BYTES_PER_BUCKET;
+        input_bytes + slice_bytes + self.group_bytes(inputs.iter().map(|part| part.raw_bytes / SAMPLE_BYTES).sum(), 0)
     }
 
     fn write_merged(store: &Store<Self>, job: &MergeJob<'_, SeriesPart>) -> Result<MergedPart, MergeFailure> {

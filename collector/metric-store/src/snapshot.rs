@@ -6,11 +6,11 @@
 //! Start at [`SeriesSnapshot::find`] and [`SeriesSnapshot::read`], which are those of [`SeriesSource`].
 
 mod labels;
+mod read;
 mod series_table;
 
 use crate::head::{Head, Moment, Slot};
-use crate::limits::SAMPLES_AT_ONCE;
-use crate::open_samples::{OpenSamples, put_in_order};
+use crate::open_samples::OpenSamples;
 use crate::series_kind::LiveSeriesPart;
 use basics::{TenantId, TextHash, error_chain};
 use model::{
@@ -19,7 +19,7 @@ use model::{
 };
 use parts::PartError;
 use parts::manifest::PartEntry;
-use parts::series::RowReader;
+use parts::series::{FoundRow, GroupFinder, RowKinds};
 use series_table::SeriesTable;
 use std::cmp::Ordering;
 use std::collections::hash_map::{Entry, HashMap};
@@ -48,6 +48,9 @@ pub(crate) struct Sources {
 
 /// Takes the number of a head, a slot's place in it, the slot, and its samples.
 type EachOpen<'e> = &'e mut dyn FnMut(usize, u32, &Slot, &OpenSamples) -> Result<(), SeriesError>;
+
+/// Takes the number of a part, its finder, and the rows that were found in one row group.
+type EachGroup<'e> = &'e mut dyn FnMut(u32, &mut GroupFinder<'_>, &[FoundRow]) -> Result<(), SeriesError>;
 
 /// The results of a regular expression, by the address of the interned text. Holding the text keeps its address from being reused.
 type RegexResults = HashMap<usize, (Arc<str>, bool), TextHash>;
@@ -144,10 +147,11 @@ impl SeriesSnapshot {
         Ok(())
     }
 
-    /// Calls `each` for the matching series in memory that may have samples in the range.
+    /// Calls `each` for the matching series in memory that may have something of these kinds in the range.
     fn each_open(
         &self,
         selection: &SeriesSelection,
+        kinds: RowKinds,
         watch: &dyn QuestionWatch,
         each: EachOpen<'_>,
     ) -> Result<(), SeriesError> {
@@ -159,7 +163,7 @@ impl SeriesSnapshot {
             }
             head.each_series(self.tenant, metric, *moment, &|| watch.worked(0), &mut |place, slot| {
                 let Some(open) = &slot.open else { return Ok(()) };
-                let is_in_range = open.least_ms <= selection.last_ms && open.most_ms >= selection.first_ms;
+                let is_in_range = open.meets(kinds, (selection.first_ms, selection.last_ms));
                 let fits = |(matcher, known): (&LabelMatcher, &RegexResults)| {
                     let value = slot.labels.value(&matcher.name);
                     let told = value.and_then(|value| known.get(&value.as_ptr().addr()));
@@ -173,14 +177,18 @@ impl SeriesSnapshot {
         }
         watch.holds(-signed(known.iter().map(HashMap::len).sum::<usize>() * KNOWN_BYTES))
     }
-}
 
-impl SeriesSource for SeriesSnapshot {
-    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
-        let mut table = SeriesTable::default();
+    /// Calls `each` with the matching rows of parts, one row group at a time.
+    fn each_group(
+        &self,
+        selection: &SeriesSelection,
+        kinds: RowKinds,
+        watch: &dyn QuestionWatch,
+        each: EachGroup<'_>,
+    ) -> Result<(), SeriesError> {
         let mut found = Vec::new();
         for (number, part) in self.parts_in(selection)? {
-            let mut finder = match part.part().finder(selection) {
+            let mut finder = match part.part().finder(selection, kinds) {
                 Ok(finder) => finder,
                 Err(error) => {
                     self.miss_part(part, &error)?;
@@ -196,21 +204,43 @@ impl SeriesSource for SeriesSnapshot {
                         break;
                     }
                 }
-                // Reserve before allocating.
-                hold(watch, found.len())?;
-                let before = table.sources.len();
-                for row in &found {
-                    let hash = finder.hash(row);
-                    let known = table.find(hash, &|labels| finder.has_labels(row, labels));
-                    let series = known.unwrap_or_else(|| table.add(hash, finder.labels(row)));
-                    table.sources[series].rows.push((number, row.group, row.row));
-                }
-                // Series that an earlier part had were reserved then.
-                let known = found.len() - (table.sources.len() - before);
-                watch.holds(-isize::try_from(known).unwrap_or(0).saturating_mul(FOUND_BYTES))?;
+                each(number, &mut finder, &found)?;
             }
         }
-        self.each_open(selection, watch, &mut |head, place, slot, open| {
+        Ok(())
+    }
+
+    /// The matching series that have something of these kinds, and where that is. With `among`, only the series of that table.
+    fn collect(
+        &self,
+        selection: &SeriesSelection,
+        kinds: RowKinds,
+        among: Option<SeriesTable>,
+        watch: &dyn QuestionWatch,
+    ) -> Result<SeriesTable, SeriesError> {
+        let (may_add, mut table) = (among.is_none(), among.unwrap_or_default());
+        table.sources.fill_with(Sources::default);
+        self.each_group(selection, kinds, watch, &mut |part, finder, found| {
+            // Reserve before allocating.
+            hold(watch, found.len())?;
+            let before = table.sources.len();
+            for row in found {
+                let hash = finder.hash(row);
+                let known = table.find(hash, &|labels| finder.has_labels(row, labels));
+                if let Some(series) = known.or_else(|| may_add.then(|| table.add(hash, finder.labels(row)))) {
+                    table.sources[series].rows.push((part, row.group, row.row));
+                }
+            }
+            // Series that an earlier part had were reserved then.
+            let known = found.len() - (table.sources.len() - before);
+            watch.holds(-signed(known).saturating_mul(FOUND_BYTES))
+        })?;
+        self.each_open(selection, kinds, watch, &mut |head, place, slot, open| {
+            let series = match table.find(slot.hash, &|labels| *labels == slot.labels) {
+                Some(series) => series,
+                None if may_add => hold(watch, 1).map(|()| table.add(slot.hash, slot.labels.clone()))?,
+                None => return Ok(()),
+            };
             let taken = match lock(&self.taken).entry((head, place)) {
                 Entry::Occupied(taken) => taken.get().clone(),
                 Entry::Vacant(free) => {
@@ -218,17 +248,14 @@ impl SeriesSource for SeriesSnapshot {
                     free.insert(Arc::new(open.clone())).clone()
                 }
             };
-            let known = table.find(slot.hash, &|labels| *labels == slot.labels);
-            let series = match known {
-                Some(series) => series,
-                None => {
-                    hold(watch, 1)?;
-                    table.add(slot.hash, slot.labels.clone())
-                }
-            };
             table.sources[series].open.push(taken);
             Ok(())
         })?;
+        Ok(table)
+    }
+
+    /// Keeps the sources of the series for [`SeriesSource::read`].
+    fn keep(&self, table: SeriesTable) -> Vec<FoundSeries> {
         let mut all = self.found.write().unwrap_or_else(PoisonError::into_inner);
         let first = all.len() as u64;
         all.extend(table.sources.into_iter().map(Arc::new));
@@ -237,7 +264,26 @@ impl SeriesSource for SeriesSnapshot {
             (first..).zip(table.labels).map(|(place, labels)| FoundSeries { labels, place }).collect();
         // The series from parts, which are most, are sorted already.
         series.sort_by(|one, other| compare(&one.labels, &other.labels));
-        Ok(series)
+        series
+    }
+
+    /// Like [`SeriesSource::find`], for the series that may have histograms in the range. Reading them returns their floats too.
+    pub fn find_histograms(
+        &self,
+        selection: &SeriesSelection,
+        watch: &dyn QuestionWatch,
+    ) -> Result<Vec<FoundSeries>, SeriesError> {
+        let table = self.collect(selection, RowKinds::HISTOGRAMS, None, watch)?;
+        if table.labels.is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(self.keep(self.collect(selection, RowKinds::SAMPLES, Some(table), watch)?))
+    }
+}
+
+impl SeriesSource for SeriesSnapshot {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+        Ok(self.keep(self.collect(selection, RowKinds::SAMPLES, None, watch)?))
     }
 
     fn read(
@@ -247,51 +293,7 @@ impl SeriesSource for SeriesSnapshot {
         watch: &dyn QuestionWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
-        let range = (selection.first_ms, selection.last_ms);
-        let mut readers: Vec<Option<RowReader>> = self.parts.iter().map(|_| None).collect();
-        let (mut samples, mut opened, mut worked) = (Samples::default(), Samples::default(), 0);
-        for (number, found) in series.iter().enumerate() {
-            let sources = usize::try_from(found.place)
-                .ok()
-                .and_then(|place| self.found.read().unwrap_or_else(PoisonError::into_inner).get(place).cloned());
-            let sources = sources.expect("series are read from the snapshot that found them");
-            samples.clear();
-            for (part, group, row) in &sources.rows {
-                let part_number = *part as usize;
-                let part = &*self.parts[part_number];
-                let before = samples.times_ms.len();
-                let read = match &mut readers[part_number] {
-                    Some(reader) => reader.read((*group, *row), range, &mut samples),
-                    none => part
-                        .part()
-                        .reader()
-                        .and_then(|reader| none.insert(reader).read((*group, *row), range, &mut samples)),
-                };
-                if let Err(error) = read {
-                    samples.times_ms.truncate(before);
-                    samples.values.truncate(before);
-                    self.miss_part(part, &error)?;
-                }
-            }
-            for open in &sources.open {
-                opened.clear();
-                open.unpack(&mut opened.times_ms, &mut opened.values);
-                let from = opened.times_ms.partition_point(|time_ms| *time_ms < range.0);
-                let to = opened.times_ms.partition_point(|time_ms| *time_ms <= range.1).max(from);
-                samples.times_ms.extend_from_slice(&opened.times_ms[from..to]);
-                samples.values.extend_from_slice(&opened.values[from..to]);
-            }
-            // Late samples, and those that were sent again in another part.
-            if !samples.times_ms.is_sorted_by(|one, next| one < next) {
-                put_in_order(&mut samples.times_ms, &mut samples.values, 0);
-            }
-            worked += samples.times_ms.len();
-            if worked >= SAMPLES_AT_ONCE {
-                watch.worked(std::mem::take(&mut worked))?;
-            }
-            each(number, &samples)?;
-        }
-        watch.worked(worked)
+        self.read_samples(selection, series, watch, each)
     }
 }
 

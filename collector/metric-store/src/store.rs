@@ -124,7 +124,8 @@ impl MetricStore {
         self.refused_series.load(Ordering::Relaxed)
     }
 
-    /// How many samples were dropped since the start because their time is before 1678 or after 2261.
+    /// How many samples were dropped since the start because their time is before 1678 or after 2261, or they have too many
+    /// buckets.
     pub fn refused_samples(&self) -> u64 {
         self.refused_samples.load(Ordering::Relaxed)
     }
@@ -144,6 +145,7 @@ impl MetricStore {
         HeadStats {
             series: active.series,
             samples: active.samples + frozen.samples,
+            buckets: active.buckets + frozen.buckets,
             bytes: active.bytes + frozen.bytes,
             uncharged_bytes: active.uncharged_bytes + frozen.uncharged_bytes,
         }

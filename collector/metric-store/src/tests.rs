@@ -1,10 +1,11 @@
 //! The store against a plain map, on disks that fail, lie and lose power.
 
-use crate::{MetricStore, MetricStoreError, MetricStoreSettings};
+use crate::{MetricStore, MetricStoreError, MetricStoreSettings, SeriesSnapshot};
 use basics::{Disk, GIB, MemoryBudget, TenantId, Timestamp};
+use model::{Bucket, BucketLayout, Exemplar, NativeHistogram, ResetHint, Sample, SampleValue};
 use model::{LabelMatcher, LabelSet, LabelTest, QuestionWatch, STALE, SeriesError, SeriesSelection, SeriesSource};
 use parts::MergeOutcome;
-use parts::series::SeriesSettings;
+use parts::series::{SeriesSettings, thin_exemplars};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,6 +15,7 @@ use testkit::random_cases::cases;
 
 mod answers;
 mod faults;
+mod histograms;
 mod memory;
 
 pub(crate) const DIR: &str = "/data/metrics";
@@ -39,11 +41,45 @@ impl QuestionWatch for Patient {
 }
 
 /// What one request brought. Its position in the log is its place among all.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Request {
     pub(crate) tenant: usize,
-    /// Series, time and bits of the value.
-    pub(crate) samples: Vec<(usize, i64, u64)>,
+    /// Series, time and sample.
+    pub(crate) points: Vec<(usize, i64, Point)>,
+    pub(crate) exemplars: Vec<(usize, Exemplar)>,
+}
+
+/// A sample without its time.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Point {
+    start_ms: i64,
+    value: Value,
+}
+
+/// Equal only when all bits are.
+#[derive(Debug, Clone)]
+pub(crate) enum Value {
+    Float(u64),
+    Histogram(NativeHistogram),
+}
+
+impl PartialEq for Value {
+    fn eq(&self, other: &Value) -> bool {
+        // Debug output tells all floats apart, except for NaNs.
+        let bits = |value: &Value| match value {
+            Value::Float(bits) => (String::new(), *bits),
+            Value::Histogram(histogram) => (format!("{histogram:?}"), histogram.sum.to_bits()),
+        };
+        bits(self) == bits(other)
+    }
+}
+
+impl Request {
+    /// Series, time and bits of floats without start times.
+    pub(crate) fn floats(tenant: usize, samples: impl IntoIterator<Item = (usize, i64, u64)>) -> Request {
+        let point = |(number, time_ms, bits)| (number, time_ms, Point { start_ms: 0, value: Value::Float(bits) });
+        Request { tenant, points: samples.into_iter().map(point).collect(), exemplars: Vec::new() }
+    }
 }
 
 /// A workload: requests, and between them what parts need.
@@ -75,9 +111,17 @@ pub(crate) fn open(disk: &FaultyDisk) -> Result<MetricStore, MetricStoreError> {
 
 pub(crate) fn write(store: &MetricStore, request: &Request) {
     store.write(TENANTS[request.tenant], |sink| {
-        for (number, time_ms, bits) in &request.samples {
+        for (number, time_ms, Point { start_ms, value }) in &request.points {
             let series = sink.series(&series(*number)).expect("there is room");
-            assert!(sink.append(series, *time_ms, f64::from_bits(*bits)));
+            let value = match value {
+                Value::Float(bits) => SampleValue::Float(f64::from_bits(*bits)),
+                Value::Histogram(histogram) => SampleValue::Histogram(&Arc::new(histogram.clone())),
+            };
+            assert!(sink.append_sample(series, Sample { time_ms: *time_ms, start_ms: *start_ms, value }));
+        }
+        for (number, exemplar) in &request.exemplars {
+            let series = sink.series(&series(*number)).expect("there is room");
+            assert!(sink.append_exemplar(series, exemplar));
         }
     });
 }
@@ -101,17 +145,24 @@ pub(crate) fn seal(store: &MetricStore, requests: &[Request]) -> Result<(), Metr
     store.seal().map(drop)
 }
 
-pub(crate) type Everything = BTreeMap<LabelSet, Vec<(i64, u64)>>;
+pub(crate) type Everything = BTreeMap<LabelSet, Vec<(i64, Point)>>;
 
 pub(crate) fn expected(requests: &[Request], tenant: usize, selection: &SeriesSelection) -> Everything {
-    let mut all: BTreeMap<LabelSet, BTreeMap<i64, u64>> = BTreeMap::new();
+    let mut all: BTreeMap<LabelSet, BTreeMap<i64, Point>> = BTreeMap::new();
     for request in requests.iter().filter(|request| request.tenant == tenant) {
-        for (number, time_ms, bits) in &request.samples {
-            all.entry(series(*number)).or_default().insert(*time_ms, *bits);
+        for (number, time_ms, point) in &request.points {
+            let (samples, mut point) = (all.entry(series(*number)).or_default(), point.clone());
+            if let (Some(Value::Histogram(earlier)), Value::Histogram(later)) =
+                (samples.get(time_ms).map(|earlier| &earlier.value), &mut point.value)
+                && later.reset_hint == ResetHint::Delta
+            {
+                later.add(earlier).unwrap();
+            }
+            samples.insert(*time_ms, point);
         }
     }
     let fits = |labels: &LabelSet| selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name)));
-    let in_range = |(time_ms, _): &(i64, u64)| (selection.first_ms..=selection.last_ms).contains(time_ms);
+    let in_range = |(time_ms, _): &(i64, Point)| (selection.first_ms..=selection.last_ms).contains(time_ms);
     let found = all.into_iter().filter(|(labels, _)| fits(labels));
     let found = found.map(|(labels, samples)| (labels, samples.into_iter().filter(in_range).collect::<Vec<_>>()));
     found.filter(|(_, samples)| !samples.is_empty()).collect()
@@ -127,8 +178,13 @@ pub(crate) fn answered(source: &dyn SeriesSource, selection: &SeriesSelection) -
         assert_eq!(number, next, "series come in their order");
         next += 1;
         assert!(samples.times_ms.is_sorted_by(|one, next| one < next));
-        let bits = samples.values.iter().map(|value| value.to_bits());
-        let samples: Vec<(i64, u64)> = samples.times_ms.iter().copied().zip(bits).collect();
+        let lengths = [samples.histograms.len(), samples.starts_ms.len()];
+        assert!(lengths.iter().all(|length| [0, samples.times_ms.len()].contains(length)));
+        let point = |Sample { time_ms, start_ms, value }: Sample<'_>| match value {
+            SampleValue::Float(value) => (time_ms, Point { start_ms, value: Value::Float(value.to_bits()) }),
+            SampleValue::Histogram(value) => (time_ms, Point { start_ms, value: Value::Histogram((**value).clone()) }),
+        };
+        let samples: Vec<(i64, Point)> = samples.iter().map(point).collect();
         if !samples.is_empty() {
             all.insert(found[number].labels.clone(), samples);
         }
@@ -147,7 +203,21 @@ pub(crate) fn check_all(store: &MetricStore, requests: &[Request]) {
     for (number, tenant) in TENANTS.into_iter().enumerate() {
         let answered = answered(&store.snapshot(tenant), &all_time()).unwrap();
         assert_eq!(answered, expected(requests, number, &all_time()), "tenant {tenant}");
+        let exemplars = store.snapshot(tenant).exemplars(&all_time(), &Patient).unwrap();
+        assert_eq!(exemplars, expected_exemplars(requests, number), "tenant {tenant}");
     }
+}
+
+/// All exemplars that were sent, thinned out at once.
+pub(crate) fn expected_exemplars(requests: &[Request], tenant: usize) -> Vec<(LabelSet, Vec<Exemplar>)> {
+    let mut all: BTreeMap<LabelSet, Vec<Exemplar>> = BTreeMap::new();
+    for (number, exemplar) in
+        requests.iter().filter(|request| request.tenant == tenant).flat_map(|request| &request.exemplars)
+    {
+        all.entry(series(*number)).or_default().push(exemplar.clone());
+    }
+    all.values_mut().for_each(thin_exemplars);
+    all.into_iter().collect()
 }
 
 /// Long after the days that tests write to.
@@ -165,10 +235,62 @@ fn value() -> impl Strategy<Value = u64> {
     ]
 }
 
+fn buckets(count: BoxedStrategy<f64>) -> impl Strategy<Value = Vec<Bucket>> {
+    let index = prop_oneof![12 => -3..4, 1 => any::<i32>()];
+    prop::collection::btree_map(index, count, 0..5)
+        .prop_map(|buckets| buckets.into_iter().map(|(index, count)| Bucket { index, count }).collect())
+}
+
+/// Any histogram but a delta.
+fn any_histogram() -> impl Strategy<Value = NativeHistogram> {
+    let odd = prop::sample::select(vec![0.25, -3.0, 1e300, f64::INFINITY, f64::NAN, 2_251_799_813_685_247.0]);
+    let count = prop_oneof![30 => (1i32..999).prop_map(f64::from), 1 => odd].boxed();
+    let threshold = prop::sample::select(vec![0.0, 0.0, 0.0, 1e-128, -0.0]);
+    let layout = prop_oneof![
+        4 => (-10i8..=20, threshold).prop_map(|(scale, zero_threshold)| BucketLayout::Exponential { scale, zero_threshold }),
+        1 => (0usize..3).prop_map(|length| BucketLayout::Custom([0.1, 2.5][..length].into())),
+    ];
+    let hint = prop::sample::select(vec![ResetHint::Unknown, ResetHint::Reset, ResetHint::NotReset, ResetHint::Gauge]);
+    let total = || prop_oneof![9 => Just(0.0), 9 => count.clone(), 1 => Just(-0.0)];
+    (hint, layout, total(), value(), total(), buckets(count.clone()), buckets(count.clone())).prop_map(
+        |(reset_hint, layout, count, sum, zero_count, positive, negative)| NativeHistogram {
+            reset_hint,
+            layout,
+            count,
+            sum: f64::from_bits(sum),
+            zero_count,
+            positive,
+            negative,
+        },
+    )
+}
+
 fn request() -> impl Strategy<Value = Request> {
-    let time = prop_oneof![8 => (0i64..40).prop_map(|step| DAY_MS - 300_000 + step * 15_000), 1 => -DAY_MS..DAY_MS * 3];
-    let samples = prop::collection::vec((0usize..9, time, value()), 1..12);
-    (0usize..2, samples).prop_map(|(tenant, samples)| Request { tenant, samples })
+    let time = || prop_oneof![8 => (0i64..40).prop_map(|step| DAY_MS - 300_000 + step * 15_000), 1 => (-DAY_MS..DAY_MS * 3).prop_map(|time| time & !1)];
+    let start = prop_oneof![3 => Just(0), 3 => Just(1_000), 1 => any::<i64>()];
+    let any_value = prop_oneof![1 => value().prop_map(Value::Float), 3 => any_histogram().prop_map(Value::Histogram)];
+    let point = (0usize..4, time(), (start, any_value).prop_map(|(start_ms, value)| Point { start_ms, value }));
+    // Deltas have the odd milliseconds to themselves.
+    let delta = (0usize..2, -3i64..3, 0i8..3, prop::collection::vec((0i32..3).prop_map(f64::from), 1..6));
+    let delta = delta.prop_map(|(number, step, scale, counts)| {
+        let (time_ms, layout) = (DAY_MS + step * 2 + 1, BucketLayout::Exponential { scale, zero_threshold: 0.0 });
+        let value = Value::Histogram(NativeHistogram { layout, ..histograms::histogram(ResetHint::Delta, &counts) });
+        (number, time_ms, Point { start_ms: time_ms - 60_000, value })
+    });
+    let pairs = prop::collection::vec(("[aé]?", "[xyz]{1,2}"), 0..3);
+    let exemplar = (time(), (-20i32..20, 4i32..8), pairs).prop_map(|(time_ms, (power, quarters), pairs)| Exemplar {
+        time_ms,
+        value: f64::from(quarters) * 2f64.powi(power / 2),
+        labels: LabelSet::new(pairs.into_iter().map(|(name, value)| (name.into(), value.into())).collect()),
+    });
+    let floats = prop::collection::vec((0usize..9, time(), value()), 1..12);
+    let points = prop::collection::vec(prop_oneof![2 => point, 1 => delta], 0..12);
+    let more = prop::option::of((points, prop::collection::vec((0usize..2, exemplar), 0..16)));
+    (0usize..2, floats, more).prop_map(|(tenant, floats, more)| {
+        let (mut request, (points, exemplars)) = (Request::floats(tenant, floats), more.unwrap_or_default());
+        request.points.extend(points);
+        Request { exemplars, ..request }
+    })
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {

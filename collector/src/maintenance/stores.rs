@@ -11,6 +11,8 @@ use std::time::Duration;
 
 /// The memory of a packed sample.
 const SAMPLE_BYTES: u64 = 4;
+/// The memory of a packed bucket of a histogram.
+const BUCKET_BYTES: u64 = 2;
 /// How often derived series are written: the counts from spans, and the state of sources.
 const DERIVE_INTERVAL: Duration = Duration::from_secs(15);
 /// How often stale series leave the table of newest values.
@@ -108,7 +110,8 @@ impl MaintainedStore for MaintainedMetrics {
 
     fn unsealed_bytes(&self) -> Option<u64> {
         let has_unsealed = !self.is_replaying() && self.fleet.next() > self.history.sealed();
-        has_unsealed.then(|| self.history.active_stats().samples * SAMPLE_BYTES)
+        let head = has_unsealed.then(|| self.history.active_stats())?;
+        Some(head.samples * SAMPLE_BYTES + head.buckets * BUCKET_BYTES)
     }
 
     fn freeze(&self) -> bool {

@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 use testkit::random_cases::cases;
 
 fn unpacked(samples: &[(i64, u64)]) -> Vec<(i64, u64)> {
-    let (mut times, mut values) = (vec![-7], vec![0.5]);
-    let Some(((time, bits), rest)) = samples.split_first() else { return Vec::new() };
-    let mut open = OpenSamples::new(*time, f64::from_bits(*bits));
-    rest.iter().for_each(|(time, bits)| open.push(*time, f64::from_bits(*bits)));
-    open.unpack(&mut times, &mut values);
-    assert_eq!((times[0], values[0]), (-7, 0.5), "what was there before stays");
-    times[1..].iter().copied().zip(values[1..].iter().map(|value| value.to_bits())).collect()
+    let (mut open, mut all) = (OpenSamples::new(), Vec::new());
+    for (time, bits) in samples {
+        open.push(Sample::float(*time, f64::from_bits(*bits)));
+    }
+    let unpacked = open.unpack((i64::MIN, i64::MAX), &mut Samples::floats(vec![-7], vec![0.5]), &mut |slice| {
+        all.extend(slice.times_ms.iter().copied().zip(slice.values.iter().map(|value| value.to_bits())));
+        Ok::<(), ()>(())
+    });
+    unpacked.map(|()| all).unwrap()
 }
 
 fn value() -> impl Strategy<Value = u64> {
@@ -37,9 +39,10 @@ proptest! {
 
 #[test]
 fn a_sample_of_a_regular_series_takes_two_bytes_or_less() {
-    let mut open = OpenSamples::new(1_700_000_000_000, 20.25);
-    for place in 1..1_000i32 {
-        open.push(1_700_000_000_000 + i64::from(place) * 15_000, 20.25 + f64::from(place % 3) / 4.0);
+    let mut open = OpenSamples::new();
+    for place in 0..1_000i32 {
+        open.push(Sample::float(1_700_000_000_000 + i64::from(place) * 15_000, 20.25 + f64::from(place % 3) / 4.0));
     }
     assert!(open.bytes.len() < 2_050, "{} bytes", open.bytes.len());
+    assert_eq!(size_of::<OpenSamples>(), 80, "each series with a sample takes it");
 }

@@ -1,11 +1,9 @@
 //! Lists the names and values of labels.
 
 use super::SeriesSnapshot;
-use crate::series_kind::LiveSeriesPart;
 use basics::TextHash;
-use model::{QuestionWatch, SeriesError, SeriesSelection};
-use parts::PartError;
-use parts::series::{FoundRow, GroupFinder};
+use model::{NAME_LABEL, QuestionWatch, SeriesError, SeriesSelection};
+use parts::series::RowKinds;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
@@ -17,11 +15,12 @@ impl SeriesSnapshot {
         watch: &dyn QuestionWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         let mut names = Texts::new(watch);
-        self.each_group(selection, watch, &mut |finder, found| {
+        self.each_group(selection, RowKinds::SAMPLES, watch, &mut |_, finder, found| {
             finder.each_name(found, &mut |name| names.add(name));
+            Ok(())
         })?;
         let mut seen = SeenTexts::default();
-        self.each_open(selection, watch, &mut |_, _, slot, _| {
+        self.each_open(selection, RowKinds::SAMPLES, watch, &mut |_, _, slot, _| {
             slot.labels.iter().filter(|(name, _)| seen.is_new(name)).for_each(|(name, _)| names.add(name));
             Ok(())
         })?;
@@ -35,48 +34,38 @@ impl SeriesSnapshot {
         selection: &SeriesSelection,
         watch: &dyn QuestionWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
+        self.values_of(label, selection, RowKinds::SAMPLES, watch)
+    }
+
+    /// The names of the metrics whose series match and may have histograms in the range, sorted.
+    pub fn histogram_names(
+        &self,
+        selection: &SeriesSelection,
+        watch: &dyn QuestionWatch,
+    ) -> Result<Vec<Box<str>>, SeriesError> {
+        self.values_of(NAME_LABEL, selection, RowKinds::HISTOGRAMS, watch)
+    }
+
+    fn values_of(
+        &self,
+        label: &str,
+        selection: &SeriesSelection,
+        kinds: RowKinds,
+        watch: &dyn QuestionWatch,
+    ) -> Result<Vec<Box<str>>, SeriesError> {
         let mut values = Texts::new(watch);
-        self.each_group(selection, watch, &mut |finder, found| {
+        self.each_group(selection, kinds, watch, &mut |_, finder, found| {
             finder.each_value(found, label, &mut |value| values.add(value));
+            Ok(())
         })?;
         let mut seen = SeenTexts::default();
-        self.each_open(selection, watch, &mut |_, _, slot, _| {
+        self.each_open(selection, kinds, watch, &mut |_, _, slot, _| {
             if let Some(value) = slot.labels.value(label).filter(|value| seen.is_new(value)) {
                 values.add(value);
             }
             Ok(())
         })?;
         values.all()
-    }
-
-    /// Calls back with the matching rows, one row group at a time.
-    fn each_group(
-        &self,
-        selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
-        each: &mut dyn FnMut(&mut GroupFinder<'_>, &[FoundRow]),
-    ) -> Result<(), SeriesError> {
-        for (_, part) in self.parts_in(selection)? {
-            let mut search = |part: &LiveSeriesPart| -> Result<Result<(), SeriesError>, PartError> {
-                let mut finder = part.part().finder(selection)?;
-                let mut found = Vec::new();
-                for group in 0..finder.groups() {
-                    if let Err(stopped) = watch.worked(0) {
-                        return Ok(Err(stopped));
-                    }
-                    if let Err(stopped) = finder.find(group, &mut found, &|bytes| watch.worked(bytes))? {
-                        return Ok(Err(stopped));
-                    }
-                    each(&mut finder, &found);
-                }
-                Ok(Ok(()))
-            };
-            match search(part) {
-                Ok(searched) => searched?,
-                Err(error) => self.miss_part(part, &error)?,
-            }
-        }
-        Ok(())
     }
 }
 

@@ -8,7 +8,7 @@ fn with_name(name: &str) -> SeriesSelection {
 }
 
 fn sample(number: usize, time_ms: i64, value: f64) -> Request {
-    Request { tenant: 0, samples: vec![(number, time_ms, value.to_bits())] }
+    Request::floats(0, [(number, time_ms, value.to_bits())])
 }
 
 #[test]

@@ -8,7 +8,14 @@ fn workload() -> Vec<Step> {
         let samples = (0..4).map(|place| {
             (number + place, time_ms + i64::try_from(place).unwrap() * 1_000, (place as f64 / 4.0).to_bits())
         });
-        Step::Write(Request { tenant, samples: samples.collect() })
+        let mut request = Request::floats(tenant, samples);
+        // Some parts have only floats.
+        if number == 2 {
+            let value = Value::Histogram(histograms::histogram(ResetHint::Delta, &[1.0, 0.0, 3.0]));
+            request.points.push((0, time_ms + 1, Point { start_ms: 7, value }));
+            request.exemplars.push((0, histograms::exemplar(time_ms, 0.5, "a")));
+        }
+        Step::Write(request)
     };
     let mut steps = vec![write(0, 0, DAY_MS - 2_000), write(1, 1, 5_000), Step::Seal];
     for round in 0..3 {
@@ -94,8 +101,13 @@ fn a_flipped_bit_is_damage_and_never_another_answer() {
             let store = open(&disk).unwrap();
             replay(&store, &requests);
             for (number, tenant) in TENANTS.into_iter().enumerate() {
-                match answered(&store.snapshot(tenant), &all_time()) {
-                    Ok(answered) => assert_eq!(answered, expected(&requests, number, &all_time())),
+                let snapshot = store.snapshot(tenant);
+                let exemplars = snapshot.exemplars(&all_time(), &Patient);
+                match answered(&snapshot, &all_time()).and_then(|samples| Ok((samples, exemplars?))) {
+                    Ok(answered) => {
+                        assert_eq!(answered.0, expected(&requests, number, &all_time()));
+                        assert_eq!(answered.1, expected_exemplars(&requests, number));
+                    }
                     Err(SeriesError::Damaged(what)) => {
                         assert!(!what.contains("/data"), "{what}");
                         damaged += 1;
@@ -117,7 +129,7 @@ fn a_flipped_bit_is_damage_and_never_another_answer() {
 fn a_damaged_part_is_put_aside_and_the_others_answer() {
     let disk = FaultyDisk::new(3);
     let store = open(&disk).unwrap();
-    let request = |time_ms| Request { tenant: 0, samples: vec![(1, time_ms, 2.5f64.to_bits())] };
+    let request = |time_ms| Request::floats(0, [(1, time_ms, 2.5f64.to_bits())]);
     let mut requests = Vec::new();
     for time_ms in [1_000, DAY_MS + 1_000] {
         requests.push(request(time_ms));

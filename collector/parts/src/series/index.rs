@@ -5,8 +5,9 @@ use crate::part::pack::numbers::{put_varint, put_zigzag};
 use crate::part::records_file::ChunkPlace;
 use crate::part::thrift::{read_varint, unzigzag};
 use crate::series::labels::{LabelTexts, Pair};
+use crate::series::lists::{BASIC_LISTS, LISTS, List, RowKind, RowKinds};
 use crate::series::pages::PageAt;
-use crate::series::{EXPONENT_MAX, LabelHash};
+use crate::series::{EXPONENT_MAX, HISTOGRAM_COUNTS, LabelHash, SeriesColumns};
 use std::collections::HashMap;
 
 /// How the values of a row are written: as whole numbers with this exponent, or with all of their bits.
@@ -22,8 +23,10 @@ pub(crate) struct RowFacts {
     pub(crate) first_ms: i64,
     pub(crate) last_ms: i64,
     pub(crate) count: u32,
+    pub(crate) kind: RowKind,
+    /// Of floats, the sums of histograms, or the values of exemplars.
     pub(crate) form: ValueForm,
-    /// The first whole number; the others are stored as differences from it.
+    /// What whole numbers are stored as differences from.
     pub(crate) base: i64,
 }
 
@@ -31,6 +34,8 @@ pub(crate) struct RowFacts {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct GroupFacts {
     pub(crate) rows: u32,
+    pub(crate) kinds: RowKinds,
+    /// Including exemplars.
     pub(crate) samples: u64,
     pub(crate) least_ms: i64,
     pub(crate) most_ms: i64,
@@ -50,8 +55,16 @@ pub(crate) struct GroupRows {
     pub(crate) values: Vec<u32>,
     /// Where the values of each row begin, and where the last ones end.
     pub(crate) starts: Vec<u32>,
-    /// Of times, whole numbers and doubles.
-    pub(crate) pages: [Vec<PageAt>; 3],
+    /// The length of each further list in each row; empty when no row has that list.
+    pub(crate) lengths: [Vec<u32>; LISTS - BASIC_LISTS],
+    /// By list.
+    pub(crate) pages: [Vec<PageAt>; LISTS],
+}
+
+impl GroupFacts {
+    pub(crate) fn columns(&self) -> SeriesColumns {
+        if self.chunks.len() > List::Starts.leaf() { SeriesColumns::Extended } else { SeriesColumns::Basic }
+    }
 }
 
 /// The distinct lists of label names that series have. Each holds the numbers of names, sorted by name.
@@ -200,6 +213,7 @@ pub(crate) fn encode_groups(keys: &KeySets, groups: &[GroupFacts], zstd_level: i
     put_varint(&mut plain, groups.len() as u64);
     for group in groups {
         put_varint(&mut plain, u64::from(group.rows));
+        plain.push(group.kinds.0);
         put_varint(&mut plain, group.samples);
         put_zigzag(&mut plain, group.least_ms);
         put_zigzag(&mut plain, group.most_ms);
@@ -227,7 +241,7 @@ pub(crate) fn decode_groups(bytes: &[u8], texts: usize) -> Option<(Vec<Vec<u32>>
     }
     let mut groups = Vec::new();
     for _ in 0..reader.count()? {
-        let (rows, samples) = (reader.short()?, reader.number()?);
+        let (rows, kinds, samples) = (reader.short()?, RowKinds(reader.byte()?), reader.number()?);
         let (least_ms, most_ms) = (reader.signed()?, reader.signed()?);
         // A series without a name has an empty one, which is a text too.
         let names = (text(&mut reader)?, text(&mut reader)?);
@@ -236,13 +250,13 @@ pub(crate) fn decode_groups(bytes: &[u8], texts: usize) -> Option<(Vec<Vec<u32>>
             let (start, bytes) = (reader.number()?, reader.number()?);
             chunks.push(ChunkPlace { start, bytes, crc32c: reader.checksum()? });
         }
-        groups.push(GroupFacts { rows, samples, least_ms, most_ms, names, chunks });
+        groups.push(GroupFacts { rows, kinds, samples, least_ms, most_ms, names, chunks });
     }
     reader.0.is_empty().then_some((sets, groups))
 }
 
 impl GroupRows {
-    pub(crate) fn encode(&self, zstd_level: i32) -> Vec<u8> {
+    pub(crate) fn encode(&self, columns: SeriesColumns, zstd_level: i32) -> Vec<u8> {
         let mut plain = Vec::new();
         put_varint(&mut plain, self.rows.len() as u64);
         // Column by column, so that neighbouring numbers are alike.
@@ -260,7 +274,14 @@ impl GroupRows {
             ValueForm::Bits => BITS_FORM,
         }));
         self.rows.iter().for_each(|row| put_zigzag(&mut plain, row.base));
-        for pages in &self.pages {
+        if columns == SeriesColumns::Extended {
+            plain.extend(self.rows.iter().map(|row| row.kind as u8));
+            for lengths in &self.lengths {
+                plain.push(u8::from(!lengths.is_empty()));
+                lengths.iter().for_each(|length| put_varint(&mut plain, u64::from(*length)));
+            }
+        }
+        for pages in self.pages.iter().filter(|pages| !pages.is_empty()) {
             put_varint(&mut plain, pages.len() as u64);
             for page in pages {
                 put_varint(&mut plain, page.rows.len() as u64);
@@ -272,7 +293,7 @@ impl GroupRows {
     }
 
     /// The rows; `None` for invalid bytes.
-    pub(crate) fn decode(bytes: &[u8], sets: &[Vec<u32>], texts: usize) -> Option<GroupRows> {
+    pub(crate) fn decode(bytes: &[u8], columns: SeriesColumns, sets: &[Vec<u32>], texts: usize) -> Option<GroupRows> {
         let plain = unpacked(bytes)?;
         let mut reader = NumberReader(&plain);
         let count = reader.count()?;
@@ -298,7 +319,7 @@ impl GroupRows {
         for _ in 0..count {
             let first_ms = last.wrapping_add(reader.signed()?);
             let last_ms = first_ms.wrapping_add(reader.signed()?);
-            rows.push(RowFacts { first_ms, last_ms, count: 0, form: ValueForm::Bits, base: 0 });
+            rows.push(RowFacts { first_ms, last_ms, count: 0, kind: RowKind::Floats, form: ValueForm::Bits, base: 0 });
             last = first_ms;
         }
         for row in &mut rows {
@@ -314,8 +335,31 @@ impl GroupRows {
         for row in &mut rows {
             row.base = reader.signed()?;
         }
-        let mut pages = [const { Vec::new() }; 3];
-        for pages in &mut pages {
+        let mut group = GroupRows { rows, keys, values, starts, ..GroupRows::default() };
+        if columns == SeriesColumns::Extended {
+            group.decode_extension(&mut reader)?;
+        }
+        group.decode_pages(&mut reader)?;
+        reader.0.is_empty().then_some(group)
+    }
+
+    fn decode_extension(&mut self, reader: &mut NumberReader<'_>) -> Option<()> {
+        for row in &mut self.rows {
+            row.kind = *RowKind::ALL.get(usize::from(reader.byte()?))?;
+        }
+        for lengths in &mut self.lengths {
+            if reader.byte()? != 0 {
+                *lengths = self.rows.iter().map(|_| reader.short()).collect::<Option<_>>()?;
+            }
+        }
+        Some(())
+    }
+
+    fn decode_pages(&mut self, reader: &mut NumberReader<'_>) -> Option<()> {
+        for (list, pages) in self.pages.iter_mut().enumerate() {
+            if list.checked_sub(BASIC_LISTS).is_some_and(|further| self.lengths[further].is_empty()) {
+                continue;
+            }
             let (mut row, mut at) = (0usize, 0usize);
             for _ in 0..reader.count()? {
                 let (rows, bytes) = (reader.place()?, reader.place()?);
@@ -324,16 +368,35 @@ impl GroupRows {
                 (row, at) = (page.rows.end, page.bytes.end);
                 pages.push(page);
             }
-            if row != count {
+            if row != self.rows.len() {
                 return None;
             }
         }
-        reader.0.is_empty().then_some(GroupRows { rows, keys, values, starts, pages })
+        Some(())
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
         let pages: usize = self.pages.iter().map(Vec::len).sum();
-        self.rows.len() * (size_of::<RowFacts>() + 8) + self.values.len() * 4 + pages * size_of::<PageAt>()
+        let numbers = self.values.len() + self.lengths.iter().map(Vec::len).sum::<usize>();
+        self.rows.len() * (size_of::<RowFacts>() + 8) + numbers * 4 + pages * size_of::<PageAt>()
+    }
+
+    /// How many elements a row has in a list.
+    pub(crate) fn length(&self, row: usize, list: List) -> usize {
+        let facts = &self.rows[row];
+        let length = match (list as usize).checked_sub(BASIC_LISTS) {
+            Some(further) => self.lengths[further].get(row).copied().unwrap_or(0),
+            None if list == List::Times || (list == List::Doubles) == (facts.form == ValueForm::Bits) => facts.count,
+            None => 0,
+        };
+        length as usize
+    }
+
+    /// The most memory of a row's histograms, in buckets; 0 for other rows.
+    pub(crate) fn counts(&self, row: usize) -> usize {
+        let lists = [List::Counts, List::FloatCounts, List::Bounds].map(|list| self.length(row, list));
+        let is_histogram = RowKinds::HISTOGRAMS.has(self.rows[row].kind);
+        if is_histogram { lists.iter().sum::<usize>() + self.length(row, List::Times) * HISTOGRAM_COUNTS } else { 0 }
     }
 
     /// Numbers of the values of a row's labels.

@@ -1,34 +1,61 @@
 //! Merges several parts into one and joins the rows of each series. Memory does not grow with the size of the parts.
 //!
-//! Of two samples with the same time, the one in the later input wins.
+//! Samples of one time are combined in the order of the inputs, as [`put_in_order`] says.
 
 use crate::part::{MergeFailure, PartError};
 use crate::retention::ExpiryWindow;
-use crate::series::index::GroupRows;
+use crate::series::index::{GroupRows, RowFacts};
 use crate::series::labels::{LabelTexts, Pair};
+use crate::series::lists::RowKind;
 use crate::series::part::{Contents, SeriesPart};
 use crate::series::reader::RowReader;
 use crate::series::write::{SeriesSettings, SeriesWriter, WrittenSeries};
+use crate::series::{ROW_COUNTS, SeriesColumns, put_in_order, thin_exemplars};
 use basics::{Disk, Timestamp};
 use model::{NAME_LABEL, Samples};
 use std::cmp::Ordering;
 use std::path::Path;
 use std::sync::Arc;
 
+/// Seals and merges unpack the histograms of a series in slices of time with about this many buckets.
+pub const SLICE_COUNTS: usize = 4 * ROW_COUNTS;
+
 /// The result of a merge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MergedSeries {
-    /// The part; `None` when the window of a split has no sample.
+    /// The part; `None` when no sample is left.
     pub written: Option<WrittenSeries>,
-    /// Samples that a later one of the same series and time replaced.
+    /// Samples that were replaced by a later one or added to it, and exemplars that were thinned out.
     pub doubled: u64,
-    /// Samples outside the window of a split.
+    /// Samples and exemplars outside the window of a split.
     pub unwanted: u64,
+}
+
+/// A row of the series that is being merged.
+struct SourceRow {
+    input: usize,
+    place: (u32, u32),
+    facts: RowFacts,
+    /// See [`GroupRows::counts`].
+    counts: usize,
+}
+
+/// A merge in progress.
+struct Merging<'a> {
+    inputs: Vec<Input>,
+    writer: SeriesWriter,
+    window: Option<&'a ExpiryWindow<'a>>,
+    is_stopped: &'a dyn Fn() -> bool,
+    /// The labels of the current series, and its rows in order of arrival.
+    labels: Vec<Pair>,
+    rows: Vec<SourceRow>,
+    samples: Samples,
+    doubled: u64,
+    unwanted: u64,
 }
 
 /// An input, and its next row.
 struct Input {
-    number: usize,
     contents: Arc<Contents>,
     reader: RowReader,
     rows: Arc<GroupRows>,
@@ -50,82 +77,120 @@ pub fn merge_series(
     window: Option<&ExpiryWindow<'_>>,
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<MergedSeries, MergeFailure> {
-    let mut writer = SeriesWriter::create(disk, dir, settings).map_err(MergeFailure::Output)?;
-    let mut open = Vec::with_capacity(inputs.len());
-    for (number, part) in inputs.iter().enumerate() {
-        open.extend(Input::open(number, part, writer.texts()).map_err(|error| MergeFailure::input(number, &error))?);
+    let open =
+        |(number, part): (usize, &&SeriesPart)| Input::open(part).map_err(|error| MergeFailure::input(number, &error));
+    let mut inputs: Vec<Input> = inputs.iter().enumerate().map(open).collect::<Result<_, _>>()?;
+    let columns = inputs.iter().filter_map(|input| Some(input.contents.groups.first()?.columns())).max();
+    let mut writer = SeriesWriter::create(disk, dir, settings, columns.unwrap_or(SeriesColumns::Basic))
+        .map_err(MergeFailure::Output)?;
+    for (number, input) in inputs.iter_mut().enumerate() {
+        input.settle(writer.texts()).map_err(|error| MergeFailure::input(number, &error))?;
     }
-    let (mut samples, mut labels, mut doubled, mut unwanted) = (Samples::default(), Vec::new(), 0, 0);
-    while let Some(least) = least(&open) {
-        if is_stopped() {
-            return Err(MergeFailure::Stopped);
-        }
-        samples.clear();
-        labels.clone_from(&open[least].labels);
-        for input in &mut open {
-            while !input.is_done() && input.labels == labels {
-                input
-                    .take_row(&mut samples, writer.texts())
-                    .map_err(|error| MergeFailure::input(input.number, &error))?;
+    let (labels, rows, samples) = Default::default();
+    let mut merging = Merging { inputs, writer, window, is_stopped, labels, rows, samples, doubled: 0, unwanted: 0 };
+    while merging.next_series()? {
+        merging.merge_samples()?;
+        merging.merge_exemplars()?;
+    }
+    let Merging { writer, doubled, unwanted, .. } = merging;
+    Ok(MergedSeries { written: writer.finish(disk).map_err(MergeFailure::Output)?, doubled, unwanted })
+}
+
+impl Merging<'_> {
+    /// Collects the rows of the next series. False when there is none.
+    fn next_series(&mut self) -> Result<bool, MergeFailure> {
+        let open = self.inputs.iter().filter(|input| !input.is_done());
+        let Some(least) = open.min_by(|one, other| one.compare(other)) else { return Ok(false) };
+        self.labels.clone_from(&least.labels);
+        self.rows.clear();
+        for (number, input) in self.inputs.iter_mut().enumerate() {
+            while !input.is_done() && input.labels == self.labels {
+                let narrow = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
+                let (facts, counts) = (input.rows.rows[input.row], input.rows.counts(input.row));
+                self.rows.push(SourceRow {
+                    input: number,
+                    place: (narrow(input.group), narrow(input.row)),
+                    facts,
+                    counts,
+                });
+                input.row += 1;
+                input.settle(self.writer.texts()).map_err(|error| MergeFailure::input(number, &error))?;
             }
         }
-        open.retain(|input| !input.is_done());
-        let before = samples.times_ms.len();
-        if !samples.times_ms.is_sorted_by(|one, next| one < next) {
-            put_in_order(&mut samples);
-        }
-        doubled += (before - samples.times_ms.len()) as u64;
-        // A window is one range of times, and the samples are sorted.
-        let is_wanted =
-            |time_ms: &&i64| window.is_none_or(|window| window.holds_sample(Timestamp::from_millis(**time_ms)));
-        let start = samples.times_ms.iter().take_while(|time_ms| !is_wanted(time_ms)).count();
-        let end = samples.times_ms.len()
-            - samples.times_ms[start..].iter().rev().take_while(|time_ms| !is_wanted(time_ms)).count();
-        unwanted += (samples.times_ms.len() - (end - start)) as u64;
-        writer
-            .push(&labels, &samples.times_ms[start..end], &samples.values[start..end])
-            .map_err(MergeFailure::Output)?;
+        Ok(true)
     }
-    let written = writer.finish(disk).map_err(MergeFailure::Output)?;
-    Ok(MergedSeries { written, doubled, unwanted })
+
+    fn is_wanted(&self, time_ms: i64) -> bool {
+        self.window.is_none_or(|window| window.holds_sample(Timestamp::from_millis(time_ms)))
+    }
+
+    fn merge_samples(&mut self) -> Result<(), MergeFailure> {
+        let mut first_ms = i64::MIN;
+        for last_ms in slice_ends(&self.rows) {
+            if (self.is_stopped)() {
+                return Err(MergeFailure::Stopped);
+            }
+            self.samples.clear();
+            let is_in_slice = |row: &&SourceRow| row.facts.first_ms <= last_ms && row.facts.last_ms >= first_ms;
+            for row in self.rows.iter().filter(|row| row.facts.kind != RowKind::Exemplars).filter(is_in_slice) {
+                let read = self.inputs[row.input].reader.read(row.place, (first_ms, last_ms), &mut self.samples);
+                read.map_err(|error| MergeFailure::input(row.input, &error))?;
+            }
+            let before = self.samples.times_ms.len();
+            put_in_order(&mut self.samples);
+            // A window is one range of times, and the samples are sorted.
+            let times_ms = &self.samples.times_ms;
+            let start = times_ms.iter().position(|time_ms| self.is_wanted(*time_ms)).unwrap_or(0);
+            let end = times_ms.iter().rposition(|time_ms| self.is_wanted(*time_ms)).map_or(0, |last| last + 1);
+            self.doubled += (before - times_ms.len()) as u64;
+            self.unwanted += (times_ms.len() - (end - start)) as u64;
+            self.writer.push(&self.labels, &self.samples, start..end).map_err(MergeFailure::Output)?;
+            first_ms = last_ms.saturating_add(1);
+        }
+        Ok(())
+    }
+
+    fn merge_exemplars(&mut self) -> Result<(), MergeFailure> {
+        let mut exemplars = Vec::new();
+        for row in self.rows.iter().filter(|row| row.facts.kind == RowKind::Exemplars) {
+            let read = self.inputs[row.input].reader.read_exemplars(row.place, (i64::MIN, i64::MAX), &mut exemplars);
+            read.map_err(|error| MergeFailure::input(row.input, &error))?;
+        }
+        let before = exemplars.len();
+        thin_exemplars(&mut exemplars);
+        let thinned = exemplars.len();
+        exemplars.retain(|exemplar| self.is_wanted(exemplar.time_ms));
+        self.doubled += (before - thinned) as u64;
+        self.unwanted += (thinned - exemplars.len()) as u64;
+        self.writer.push_exemplars(&self.labels, &exemplars).map_err(MergeFailure::Output)
+    }
 }
 
-/// The input whose next series comes first.
-fn least(open: &[Input]) -> Option<usize> {
-    let mut least = 0;
-    for (place, input) in open.iter().enumerate().skip(1) {
-        if input.compare(&open[least]) == Ordering::Less {
-            least = place;
+/// The last time of each slice. A slice holds the rows that end in it, and parts of at most one more row of each input.
+fn slice_ends(rows: &[SourceRow]) -> Vec<i64> {
+    let mut heavy: Vec<&SourceRow> = rows.iter().filter(|row| row.counts > 0).collect();
+    heavy.sort_unstable_by_key(|row| row.facts.last_ms);
+    let (mut ends, mut counts) = (Vec::new(), 0);
+    for row in heavy {
+        counts += row.counts;
+        if counts >= SLICE_COUNTS {
+            ends.push(row.facts.last_ms);
+            counts = 0;
         }
     }
-    (!open.is_empty()).then_some(least)
-}
-
-/// Sorts by time, and keeps the last sample of each time.
-fn put_in_order(samples: &mut Samples) {
-    let mut pairs: Vec<(i64, f64)> = samples.times_ms.drain(..).zip(samples.values.drain(..)).collect();
-    pairs.sort_by_key(|(time_ms, _)| *time_ms);
-    for (place, (time_ms, value)) in pairs.iter().enumerate() {
-        if pairs.get(place + 1).is_none_or(|(next_ms, _)| next_ms != time_ms) {
-            samples.push(*time_ms, *value);
-        }
-    }
+    ends.push(i64::MAX);
+    ends.dedup();
+    ends
 }
 
 impl Input {
-    /// `None` when the part has no row.
-    fn open(number: usize, part: &SeriesPart, texts: &mut LabelTexts) -> Result<Option<Input>, PartError> {
+    /// The caller settles it before it uses its row.
+    fn open(part: &SeriesPart) -> Result<Input, PartError> {
         let reader = part.reader()?;
         let contents = reader.contents().clone();
-        if contents.groups.is_empty() {
-            return Ok(None);
-        }
-        let rows = reader.group_rows(0)?;
-        let own_texts = vec![None; contents.texts.len()];
-        let labels = Vec::new();
-        let mut input = Input { number, contents, reader, rows, group: 0, row: 0, labels, texts: own_texts };
-        input.settle(texts)?;
-        Ok((!input.is_done()).then_some(input))
+        let rows = if contents.groups.is_empty() { Arc::default() } else { reader.group_rows(0)? };
+        let texts = vec![None; contents.texts.len()];
+        Ok(Input { contents, reader, rows, group: 0, row: 0, labels: Vec::new(), texts })
     }
 
     fn is_done(&self) -> bool {
@@ -159,12 +224,5 @@ impl Input {
         let texts = self.contents.texts_of(&self.rows, self.row);
         let other_name = other.contents.value(&other.rows, other.row, NAME_LABEL);
         name.cmp(other_name).then_with(|| texts.cmp(other.contents.texts_of(&other.rows, other.row)))
-    }
-
-    fn take_row(&mut self, samples: &mut Samples, output: &mut LabelTexts) -> Result<(), PartError> {
-        let narrow = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-        self.reader.read((narrow(self.group), narrow(self.row)), (i64::MIN, i64::MAX), samples)?;
-        self.row += 1;
-        self.settle(output)
     }
 }

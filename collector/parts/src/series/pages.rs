@@ -5,7 +5,7 @@
 use crate::part::open::Ranges;
 use crate::part::pack::chunk::{Chunk, PackedBytes};
 use crate::part::pack::null_count;
-use crate::part::pack::numbers::{put_deltas, put_hybrid, put_varint, width_of};
+use crate::part::pack::numbers::{put_aligned_deltas, put_deltas, put_hybrid, put_varint, width_of};
 use crate::part::records_file::PackedChunk;
 use crate::series::labels::LabelTexts;
 use parquet::basic::Encoding;
@@ -27,8 +27,12 @@ pub(crate) struct PageAt {
 pub(crate) enum ListForm {
     /// By their differences.
     Deltas,
+    /// Likewise, at widths that divide a byte. zstd codes bytes, so it then gives frequent differences fewer bits.
+    AlignedDeltas,
     /// The first bytes of all numbers, then their second bytes, and so on.
     Split,
+    /// Each number is the end of a text in [`Lists::texts`].
+    Texts,
 }
 
 /// A list for each row.
@@ -37,6 +41,8 @@ pub(crate) struct Lists<'a> {
     pub(crate) counts: &'a [u32],
     /// The numbers of all rows, concatenated.
     pub(crate) numbers: &'a [u64],
+    /// Texts as Parquet stores them, each behind its length.
+    pub(crate) texts: &'a [u8],
     pub(crate) form: ListForm,
     /// A page ends before a row that would make it longer than this.
     pub(crate) page_numbers: usize,
@@ -71,7 +77,7 @@ impl Lists<'_> {
                 }
                 None => {
                     let before = chunk.unpacked_bytes();
-                    let levels = self.put_page(&mut chunk, counts, numbers, page)?;
+                    let levels = self.put_page(&mut chunk, counts, first..first + count, page)?;
                     let unpacked_bytes = chunk.unpacked_bytes() - before;
                     let crc32c = crc32c::crc32c(&chunk.bytes()[start..]);
                     let (rows, numbers) = (row..end, first..first + count);
@@ -99,13 +105,29 @@ impl Lists<'_> {
     }
 
     /// Packs a page, and says how many levels it has.
-    fn put_page(&self, chunk: &mut Chunk<'_>, counts: &[u32], numbers: &[u64], page: &mut Vec<u8>) -> Result<usize> {
+    fn put_page(
+        &self,
+        chunk: &mut Chunk<'_>,
+        counts: &[u32],
+        places: Range<usize>,
+        page: &mut Vec<u8>,
+    ) -> Result<usize> {
+        let numbers = &self.numbers[places.clone()];
         page.clear();
         let levels = put_list_levels(page, counts);
         let encoding = match self.form {
             ListForm::Deltas => {
                 put_deltas(page, numbers.iter().copied());
                 Encoding::DELTA_BINARY_PACKED
+            }
+            ListForm::AlignedDeltas => {
+                put_aligned_deltas(page, numbers);
+                Encoding::DELTA_BINARY_PACKED
+            }
+            ListForm::Texts => {
+                let end_of = |count: usize| self.numbers[..count].last().and_then(|end| usize::try_from(*end).ok());
+                page.extend(&self.texts[end_of(places.start).unwrap_or(0)..end_of(places.end).unwrap_or(0)]);
+                Encoding::PLAIN
             }
             ListForm::Split => {
                 let bytes: Vec<[u8; 8]> = numbers.iter().map(|number| number.to_le_bytes()).collect();

@@ -9,7 +9,7 @@ use crate::part::index_file::{IndexReader, Section, check, read_at};
 use crate::part::{PartError, PartFiles};
 use crate::series::index::{GroupFacts, GroupRows, StoredTexts, decode_groups};
 use crate::series::reader::RowReader;
-use crate::series::{LabelHash, SERIES_FILE, SERIES_INDEX_FILE};
+use crate::series::{LabelHash, RowKinds, SERIES_FILE, SERIES_INDEX_FILE};
 use basics::{Disk, DiskFile, OpenMode};
 use model::{LabelMatcher, LabelSet, LabelTest, NAME_LABEL, SeriesError, SeriesSelection};
 use std::path::{Path, PathBuf};
@@ -70,8 +70,8 @@ impl SeriesPart {
         &self.dir
     }
 
-    /// Finds the rows that a query selects, row group by row group.
-    pub fn finder<'a>(&'a self, selection: &'a SeriesSelection) -> Result<GroupFinder<'a>, PartError> {
+    /// Finds the rows of some kinds that a query selects, row group by row group.
+    pub fn finder<'a>(&'a self, selection: &'a SeriesSelection, kinds: RowKinds) -> Result<GroupFinder<'a>, PartError> {
         let contents = self.contents()?;
         let known = vec![Vec::new(); selection.matchers.len()];
         Ok(GroupFinder {
@@ -79,6 +79,7 @@ impl SeriesPart {
             rows: Arc::default(),
             contents,
             selection,
+            kinds,
             known,
             listed: Vec::new(),
             shared: Vec::new(),
@@ -155,7 +156,7 @@ impl Contents {
         kept.get(cache, || {
             let number = u32::try_from(group).unwrap_or(u32::MAX);
             let bytes = self.index.required(Section::SeriesRows, number)?;
-            let rows = GroupRows::decode(&bytes, &self.sets, self.texts.len());
+            let rows = GroupRows::decode(&bytes, self.groups[group].columns(), &self.sets, self.texts.len());
             let rows = rows.filter(|rows| {
                 let samples = rows.rows.iter().map(|row| u64::from(row.count)).sum::<u64>();
                 rows.rows.len() == self.groups[group].rows as usize && samples == self.groups[group].samples
@@ -209,6 +210,7 @@ pub struct GroupFinder<'a> {
     part: &'a SeriesPart,
     contents: Arc<Contents>,
     selection: &'a SeriesSelection,
+    kinds: RowKinds,
     /// For each matcher what is known of each text.
     known: Vec<Vec<TextVerdict>>,
     /// The rows of the row group that was searched last.
@@ -251,7 +253,7 @@ impl GroupFinder<'_> {
         let texts = &self.contents.texts;
         let may_have_name =
             wanted.is_none_or(|name| texts.text(facts.names.0) <= name && name <= texts.text(facts.names.1));
-        if facts.least_ms > *last_ms || facts.most_ms < *first_ms || !may_have_name {
+        if facts.least_ms > *last_ms || facts.most_ms < *first_ms || !may_have_name || !self.kinds.meets(facts.kinds) {
             return Ok(Ok(()));
         }
         self.rows = self.contents.rows(group, &self.part.context.cache)?;
@@ -264,7 +266,7 @@ impl GroupFinder<'_> {
         };
         'rows: for row in of_name {
             let facts = &rows.rows[row];
-            if facts.first_ms > *last_ms || facts.last_ms < *first_ms {
+            if facts.first_ms > *last_ms || facts.last_ms < *first_ms || !self.kinds.has(facts.kind) {
                 continue;
             }
             let set = rows.keys[row];

@@ -1,6 +1,8 @@
 //! The columns of a file with series.
 
 use crate::part::schema::CREATED_BY;
+use crate::series::lists::{BASIC_LISTS, LISTS, List};
+use crate::series::pages::ListForm;
 use arrow_schema::{DataType, Field, Fields, Schema, TimeUnit};
 use parquet::basic::{Compression, Encoding, ZstdLevel};
 use parquet::errors::Result;
@@ -12,18 +14,33 @@ use std::sync::Arc;
 pub(crate) const NAME: usize = 0;
 pub(crate) const LABEL_NAMES: usize = 1;
 pub(crate) const LABEL_VALUES: usize = 2;
-pub(crate) const TIMES: usize = 6;
-pub(crate) const NUMBERS: usize = 9;
-pub(crate) const DOUBLES: usize = 10;
 
-pub(crate) fn arrow_schema() -> Schema {
+/// Which columns a file has. Empty columns cost bytes in every row group, so parts that need none go without.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SeriesColumns {
+    /// Those of floats without start times.
+    Basic,
+    /// Also those of start times, histograms and exemplars.
+    Extended,
+}
+
+impl SeriesColumns {
+    pub(crate) fn lists(self) -> usize {
+        match self {
+            SeriesColumns::Basic => BASIC_LISTS,
+            SeriesColumns::Extended => LISTS,
+        }
+    }
+}
+
+pub(crate) fn arrow_schema(columns: SeriesColumns) -> Schema {
     let time = || DataType::Timestamp(TimeUnit::Millisecond, Some("UTC".into()));
     let list = |name: &str, element: DataType| {
         Field::new(name, DataType::List(Arc::new(Field::new("element", element, false))), false)
     };
     let pair = [Field::new("key", DataType::Utf8, false), Field::new("value", DataType::Utf8, false)];
     let pairs = Field::new("key_value", DataType::Struct(Fields::from_iter(pair)), false);
-    Schema::new(vec![
+    let mut fields = vec![
         Field::new("name", DataType::Utf8, false),
         Field::new("labels", DataType::Map(Arc::new(pairs), true), false),
         Field::new("first", time(), false),
@@ -34,7 +51,16 @@ pub(crate) fn arrow_schema() -> Schema {
         Field::new("base", DataType::Int64, false),
         list("numbers", DataType::Int64),
         list("doubles", DataType::Float64),
-    ])
+    ];
+    if columns == SeriesColumns::Extended {
+        fields.push(Field::new("kind", DataType::UInt8, false));
+        fields.extend(List::ALL[BASIC_LISTS..].iter().map(|(which, name)| match which.form() {
+            ListForm::Deltas | ListForm::AlignedDeltas => list(name, DataType::Int64),
+            ListForm::Split => list(name, DataType::Float64),
+            ListForm::Texts => list(name, DataType::Utf8),
+        }));
+    }
+    Schema::new(fields)
 }
 
 /// How columns are packed that are not packed page by page.

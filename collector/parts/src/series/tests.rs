@@ -24,7 +24,7 @@ fn labels(name: &str, instance: &str) -> LabelSet {
 }
 
 fn write(disk: &FaultyDisk, dir: &Path, all: &Everything) -> WrittenSeries {
-    let mut writer = SeriesWriter::create(disk, dir, SETTINGS).unwrap();
+    let mut writer = SeriesWriter::create(disk, dir, SETTINGS, SeriesColumns::Basic).unwrap();
     let mut series: Vec<_> = all.iter().map(|((name, instance), samples)| (labels(name, instance), samples)).collect();
     series.sort_by(|one, other| compare_labels(&one.0, &other.0));
     for (labels, samples) in series {
@@ -32,7 +32,7 @@ fn write(disk: &FaultyDisk, dir: &Path, all: &Everything) -> WrittenSeries {
         let labels: Vec<_> = labels.iter().map(|(name, value)| (texts.number(name), texts.number(value))).collect();
         let (times, values): (Vec<i64>, Vec<f64>) =
             samples.iter().map(|(time, bits)| (*time, f64::from_bits(*bits))).unzip();
-        writer.push(&labels, &times, &values).unwrap();
+        writer.push(&labels, &Samples::floats(times, values), 0..samples.len()).unwrap();
     }
     writer.finish(disk).unwrap().unwrap()
 }
@@ -43,7 +43,7 @@ fn read(disk: &FaultyDisk, dir: &Path, written: &WrittenSeries) -> Everything {
     let part = context.part(dir.to_path_buf(), written.files);
     assert_eq!(part.verify().unwrap(), written.samples);
     let selection = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
-    let (mut finder, mut reader) = (part.finder(&selection).unwrap(), part.reader().unwrap());
+    let (mut finder, mut reader) = (part.finder(&selection, RowKinds::ALL).unwrap(), part.reader().unwrap());
     let (mut found, mut all) = (Vec::new(), Everything::new());
     for group in 0..finder.groups() {
         finder.find(group, &mut found, &|_| Ok(())).unwrap().unwrap();
@@ -177,7 +177,9 @@ fn an_index_of_any_bytes_is_read_without_harm() {
             let context = Arc::new(SeriesContext::new(Arc::new(disk.clone()), 1 << 20, LabelHash::default()));
             let part = context.part(dir.to_path_buf(), files);
             let selection = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
-            let (Ok(mut finder), Ok(mut reader)) = (part.finder(&selection), part.reader()) else { continue };
+            let (Ok(mut finder), Ok(mut reader)) = (part.finder(&selection, RowKinds::ALL), part.reader()) else {
+                continue;
+            };
             let mut found = Vec::new();
             for group in 0..finder.groups() {
                 if finder.find(group, &mut found, &|_| Ok(())).is_err() {
@@ -209,6 +211,6 @@ fn a_search_for_series_can_be_stopped_between_two_labels_of_a_row_group() {
     let (mut found, left) = (Vec::new(), std::cell::Cell::new(20_usize));
     let stopped = || model::SeriesError::Stopped("too long".to_owned());
     let worked = |bytes| left.get().checked_sub(bytes).map(|rest| left.set(rest)).ok_or_else(stopped);
-    assert!(part.finder(&selection).unwrap().find(0, &mut found, &worked).unwrap().is_err());
+    assert!(part.finder(&selection, RowKinds::ALL).unwrap().find(0, &mut found, &worked).unwrap().is_err());
     assert_eq!(found.len(), 3);
 }

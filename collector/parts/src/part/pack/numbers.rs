@@ -107,7 +107,21 @@ pub(super) fn put_levels(out: &mut Vec<u8>, nulls: Option<&NullBuffer>, rows: Ra
 }
 
 /// Numbers by their differences.
-pub(crate) fn put_deltas(out: &mut Vec<u8>, mut numbers: impl ExactSizeIterator<Item = u64>) {
+pub(crate) fn put_deltas(out: &mut Vec<u8>, numbers: impl ExactSizeIterator<Item = u64>) {
+    put_widened_deltas(out, numbers, |width| width);
+}
+
+/// Like [`put_deltas`], but narrow differences do not straddle bytes. zstd codes bytes, so it then gives frequent
+/// differences fewer bits than their width.
+pub(crate) fn put_aligned_deltas(out: &mut Vec<u8>, numbers: &[u64]) {
+    let widened = |width: u8| if (3..8).contains(&width) { width.next_power_of_two() } else { width };
+    put_widened_deltas(out, numbers.iter().copied(), if numbers.len() < ALIGNED_MIN { |width| width } else { widened });
+}
+
+/// For fewer numbers, zstd's table of codes costs more than it saves.
+const ALIGNED_MIN: usize = 512;
+
+fn put_widened_deltas(out: &mut Vec<u8>, mut numbers: impl ExactSizeIterator<Item = u64>, widened: fn(u8) -> u8) {
     for number in [BLOCK as u64, MINIS as u64, numbers.len() as u64] {
         put_varint(out, number);
     }
@@ -136,7 +150,7 @@ pub(crate) fn put_deltas(out: &mut Vec<u8>, mut numbers: impl ExactSizeIterator<
                 *above = difference.wrapping_sub(least).cast_unsigned();
                 all |= *above;
             }
-            let width = width_of(all);
+            let width = widened(width_of(all));
             out[widths + number] = width;
             PACK[usize::from(width)](&above, out);
         }

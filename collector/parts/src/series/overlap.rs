@@ -1,0 +1,96 @@
+//! Decides what is kept where samples of one series have the same time, and which of its exemplars are kept.
+//!
+//! Heads, merges and queries all use these rules, so an answer does not depend on where its samples are stored.
+
+use model::limits::HISTOGRAM_BUCKETS_MAX;
+use model::{BucketLayout, Exemplar, HISTOGRAM_SCALES, NativeHistogram, ResetHint, Sample, SampleValue, Samples};
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+/// Exemplars are thinned out within windows of this length. A day is a whole number of them.
+const EXEMPLAR_WINDOW_MS: i64 = 300_000;
+/// Most exemplars of a series in one window. Each takes about 35 bytes.
+const WINDOW_EXEMPLARS_MAX: usize = 12;
+/// Most of those whose values are within one power of two. That is all that a counter or a classic bucket gets.
+const DOUBLING_EXEMPLARS_MAX: usize = 2;
+
+/// Sorts samples that are in order of arrival by time, and leaves one for each time.
+pub fn put_in_order(samples: &mut Samples) {
+    if samples.times_ms.is_sorted_by(|one, next| one < next) {
+        return;
+    }
+    let arrived = std::mem::take(samples);
+    let mut order: Vec<usize> = (0..arrived.times_ms.len()).collect();
+    order.sort_by_key(|place| arrived.times_ms[*place]);
+    order.into_iter().for_each(|place| push_arrival(samples, arrived.get(place)));
+}
+
+/// Adds a sample that is not earlier than the last one. At the same time it replaces that one, unless both are deltas:
+/// those add up.
+pub fn push_arrival(samples: &mut Samples, sample: Sample<'_>) {
+    if samples.times_ms.last() != Some(&sample.time_ms) {
+        return samples.push_sample(sample);
+    }
+    let last = samples.times_ms.len() - 1;
+    let earlier = samples.get(last);
+    let start_ms = [earlier.start_ms, sample.start_ms].into_iter().filter(|start_ms| *start_ms != 0).min().unwrap_or(0);
+    let sum = sum_of_deltas(earlier.value, sample.value).map(Arc::new);
+    samples.truncate(last);
+    samples.push_sample(sum.as_ref().map_or(sample, |sum| Sample {
+        start_ms,
+        value: SampleValue::Histogram(sum),
+        ..sample
+    }));
+}
+
+fn sum_of_deltas(earlier: SampleValue<'_>, later: SampleValue<'_>) -> Option<NativeHistogram> {
+    let (SampleValue::Histogram(earlier), SampleValue::Histogram(later)) = (earlier, later) else { return None };
+    if earlier.reset_hint != ResetHint::Delta || later.reset_hint != ResetHint::Delta {
+        return None;
+    }
+    let mut sum = NativeHistogram::clone(earlier);
+    sum.add(later).ok()?;
+    while let BucketLayout::Exponential { scale, .. } = sum.layout
+        && sum.bucket_count() > HISTOGRAM_BUCKETS_MAX
+        && scale > *HISTOGRAM_SCALES.start()
+    {
+        sum.reduce_scale(scale - 1);
+    }
+    Some(sum).filter(|sum| sum.bucket_count() <= HISTOGRAM_BUCKETS_MAX)
+}
+
+/// The window in which an exemplar competes with others.
+pub fn exemplar_window(time_ms: i64) -> i64 {
+    time_ms.div_euclid(EXEMPLAR_WINDOW_MS)
+}
+
+/// Keeps a few exemplars of each window, and sorts them by time.
+///
+/// The largest value of each power of two comes first, from the highest down; second ones fill what room is left. The result
+/// is the same whether exemplars are thinned out at once or in any steps.
+pub fn thin_exemplars(exemplars: &mut Vec<Exemplar>) {
+    let window = |exemplar: &Exemplar| exemplar_window(exemplar.time_ms);
+    // The sign is the lowest bit, so that magnitudes are compared first.
+    let size = |exemplar: &Exemplar| Reverse(exemplar.value.to_bits().rotate_left(1));
+    let doubling = |exemplar: &Exemplar| exemplar.value.abs().to_bits() >> (f64::MANTISSA_DIGITS - 1);
+    exemplars.sort_by(|one, other| {
+        (window(one), size(one), &one.labels, one.time_ms).cmp(&(
+            window(other),
+            size(other),
+            &other.labels,
+            other.time_ms,
+        ))
+    });
+    // A sender repeats an exemplar until it has a newer one, and may leave its time to the receiver.
+    exemplars.dedup_by(|later, first| {
+        (window(later), size(later), &later.labels) == (window(first), size(first), &first.labels)
+    });
+    let mut kept = Vec::new();
+    for of_window in exemplars.chunk_by(|one, next| window(one) == window(next)) {
+        let doublings = || of_window.chunk_by(|one, next| doubling(one) == doubling(next));
+        let ranked = (0..DOUBLING_EXEMPLARS_MAX).flat_map(|rank| doublings().filter_map(move |alike| alike.get(rank)));
+        kept.extend(ranked.take(WINDOW_EXEMPLARS_MAX).cloned());
+    }
+    kept.sort_by_key(|exemplar| exemplar.time_ms);
+    *exemplars = kept;
+}
