@@ -26,6 +26,11 @@ pub(crate) fn declare(routes: &mut Routes) {
         Operation::get("/metrics/fleet", "The latest value of each series that services sent, for scraping")
             .text(200, "text/plain", "Prometheus' text format.")
             .text(200, "application/openmetrics-text", "OpenMetrics, if the Accept header asks for it.")
+            .text(
+                200,
+                "application/vnd.google.protobuf",
+                "Prometheus' protobuf format with native histograms, likewise.",
+            )
             .errors(&[404, 503]);
     routes.add(operation, scrape);
 }
@@ -41,7 +46,7 @@ async fn scrape(State(state): State<ApiState>, access: Access, headers: HeaderMa
     let (now, memory) = (state.clock.now(), state.pool.text_memory(access.tenant()));
     let write = move |guard: &QueryGuard| {
         let mut text = AnswerText::new(memory, guard);
-        let mut piece = String::new();
+        let mut piece = Vec::new();
         // A tenant that never sent anything has no number, and no series.
         let Some(tenant) = tenant else {
             let end = if format == Format::OpenMetrics { "# EOF\n" } else { "" };
@@ -49,7 +54,7 @@ async fn scrape(State(state): State<ApiState>, access: Access, headers: HeaderMa
         };
         let mut scrape = metrics.scrape(tenant, format, scraper.as_deref(), now);
         while scrape.step(&mut piece) {
-            text.piece(|text| text.write_all(piece.as_bytes()))?;
+            text.piece(|text| text.write_all(&piece))?;
             piece.clear();
         }
         Ok(text.into_answer(format.content_type(), String::new()))

@@ -31,7 +31,8 @@ pub(crate) struct Side {
     pub(crate) service: Arc<Service>,
     /// True for a call through a queue.
     pub(crate) is_message: bool,
-    pub(crate) seconds: f64,
+    /// Its span, with the duration in seconds.
+    pub(crate) span: PointExemplar,
     pub(crate) is_error: bool,
     /// For a caller: what its span says about the callee.
     pub(crate) peer: Option<Peer>,
@@ -44,7 +45,6 @@ pub(crate) struct Side {
 pub(crate) struct ProxiedRequest {
     pub(crate) name: Box<str>,
     pub(crate) status: u8,
-    pub(crate) exemplar: PointExemplar,
 }
 
 impl Side {

@@ -1,16 +1,31 @@
-//! Series as text: the format that Prometheus calls 0.0.4, and OpenMetrics 1.0, which adds exemplars.
+//! Series for a scraper, in the two text formats of Prometheus or in its protobuf format.
 //!
 //! A scrape walks the families in the order of their names, a few series at a time, so that points can be added
 //! meanwhile.
+//!
+//! Start at [`Scrape::step`].
 
-use crate::labels::{push_escaped, push_label};
-use crate::limits::{SERIES_PER_STEP, STALE_AFTER};
-use crate::numbers;
+mod classic;
+mod protobuf;
+mod text;
+
+pub(crate) use classic::ClassicRange;
+
+use crate::labels::push_label;
+use crate::limits::{NATIVE_SERIES_PER_STEP, SERIES_PER_STEP, STALE_AFTER};
 use crate::series::{Histogram, Series, SeriesValue};
-use crate::table::{Family, FamilyKind, Table};
+use crate::table::{Family, FamilyKind, Source, Table};
 use basics::Timestamp;
-use model::{PointExemplar, SummaryPoint};
+use classic::ClassicView;
+use model::PointExemplar;
+use protobuf::ProtobufWriter;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use text::TextWriter;
+
+const TARGET_HELP: &str = "Attributes of the resource.";
+const LIMIT_NAME: &str = "outrigger_series_limit_reached";
+const LIMIT_HELP: &str = "New series are left out; this metric has the most series, and this label the most values. Drop \
+                          the label at its sender, or raise collector.metrics.series.";
 
 /// How series are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,22 +34,29 @@ pub enum Format {
     Text,
     /// `application/openmetrics-text; version=1.0.0`.
     OpenMetrics,
+    /// Delimited `io.prometheus.client.MetricFamily`, the only one with native histograms.
+    Protobuf,
 }
 
 impl Format {
-    /// What a scraper prefers by its header `Accept`; text when it does not ask for OpenMetrics.
+    /// What a scraper prefers by its header `Accept`; text when it asks for no other format.
     pub fn accepted(accept: &str) -> Format {
-        let weight = |name: &str| {
-            let wanted = accept.split(',').find(|one| one.trim_start().starts_with(name))?;
+        let weight = |name: &str, needed: &[&str]| {
+            let has = |one: &str, needed: &str| one.split(';').any(|parameter| parameter.trim() == needed);
+            let fits = |one: &&str| one.trim_start().starts_with(name) && needed.iter().all(|needed| has(one, needed));
+            let Some(wanted) = accept.split(',').find(fits) else { return 0.0 };
             let mut parameters = wanted.split(';').filter_map(|parameter| parameter.trim().strip_prefix("q="));
-            Some(parameters.next_back().and_then(|weight| weight.trim().parse::<f32>().ok()).unwrap_or(1.0))
+            parameters.next_back().and_then(|weight| weight.trim().parse::<f32>().ok()).unwrap_or(1.0)
         };
-        let open_metrics = weight("application/openmetrics-text").unwrap_or(0.0);
-        if open_metrics > 0.0 && open_metrics >= weight("text/plain").unwrap_or(0.0) {
-            Format::OpenMetrics
-        } else {
-            Format::Text
-        }
+        let delimited = ["proto=io.prometheus.client.MetricFamily", "encoding=delimited"];
+        // Of equal weights the last wins.
+        let weights = [
+            (Format::Text, weight("text/plain", &[])),
+            (Format::OpenMetrics, weight("application/openmetrics-text", &[])),
+            (Format::Protobuf, weight("application/vnd.google.protobuf", &delimited)),
+        ];
+        let wanted = weights.into_iter().filter(|(_, weight)| *weight > 0.0);
+        wanted.max_by(|one, other| one.1.total_cmp(&other.1)).map_or(Format::Text, |(format, _)| format)
     }
 
     /// For the header `Content-Type`.
@@ -42,6 +64,9 @@ impl Format {
         match self {
             Format::Text => "text/plain; version=0.0.4; charset=utf-8",
             Format::OpenMetrics => "application/openmetrics-text; version=1.0.0; charset=utf-8",
+            Format::Protobuf => {
+                "application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited"
+            }
         }
     }
 }
@@ -57,8 +82,32 @@ pub struct Scrape {
     families: Vec<u32>,
     /// How many series of the next family are written already.
     written: usize,
+    /// The classic buckets of its native histograms, if it has any.
+    classic: Option<ClassicView>,
     has_header: bool,
     is_done: bool,
+}
+
+/// Writes families in one format.
+trait FamilyWriter {
+    /// Begins a family. Its series may follow in later steps.
+    fn header(&mut self, family: &Family);
+    fn series(&mut self, family: &Family, series: &ShownSeries<'_>);
+    /// Writes the family `target_info`.
+    fn targets(&mut self, sources: &[&Source]);
+    /// Writes the series that names the culprit at the limit of series.
+    fn limit_reached(&mut self, labels: &str);
+}
+
+/// A series as this scraper sees it.
+struct ShownSeries<'a> {
+    /// Labels as text.
+    source: &'a str,
+    labels: &'a str,
+    value: &'a SeriesValue,
+    /// The classic buckets of a histogram of either kind.
+    classic: Option<&'a Histogram>,
+    since_ms: i64,
 }
 
 impl Scrape {
@@ -72,46 +121,63 @@ impl Scrape {
             named.sort_unstable_by(|one, other| other.cmp(one));
             named.into_iter().map(|(_, number)| number).collect()
         };
-        Scrape { table, format, now, before, families, written: 0, has_header: false, is_done: false }
+        Scrape { table, format, now, before, families, written: 0, classic: None, has_header: false, is_done: false }
     }
 
     /// Appends some series; false when all are written.
-    pub fn step(&mut self, out: &mut String) -> bool {
+    pub fn step(&mut self, out: &mut Vec<u8>) -> bool {
         if self.is_done {
             return false;
         }
+        if self.format == Format::Protobuf {
+            let mut writer = ProtobufWriter::new(out);
+            self.write_step(&mut writer);
+            writer.end();
+        } else {
+            let mut writer = TextWriter { format: self.format, out: String::new() };
+            self.write_step(&mut writer);
+            out.extend_from_slice(writer.out.as_bytes());
+        }
+        if self.is_done && self.format == Format::OpenMetrics {
+            out.extend_from_slice(b"# EOF\n");
+        }
+        true
+    }
+
+    fn write_step(&mut self, writer: &mut dyn FamilyWriter) {
         let table = self.table.clone();
-        let table = lock(&table);
+        let table = &mut *lock(&table);
         let mut left = SERIES_PER_STEP;
         while left > 0 {
-            let Some(number) = self.families.last() else {
-                self.write_end(&table, out);
+            let Some(number) = self.families.last().copied() else {
                 self.is_done = true;
-                return true;
+                return self.write_end(table, writer);
             };
-            let Some(family) = table.families.get(*number) else {
+            if self.written == 0 {
+                self.classic = self.classic_view(table, number);
+            }
+            let Some(family) = table.families.get(number) else {
                 self.next_family();
                 continue;
             };
-            let some = family.series.iter().skip(self.written).take(left);
+            let cost = if self.classic.is_some() { SERIES_PER_STEP / NATIVE_SERIES_PER_STEP } else { 1 };
+            let some = family.series.iter().skip(self.written).take(left.div_ceil(cost));
             let count = some.len();
             for series in some.filter_map(|place| table.series.get(*place)) {
                 if !self.is_shown(series) {
                     continue;
                 }
-                if !self.has_header {
-                    self.has_header = true;
-                    self.write_header(family, out);
+                if !std::mem::replace(&mut self.has_header, true) {
+                    writer.header(family);
                 }
-                self.write_series(&table, family, series, out);
+                self.write_series(table, family, series, writer);
             }
-            left -= count;
+            left = left.saturating_sub(count * cost);
             self.written += count;
             if self.written >= family.series.len() {
                 self.next_family();
             }
         }
-        true
     }
 
     fn next_family(&mut self) {
@@ -125,125 +191,54 @@ impl Scrape {
         series.value != SeriesValue::Ended && !is_stale
     }
 
-    /// The name in a family's header: OpenMetrics names a counter without its `_total`.
-    fn family_name<'a>(&self, family: &'a Family) -> &'a str {
-        match (self.format, family.kind) {
-            (Format::OpenMetrics, FamilyKind::Counter) => family.name.trim_end_matches("_total"),
-            _ => &family.name,
+    /// Extends the classic range of a family to its native histograms. `None` when it shows none.
+    fn classic_view(&self, table: &mut Table, family: u32) -> Option<ClassicView> {
+        let family = table.families.get_mut(family).filter(|family| family.kind == FamilyKind::Histogram)?;
+        let mut has_native = false;
+        for series in family.series.iter().filter_map(|place| table.series.get(*place)) {
+            if let SeriesValue::Native(native) = &series.value
+                && self.is_shown(series)
+            {
+                has_native = true;
+                family.classic.cover(native);
+            }
         }
+        has_native.then(|| family.classic.view())
     }
 
-    fn write_header(&self, family: &Family, out: &mut String) {
-        let name = self.family_name(family);
-        if !family.help.is_empty() {
-            numbers::push(out, format_args!("# HELP {name} "));
-            push_escaped(out, &family.help, self.format == Format::OpenMetrics);
-            out.push('\n');
-        }
-        numbers::push(out, format_args!("# TYPE {name} {}\n", family.kind.name()));
-        if self.format == Format::OpenMetrics && !family.unit.is_empty() && name.ends_with(&*family.unit) {
-            numbers::push(out, format_args!("# UNIT {name} {}\n", family.unit));
-        }
-    }
-
-    fn write_series(&self, table: &Table, family: &Family, series: &Series, out: &mut String) {
-        let has_begun = self.before.is_some_and(|before| series.born > before);
+    fn write_series(&self, table: &Table, family: &Family, series: &Series, writer: &mut dyn FamilyWriter) {
+        let is_total = matches!(family.kind, FamilyKind::Counter | FamilyKind::Histogram);
+        let zero = (is_total && self.before.is_some_and(|before| series.born > before)).then(|| series.value.at_zero());
+        let value = zero.as_ref().unwrap_or(&series.value);
+        let viewed;
+        let classic = match (value, &self.classic) {
+            (SeriesValue::Histogram(histogram), _) => Some(&**histogram),
+            (SeriesValue::Native(native), Some(view)) => {
+                viewed = view.histogram(native);
+                Some(&viewed)
+            }
+            // It is the first of its family, and came during this scrape.
+            (SeriesValue::Native(_), None) => return,
+            (SeriesValue::Ended | SeriesValue::Number(..) | SeriesValue::Summary(_), _) => None,
+        };
         let source = table.sources.get(series.source).map_or("", |source| &source.labels);
-        let mut line = Line { out, name: &family.name, source, labels: &series.labels };
-        match &series.value {
-            SeriesValue::Ended => {}
-            SeriesValue::Number(value, exemplar) => {
-                let is_zero = has_begun && family.kind == FamilyKind::Counter;
-                line.begin("", None);
-                numbers::push_value(line.out, if is_zero { 0.0 } else { *value });
-                self.end_line(exemplar.as_deref().filter(|_| !is_zero && family.kind == FamilyKind::Counter), line.out);
-            }
-            SeriesValue::Histogram(histogram) => self.write_histogram(histogram, has_begun, &mut line),
-            SeriesValue::Summary(summary) => self.write_summary(summary, &mut line),
-        }
+        writer
+            .series(family, &ShownSeries { source, labels: &series.labels, value, classic, since_ms: series.since_ms });
     }
 
-    fn write_histogram(&self, histogram: &Histogram, is_zero: bool, line: &mut Line<'_, '_>) {
-        let mut sum = 0u64;
-        let texts = histogram.bounds.texts.iter().map(|text| &**text).chain(["+Inf"]);
-        for (bucket, (bound, count)) in (0..).zip(texts.zip(&histogram.counts)) {
-            sum = sum.saturating_add(*count);
-            // The last bucket counts all values: a sender's total and the sum of its buckets can differ.
-            let shown = if bound == "+Inf" { sum.max(histogram.count) } else { sum };
-            line.begin("_bucket", Some(("le", bound)));
-            numbers::push(line.out, if is_zero { 0 } else { shown });
-            let exemplar = histogram.exemplars.iter().find(|(of, _)| *of == bucket).map(|(_, exemplar)| exemplar);
-            self.end_line(exemplar.filter(|_| !is_zero), line.out);
-        }
-        if let Some(total) = histogram.sum {
-            line.begin("_sum", None);
-            numbers::push_value(line.out, if is_zero { 0.0 } else { total });
-            line.out.push('\n');
-        }
-        line.begin("_count", None);
-        numbers::push(line.out, if is_zero { 0 } else { sum.max(histogram.count) });
-        line.out.push('\n');
-    }
-
-    fn write_summary(&self, summary: &SummaryPoint, line: &mut Line<'_, '_>) {
-        for (quantile, value) in &summary.quantiles {
-            let mut text = String::new();
-            numbers::push_bound(&mut text, *quantile);
-            line.begin("", Some(("quantile", &text)));
-            numbers::push_value(line.out, *value);
-            line.out.push('\n');
-        }
-        line.begin("_sum", None);
-        numbers::push_value(line.out, summary.sum);
-        line.out.push('\n');
-        line.begin("_count", None);
-        numbers::push(line.out, summary.count);
-        line.out.push('\n');
-    }
-
-    fn end_line(&self, exemplar: Option<&PointExemplar>, out: &mut String) {
-        if let Some(exemplar) = exemplar.filter(|_| self.format == Format::OpenMetrics) {
-            out.push_str(" # {trace_id=\"");
-            push_hex(out, &exemplar.trace_id);
-            out.push_str("\",span_id=\"");
-            push_hex(out, &exemplar.span_id);
-            out.push_str("\"} ");
-            numbers::push_value(out, exemplar.value);
-            if exemplar.time_unix_nano > 0 {
-                let (seconds, nanos) =
-                    (exemplar.time_unix_nano / 1_000_000_000, exemplar.time_unix_nano % 1_000_000_000);
-                numbers::push(out, format_args!(" {seconds}.{:03}", nanos / 1_000_000));
-            }
-        }
-        out.push('\n');
-    }
-
-    /// Writes the series that were not sent: information about the sources, and counts of refused points.
-    fn write_end(&self, table: &Table, out: &mut String) {
+    /// Writes the series that were not sent: information about the sources, and the culprit at the limit of series.
+    fn write_end(&self, table: &Table, writer: &mut dyn FamilyWriter) {
         let oldest = self.now.saturating_sub(STALE_AFTER);
-        let known = table.sources.iter().filter(|(_, source)| source.seen >= oldest && !source.labels.is_empty());
-        let mut is_first = true;
-        for (_, source) in known.filter(|(_, source)| !source.info.is_empty()) {
-            if std::mem::take(&mut is_first) {
-                out.push_str(match self.format {
-                    Format::Text => "# HELP target_info Attributes of the resource.\n# TYPE target_info gauge\n",
-                    Format::OpenMetrics => "# HELP target Attributes of the resource.\n# TYPE target info\n",
-                });
-            }
-            numbers::push(out, format_args!("target_info{{{},{}}} 1\n", source.labels, source.info));
+        let is_known = |source: &&Source| source.seen >= oldest && !source.labels.is_empty() && !source.info.is_empty();
+        let sources: Vec<&Source> = table.sources.iter().map(|(_, source)| source).filter(is_known).collect();
+        if !sources.is_empty() {
+            writer.targets(&sources);
         }
         if let Some(culprit) = &table.culprit {
-            out.push_str(
-                "# HELP outrigger_series_limit_reached New series are left out; this metric has the most series, and this label the \
-                 most values. Drop the label at its sender, or raise collector.metrics.series.\n\
-                 # TYPE outrigger_series_limit_reached gauge\noutrigger_series_limit_reached{",
-            );
-            push_label(out, "metric", &culprit.metric);
-            push_label(out, "label", &culprit.label);
-            out.push_str("} 1\n");
-        }
-        if self.format == Format::OpenMetrics {
-            out.push_str("# EOF\n");
+            let mut labels = String::new();
+            push_label(&mut labels, "metric", &culprit.metric);
+            push_label(&mut labels, "label", &culprit.label);
+            writer.limit_reached(&labels);
         }
     }
 }
@@ -254,45 +249,26 @@ impl Drop for Scrape {
     }
 }
 
-/// Writes samples of one series.
-struct Line<'a, 'o> {
-    out: &'o mut String,
-    name: &'a str,
-    source: &'a str,
-    labels: &'a str,
+/// The unit of a family, if its name ends with it. Prometheus refuses a scrape that declares any other.
+fn declared_unit(family: &Family) -> Option<&str> {
+    let name = if family.kind == FamilyKind::Counter { family.name.trim_end_matches("_total") } else { &family.name };
+    (!family.unit.is_empty() && name.strip_suffix(&*family.unit)?.ends_with('_')).then_some(&family.unit)
 }
 
-impl Line<'_, '_> {
-    /// Appends name and labels.
-    fn begin(&mut self, suffix: &str, own: Option<(&str, &str)>) {
-        let out = &mut *self.out;
-        out.push_str(self.name);
-        out.push_str(suffix);
-        if self.source.is_empty() && self.labels.is_empty() && own.is_none() {
-            out.push(' ');
-            return;
-        }
-        out.push('{');
-        out.push_str(self.source);
-        if !self.source.is_empty() && !self.labels.is_empty() {
-            out.push(',');
-        }
-        out.push_str(self.labels);
-        if let Some((name, value)) = own {
-            push_label(out, name, value);
-        }
-        out.push_str("} ");
-    }
-}
-
-fn push_hex(out: &mut String, bytes: &[u8]) {
-    for byte in bytes {
-        for half in [byte >> 4, byte & 15] {
-            out.push(char::from_digit(half.into(), 16).unwrap_or('0'));
-        }
-    }
+/// The count up to each bound and to `+Inf`, with the exemplar of that bucket.
+fn cumulative(histogram: &Histogram) -> impl Iterator<Item = (u64, Option<&PointExemplar>)> {
+    histogram.counts.iter().enumerate().scan(0u64, |sum, (bucket, count)| {
+        *sum = sum.saturating_add(*count);
+        // The last bucket counts all values: a sender's total and the sum of its buckets can differ.
+        let shown = if bucket == histogram.bounds.values.len() { histogram.count.max(*sum) } else { *sum };
+        let exemplar = histogram.exemplars.iter().find(|(of, _)| *of as usize == bucket);
+        Some((shown, exemplar.map(|(_, exemplar)| exemplar)))
+    })
 }
 
 pub(crate) fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
+
+#[cfg(test)]
+mod tests;

@@ -2,7 +2,7 @@
 
 use crate::exposition::{Format, Scrape, lock};
 use crate::history::SeriesExemplars;
-use crate::limits::{RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
+use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
 use crate::snapshot::{self, SnapshotContent};
 use crate::table::{Family, Table};
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp};
@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
+use wire::remote_write::WrittenMetadata;
 
 /// What an operator may set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,7 +60,7 @@ pub struct FleetStats {
 pub struct FamilyView {
     /// Its name in Prometheus.
     pub name: Box<str>,
-    /// `counter`, `gauge`, `histogram` or `summary`.
+    /// `counter`, `gauge`, `histogram` or `summary`; from remote write also the other types of OpenMetrics.
     pub kind: &'static str,
     /// The word that the name ends with; empty for none.
     pub unit: Box<str>,
@@ -106,6 +107,13 @@ impl FleetMetrics {
         self.change(&self.table(tenant), |table| table.take(batch, received, sink));
     }
 
+    /// Keeps the metadata of a remote write request. Call it within [`FleetMetrics::advance`].
+    pub fn describe(&self, tenant: TenantId, received: Timestamp, metadata: &[WrittenMetadata<'_>]) {
+        if !metadata.is_empty() {
+            self.change(&self.table(tenant), |table| metadata.iter().for_each(|sent| table.describe(sent, received)));
+        }
+    }
+
     /// Runs `work` for the request at `position`. A freeze sees all of it or nothing.
     pub fn advance(&self, position: u64, work: impl FnOnce()) {
         let mut next = lock(&self.next);
@@ -147,7 +155,15 @@ impl FleetMetrics {
             help: family.help.clone(),
         };
         let mut families: Vec<FamilyView> = table.families.iter().map(|(_, family)| view(family)).collect();
-        families.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+        families.extend(table.described.iter().map(|(name, described)| FamilyView {
+            name: name.clone(),
+            kind: described.kind.name(),
+            unit: described.unit.clone(),
+            help: described.help.clone(),
+        }));
+        // Stable, so that OTLP wins where both have a name.
+        families.sort_by(|one, other| one.name.cmp(&other.name));
+        families.dedup_by(|later, earlier| later.name == earlier.name);
         families
     }
 
@@ -243,10 +259,14 @@ impl FleetMetrics {
 
     /// Changes a table, and tells it how much memory there is for new series.
     fn change(&self, table: &Mutex<Table>, change: impl FnOnce(&mut Table)) {
-        let limit = if self.may_grow() { self.budget.limit_bytes() / SHARE_OF_BUDGET } else { 0 };
+        let share = self.budget.limit_bytes() / SHARE_OF_BUDGET;
+        let limit = if self.may_grow() { share } else { 0 };
         let mut table = lock(table);
         let before = table.bytes;
-        table.bytes_max = before + SharedBytes { limit, used: self.bytes.load(Ordering::Relaxed) }.room_for(before);
+        let used = self.bytes.load(Ordering::Relaxed);
+        table.bytes_max = before + SharedBytes { limit, used }.room_for(before);
+        // A lowered scale stays, so a moment in which requests hold all memory is no reason for it.
+        table.growth_bytes_max = before + SharedBytes { limit: share + share / GROWTH_SHARE, used }.room_for(before);
         change(&mut table);
         if table.bytes >= before {
             self.bytes.fetch_add(table.bytes - before, Ordering::Relaxed);

@@ -1,19 +1,25 @@
 //! Passes incoming points to a store that keeps the history of series. The samples are those that a scrape would show,
-//! at the times that their senders gave.
+//! at the times that their senders gave. Native histograms are the exception: they are passed as they were sent.
 
 use crate::bounds::Bounds;
-use crate::labels::{pairs, unescaped};
-use crate::limits::STALE_AFTER;
+use crate::labels::{hex, pairs, unescaped};
+use crate::limits::{ALL_EXEMPLARS_EVERY, EXEMPLAR_AGE_MAX, FRESH, STALE_AFTER};
+use crate::native::{Native, NativePoint};
 use crate::numbers;
 use crate::series::{Histogram, PointTimes, Series, SeriesValue};
+use crate::starts::Interval;
 use crate::table::Table;
 use basics::Timestamp;
 use model::{
-    LabelSet, NAME_LABEL, PointExemplar, QuestionWatch, STALE, SeriesError, SeriesNumber, SeriesSink, SummaryPoint,
+    Exemplar, LabelSet, NAME_LABEL, PointExemplar, QuestionWatch, STALE, SampleValue, SeriesError, SeriesNumber,
+    SeriesSink, SummaryPoint,
 };
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
+
+/// The form of a series that is one native histogram.
+const NATIVE_FORM: u64 = 0;
 
 /// The numbers that the history uses for one series; a histogram has several.
 #[derive(Debug, Default)]
@@ -37,7 +43,7 @@ impl Recorded {
         size_of_val(&*self.numbers)
     }
 
-    /// Passes a value to the history.
+    /// Passes a value that is made of floats to the history.
     pub(crate) fn record(
         &mut self,
         named: &SeriesName<'_>,
@@ -61,13 +67,55 @@ impl Recorded {
         let mut numbers = self.numbers.iter_mut();
         each_sample(value, &mut |sample| {
             let Some(number) = numbers.next() else { return };
-            if *number == NO_SERIES || !sink.append(*number, time_ms, sample.value) {
-                *number = sink.series(&named.labels_of(&sample)).unwrap_or(NO_SERIES);
-                if *number != NO_SERIES {
-                    sink.append(*number, time_ms, sample.value);
-                }
-            }
+            append(number, &|| named.labels_of(&sample), model::Sample::float(time_ms, sample.value), sink);
         });
+    }
+
+    /// Passes a point of a native histogram to the history.
+    fn record_native(&mut self, named: &SeriesName<'_>, point: &NativePoint, sink: &mut dyn SeriesSink) {
+        let Interval { start_ms, time_ms } = point.interval;
+        if self.numbers.is_empty() || self.form != NATIVE_FORM {
+            self.end(time_ms, sink);
+            (self.form, self.numbers) = (NATIVE_FORM, [NO_SERIES].into());
+        }
+        let labels = || named.labels_of(&Sample { suffix: "", own_label: None, value: 0.0 });
+        let number = &mut self.numbers[0];
+        let Some(histogram) = &point.histogram else {
+            return append(number, &labels, model::Sample::float(time_ms, STALE), sink);
+        };
+        if let Some(time_ms) = point.empty_at_ms {
+            let empty = Arc::new(histogram.emptied());
+            append(
+                number,
+                &labels,
+                model::Sample { time_ms, start_ms: 0, value: SampleValue::Histogram(&empty) },
+                sink,
+            );
+        }
+        append(number, &labels, model::Sample { time_ms, start_ms, value: SampleValue::Histogram(histogram) }, sink);
+    }
+
+    /// Passes an exemplar of the value that was just recorded. `bounds` are those of a classic histogram.
+    fn record_exemplar(
+        &self,
+        exemplar: &PointExemplar,
+        bounds: Option<&Bounds>,
+        point_ms: i64,
+        sink: &mut dyn SeriesSink,
+    ) {
+        let sent = Timestamp::from_unsigned_nanos(exemplar.time_unix_nano).unwrap_or(Timestamp::MAX);
+        let point = Timestamp(point_ms.saturating_mul(1_000_000));
+        let time = if sent.0 == 0 { point } else { sent };
+        let is_plausible = (point.saturating_sub(EXEMPLAR_AGE_MAX)..point.saturating_add(FRESH)).contains(&time);
+        let number = self.numbers.get(bounds.map_or(0, |bounds| bounds.bucket_of(exemplar.value)));
+        if let Some(number) = number.filter(|number| is_plausible && **number != NO_SERIES) {
+            let mut labels = vec![("trace_id".into(), hex(&exemplar.trace_id).into())];
+            if exemplar.span_id != [0; 8] {
+                labels.push(("span_id".into(), hex(&exemplar.span_id).into()));
+            }
+            let labels = LabelSet::new(labels);
+            sink.append_exemplar(*number, &Exemplar { time_ms: millis(time), value: exemplar.value, labels });
+        }
     }
 
     /// Marks all of its series as ended.
@@ -78,30 +126,83 @@ impl Recorded {
     }
 }
 
-/// Records the value after a point, or the value of a late point at its own time. A total that was seen to start at 0
-/// gets a sample of 0 at its start, so that its first increase counts. `born` is the start of the series before this
-/// point.
-pub(crate) fn record_point(
-    series: &mut Series,
-    named: (&str, &str),
-    late: Option<&SeriesValue>,
-    (times, born): (PointTimes, Timestamp),
+/// Appends a sample, and asks for the number of its series again if the store does not know it.
+#[inline]
+fn append(
+    number: &mut SeriesNumber,
+    labels: &dyn Fn() -> LabelSet,
+    sample: model::Sample<'_>,
     sink: &mut dyn SeriesSink,
 ) {
-    let mut recorded = std::mem::take(&mut series.recorded);
-    let named = SeriesName { family: named.0, source: named.1, labels: &series.labels };
-    let sent = Timestamp::from_unsigned_nanos(if late.is_some() { times.time } else { series.time });
-    let time_ms = millis(sent.filter(|sent| sent.0 != 0).unwrap_or(times.received));
-    let has_begun = late.is_none() && series.born != born && series.born == times.shown;
-    if let Some(start_ms) = times.began().map(millis).filter(|start| has_begun && *start < time_ms) {
-        recorded.record(&named, &series.value.at_zero(), start_ms, sink);
+    if *number == NO_SERIES || !sink.append_sample(*number, sample) {
+        *number = sink.series(&labels()).unwrap_or(NO_SERIES);
+        if *number != NO_SERIES {
+            sink.append_sample(*number, sample);
+        }
     }
-    match late {
-        // The current series continue, whatever buckets or quantiles the late point has.
-        Some(late) if form_of(late) != recorded.form => Recorded::default().record(&named, late, time_ms, sink),
-        _ => recorded.record(&named, late.unwrap_or(&series.value), time_ms, sink),
+}
+
+/// What a point has done to its series.
+pub(crate) enum Taken {
+    /// It changed the value, which began at `born` before.
+    Newest {
+        born: Timestamp,
+    },
+    /// It is older than the value.
+    Late(SeriesValue),
+    Native(NativePoint),
+}
+
+/// Records the value after a point, or the value of a late point at its own time, and the point's exemplars. A total that
+/// was seen to start at 0 gets a sample of 0 at its start, so that its first increase counts.
+pub(crate) fn record_point(
+    series: &mut Series,
+    (family, source): (&str, &str),
+    (taken, times): (&Taken, PointTimes),
+    exemplars: &[PointExemplar],
+    sink: &mut dyn SeriesSink,
+) {
+    let named = SeriesName { family, source, labels: &series.labels };
+    let mut time_ms = times.interval().time_ms;
+    // The current series continue, whatever buckets or quantiles a late point has.
+    let mut of_late = Recorded::default();
+    let (recorded, value) = match taken {
+        Taken::Newest { born } => {
+            time_ms = PointTimes { time: series.time, ..times }.interval().time_ms;
+            let has_begun = series.born != *born && series.born == times.shown;
+            if let Some(start_ms) = times.began().map(millis).filter(|start| has_begun && *start < time_ms) {
+                series.recorded.record(&named, &series.value.at_zero(), start_ms, sink);
+            }
+            series.recorded.record(&named, &series.value, time_ms, sink);
+            (&series.recorded, Some(&series.value))
+        }
+        Taken::Late(late) => {
+            let recorded = if form_of(late) == series.recorded.form { &mut series.recorded } else { &mut of_late };
+            recorded.record(&named, late, time_ms, sink);
+            (&*recorded, Some(late))
+        }
+        Taken::Native(point) => {
+            let is_current = matches!(series.value, SeriesValue::Native(_) | SeriesValue::Ended);
+            let recorded = if is_current { &mut series.recorded } else { &mut of_late };
+            recorded.record_native(&named, point, sink);
+            (&*recorded, None)
+        }
+    };
+    let bounds = match value {
+        Some(SeriesValue::Histogram(histogram)) => Some(&*histogram.bounds),
+        Some(SeriesValue::Number(..) | SeriesValue::Native(_)) | None => None,
+        Some(SeriesValue::Summary(_) | SeriesValue::Ended) => return,
+    };
+    exemplars.iter().for_each(|exemplar| recorded.record_exemplar(exemplar, bounds, time_ms, sink));
+}
+
+/// Records the exemplars of counted durations that the history lacks: all of them, or only the best.
+fn record_counted_exemplars(native: &mut Native, most: usize, mut record: impl FnMut(&PointExemplar)) {
+    native.exemplars.sort_unstable_by_key(|kept| std::cmp::Reverse(kept.rank()));
+    for kept in native.exemplars.iter_mut().filter(|kept| !kept.is_recorded).take(most) {
+        record(&kept.exemplar);
+        kept.is_recorded = true;
     }
-    series.recorded = recorded;
 }
 
 impl Table {
@@ -109,16 +210,31 @@ impl Table {
     /// sources.
     pub(crate) fn record_own(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
         let now_ms = millis(now);
+        let is_time_for_all = now.saturating_sub(ALL_EXEMPLARS_EVERY) >= self.recorded_exemplars;
+        if is_time_for_all {
+            self.recorded_exemplars = now;
+        }
         for (_, series) in self.series.iter_mut().filter(|(_, series)| series.is_counted) {
             let Some(family) = self.families.get(series.family) else { continue };
             let source = self.sources.get(series.source).map_or("", |source| &source.labels);
-            let mut recorded = std::mem::take(&mut series.recorded);
-            let named = SeriesName { family: &family.name, source, labels: &series.labels };
-            if series.born > self.recorded_own && series.born != Timestamp::MIN {
-                recorded.record(&named, &series.value.at_zero(), millis(series.born).min(now_ms - 1), sink);
+            let (named, recorded) =
+                (SeriesName { family: &family.name, source, labels: &series.labels }, &mut series.recorded);
+            let has_begun = series.born > self.recorded_own && series.born != Timestamp::MIN;
+            let empty_at_ms = has_begun.then(|| millis(series.born).min(now_ms - 1));
+            if let SeriesValue::Native(native) = &mut series.value {
+                let interval = Interval { start_ms: series.since_ms.min(now_ms - 1), time_ms: now_ms };
+                let histogram = Some(Arc::new(native.histogram.clone()));
+                recorded.record_native(&named, &NativePoint { interval, histogram, empty_at_ms }, sink);
+                let most = if is_time_for_all { usize::MAX } else { 1 };
+                record_counted_exemplars(native, most, |exemplar| {
+                    recorded.record_exemplar(exemplar, None, now_ms, sink)
+                });
+                continue;
+            }
+            if let Some(empty_at_ms) = empty_at_ms {
+                recorded.record(&named, &series.value.at_zero(), empty_at_ms, sink);
             }
             recorded.record(&named, &series.value, now_ms, sink);
-            series.recorded = recorded;
         }
         self.recorded_own = now;
         let oldest = now.saturating_sub(STALE_AFTER);
@@ -175,7 +291,7 @@ impl Table {
                         add("_bucket", Some(("le", bound)), exemplar)?;
                     }
                 }
-                SeriesValue::Number(..) | SeriesValue::Summary(_) | SeriesValue::Ended => {}
+                SeriesValue::Number(..) | SeriesValue::Native(_) | SeriesValue::Summary(_) | SeriesValue::Ended => {}
             }
         }
         Ok(found)
@@ -185,7 +301,7 @@ impl Table {
 /// What a label of an exemplar's series is charged besides its texts.
 const LABEL_CHARGE_BYTES: usize = 80;
 
-fn millis(time: Timestamp) -> i64 {
+pub(crate) fn millis(time: Timestamp) -> i64 {
     time.0.div_euclid(1_000_000)
 }
 
@@ -216,6 +332,7 @@ fn form_of(value: &SeriesValue) -> u64 {
     let mut hash = Xxh3::new();
     match value {
         SeriesValue::Ended => {}
+        SeriesValue::Native(_) => return NATIVE_FORM,
         SeriesValue::Number(..) => hash.update(b"number"),
         SeriesValue::Histogram(histogram) => {
             hash.update(if histogram.sum.is_some() { b"with sum" } else { b"no sum" });
@@ -230,7 +347,7 @@ fn form_of(value: &SeriesValue) -> u64 {
 
 fn each_sample(value: &SeriesValue, each: &mut dyn FnMut(Sample<'_>)) {
     match value {
-        SeriesValue::Ended => {}
+        SeriesValue::Ended | SeriesValue::Native(_) => {}
         SeriesValue::Number(number, _) => each(Sample { suffix: "", own_label: None, value: *number }),
         SeriesValue::Histogram(histogram) => each_of_histogram(histogram, &histogram.bounds, each),
         SeriesValue::Summary(summary) => each_of_summary(summary, each),

@@ -97,6 +97,12 @@ pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
     &text[..text.floor_char_boundary(bytes_max)]
 }
 
+/// An id in lower-case hexadecimal digits.
+pub(crate) fn hex(id: &[u8]) -> String {
+    let halves = id.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+    halves.map(|half| char::from_digit(half.into(), 16).unwrap_or('0')).collect()
+}
+
 /// The names and values in a text of labels; values stay escaped.
 pub(crate) fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
     let mut rest = text;

@@ -8,6 +8,7 @@
 //! - no two series of a scrape have the same name and labels, whatever senders call their metrics;
 //! - a sum that is sent as deltas is accumulated, and its first delta counts: a scraper whose previous scrape was
 //!   before a series began sees it at 0 first;
+//! - an exponential histogram reaches the history as it was sent, as one series: a delta as a delta;
 //! - the output of [`FleetMetrics::freeze`] and the write-ahead log after its position hold all that was acknowledged;
 //! - memory is bounded: beyond the ceiling new series are left out and counted, and the metric and label at fault are
 //!   named.
@@ -18,16 +19,19 @@
 
 mod bounds;
 mod calls;
+mod described;
 mod exposition;
 mod fleet;
 mod history;
 mod labels;
 pub mod limits;
 mod names;
+mod native;
 mod numbers;
 mod series;
 mod snapshot;
 mod spans;
+mod starts;
 mod table;
 
 pub use exposition::{Format, Scrape};

@@ -12,6 +12,10 @@ pub const SERIES_MAX: u32 = 200_000;
 /// take the memory of requests.
 pub const SHARE_OF_BUDGET: u64 = 3;
 
+/// Existing native histograms may gain buckets until the series take this fraction more, so that a flood of new series
+/// does not coarsen them at once.
+pub const GROWTH_SHARE: u64 = 4;
+
 /// A series that its sender repeats, as most do every minute, is left out of scrapes after this long without a point.
 /// Equal to the lookback of Prometheus.
 pub const STALE_AFTER: Duration = Duration::from_secs(300);
@@ -36,7 +40,7 @@ pub const METRIC_NAME_BYTES_MAX: usize = 1024;
 /// Most attributes of a resource in `target_info`; further ones are left out.
 pub const RESOURCE_LABELS_MAX: usize = 128;
 
-/// Most exemplars of a series, one for each bucket; further buckets have none.
+/// Most exemplars of a series, one for each bucket, or for each doubling of a native histogram; further ones have none.
 pub const EXEMPLARS_MAX: usize = 64;
 
 /// Resources and scopes are cached as they were sent until their texts take this much; then they are translated again.
@@ -48,14 +52,41 @@ pub const BOUNDS_KEPT: usize = 64 * 1024;
 /// Longest help text, in bytes; the rest is cut.
 pub const HELP_BYTES_MAX: usize = 1024;
 
-/// Most buckets that an exponential histogram is shown with; a wider one is shown with coarser buckets.
-pub const EXPONENTIAL_BUCKETS_MAX: usize = 64;
+/// Most buckets that the native histograms of a family are scraped with as classic ones, besides the lower edge, 0 and
+/// `+Inf`. A scraper stores each as a series. A wider range gets coarser buckets.
+pub const CLASSIC_BUCKETS_MAX: i32 = 64;
 
-/// The finest scale that an exponential histogram is shown at: two buckets for each doubling.
-pub const EXPONENTIAL_SCALE_MAX: i32 = 1;
+/// The finest scale of those buckets: 2.2 % wide, for a range of up to two doublings.
+pub const CLASSIC_SCALE_MAX: i8 = 5;
+
+/// The scale at which the durations of spans are counted: a bucket is 1.1 % wide.
+pub const SPAN_SCALE: i8 = 6;
+
+/// Most buckets of such a series, which take 16 KiB. They cover 16 doublings without a gap; at one more the scale is
+/// lowered.
+pub const SPAN_BUCKETS_MAX: usize = 1_024;
+
+/// When the memory of series is used up, a native histogram keeps the buckets that it has room for, and at least this
+/// many, by lowering its scale. Sent points still reach the history as they were sent.
+pub const BUCKETS_WITHOUT_MEMORY: usize = 8;
+
+/// A series that is counted from spans stores its best new exemplar with each sample, and the others this often.
+pub const ALL_EXEMPLARS_EVERY: Duration = Duration::from_secs(60);
+
+/// An exemplar that is this much older than its point, or [`FRESH`] newer, has a wrong time and is not stored.
+pub const EXEMPLAR_AGE_MAX: Duration = Duration::from_secs(86_400);
+
+/// Start times that differ by less may be the same moment, read from a clock twice.
+pub const START_JITTER_MS: i64 = 1_000;
+
+/// Most metrics of a tenant whose metadata from remote write is kept; that of further ones is not.
+pub const DESCRIBED_MAX: usize = 50_000;
 
 /// Series that are written to a scrape while their table is locked.
 pub const SERIES_PER_STEP: usize = 1_024;
+
+/// The same for native histograms, each of which is dozens of lines.
+pub const NATIVE_SERIES_PER_STEP: usize = 64;
 
 /// Calls of a tenant that wait for the span of the other side; beyond it the oldest are counted without it.
 pub const WAITING_CALLS_MAX: usize = 50_000;

@@ -44,5 +44,11 @@ pub(crate) fn of_count(count: u64) -> f64 {
     count as f64
 }
 
+/// The inverse of `of_count`. It saturates.
+#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
+pub(crate) fn to_count(count: f64) -> u64 {
+    count as u64
+}
+
 #[cfg(test)]
 mod tests;

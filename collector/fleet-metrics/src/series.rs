@@ -1,9 +1,11 @@
 //! One series: what its points add up to.
 
-use crate::bounds::{Bounds, BoundsTable, Spread, spread};
-use crate::history::Recorded;
+use crate::bounds::{Bounds, BoundsTable};
+use crate::history::{Recorded, millis};
 use crate::limits::{EXEMPLARS_MAX, FRESH};
+use crate::native::{KeptExemplar, Native};
 use crate::numbers;
+use crate::starts::Interval;
 use basics::Timestamp;
 use model::{HistogramPoint, MetricKind, PointExemplar, PointValue, SummaryPoint, Temporality};
 use std::sync::Arc;
@@ -29,6 +31,8 @@ pub(crate) struct Series {
     /// When it began at 0; a scraper whose previous scrape was earlier has missed its first increase. `MIN` when its
     /// start was not observed.
     pub(crate) born: Timestamp,
+    /// Since when its total counts, in milliseconds; 0 when that is not known.
+    pub(crate) since_ms: i64,
     /// Its sender repeats the value regularly, so silence means that it has ended.
     pub(crate) is_repeated: bool,
     /// Counted here from spans, not sent.
@@ -45,6 +49,7 @@ pub(crate) enum SeriesValue {
     Ended,
     Number(f64, Option<Box<PointExemplar>>),
     Histogram(Box<Histogram>),
+    Native(Box<Native>),
     Summary(Box<SummaryPoint>),
 }
 
@@ -56,8 +61,6 @@ pub(crate) struct Histogram {
     pub(crate) counts: Box<[u64]>,
     pub(crate) count: u64,
     pub(crate) sum: Option<f64>,
-    /// What the buckets of an exponential histogram are.
-    pub(crate) spread: Option<Spread>,
     /// The newest of each bucket, by its number.
     pub(crate) exemplars: Vec<(u32, PointExemplar)>,
 }
@@ -74,7 +77,7 @@ pub(crate) struct PointTimes {
 
 impl PointTimes {
     /// Whether the point's start is so recent that its total may have just begun at 0.
-    fn is_fresh(self) -> bool {
+    pub(crate) fn is_fresh(self) -> bool {
         self.began().is_some_and(|start| start >= self.received.saturating_sub(FRESH))
     }
 
@@ -82,6 +85,13 @@ impl PointTimes {
     pub(crate) fn began(self) -> Option<Timestamp> {
         let nanos = if self.start < MICROSECONDS_BELOW { self.start.saturating_mul(1_000) } else { self.start };
         Timestamp::from_unsigned_nanos(nanos).filter(|start| start.0 != 0)
+    }
+
+    /// A point without a time is at its arrival, and a start after its time is unknown.
+    pub(crate) fn interval(self) -> Interval {
+        let sent = Timestamp::from_unsigned_nanos(self.time).filter(|sent| sent.0 != 0);
+        let time_ms = millis(sent.unwrap_or(self.received));
+        Interval { start_ms: self.began().map(millis).filter(|start_ms| *start_ms <= time_ms).unwrap_or(0), time_ms }
     }
 }
 
@@ -95,13 +105,7 @@ impl Series {
         bounds: &mut BoundsTable,
     ) -> Option<SeriesValue> {
         self.seen = times.received;
-        let temporality = match kind {
-            MetricKind::Counter(temporality)
-            | MetricKind::UpDownCounter(temporality)
-            | MetricKind::Histogram(temporality) => temporality,
-            MetricKind::Gauge | MetricKind::Summary => Temporality::Cumulative,
-        };
-        if temporality == Temporality::Delta {
+        if temporality_of(kind) == Temporality::Delta {
             self.add(value, times, bounds);
             return None;
         }
@@ -112,6 +116,7 @@ impl Series {
         // A later start alone says nothing: some senders move it along with each point.
         if self.value == SeriesValue::Ended || self.has_fallen(kind, &value) {
             self.born = if times.is_fresh() { times.shown } else { Timestamp::MIN };
+            self.since_ms = times.interval().start_ms;
         }
         (self.time, self.start) = (times.time, times.start);
         self.replace(value, bounds);
@@ -125,7 +130,6 @@ impl Series {
                 matches!(kind, MetricKind::Counter(_)) && number_of(new).is_some_and(|new| new < *old)
             }
             (SeriesValue::Histogram(old), PointValue::Histogram(new)) => new.count < old.count,
-            (SeriesValue::Histogram(old), PointValue::Exponential(new)) => new.count < old.count,
             _ => false,
         }
     }
@@ -141,7 +145,7 @@ impl Series {
         self.is_repeated = false;
         self.time = self.time.max(times.time);
         if self.value == SeriesValue::Ended {
-            (self.start, self.born) = (times.start, times.shown);
+            (self.start, self.born, self.since_ms) = (times.start, times.shown, times.interval().start_ms);
             return self.replace(value, table);
         }
         match (&mut self.value, value) {
@@ -159,42 +163,27 @@ impl Series {
                     old.counts = [old.count].into();
                 } else {
                     // Different buckets start a new histogram.
-                    self.born = times.shown;
+                    (self.born, self.since_ms) = (times.shown, times.interval().start_ms);
                     self.replace(PointValue::Histogram(step), table);
                 }
-            }
-            (SeriesValue::Histogram(old), PointValue::Exponential(step)) => {
-                let before = old.spread.map(|spread| (spread, &*old.counts));
-                if before.is_none() {
-                    self.born = times.shown;
-                    return self.replace(PointValue::Exponential(step), table);
-                }
-                let (found, counts) = spread(&step, before, true);
-                if old.spread != Some(found) {
-                    old.bounds = table.shared(&found.bounds());
-                    old.spread = Some(found);
-                    old.exemplars.clear();
-                }
-                old.counts = counts.into();
-                old.add_totals(step.count, step.sum);
             }
             // A missing value adds nothing.
             (_, PointValue::Missing) => {}
             (_, other) => {
-                self.born = times.shown;
+                (self.born, self.since_ms) = (times.shown, times.interval().start_ms);
                 self.replace(other, table);
             }
         }
     }
 
-    /// Keeps an exemplar, unless it has no trace to link to.
+    /// Keeps an exemplar of a point for scrapers.
     pub(crate) fn keep_exemplar(&mut self, exemplar: PointExemplar) {
-        if exemplar.trace_id == [0; 16] {
-            return;
-        }
         match &mut self.value {
             SeriesValue::Number(_, kept) => *kept = Some(Box::new(exemplar)),
             SeriesValue::Histogram(histogram) => histogram.keep_exemplar(exemplar),
+            SeriesValue::Native(native) => {
+                native.keep_exemplar(KeptExemplar { exemplar, is_failed: false, is_recorded: true });
+            }
             SeriesValue::Ended | SeriesValue::Summary(_) => {}
         }
     }
@@ -204,6 +193,7 @@ impl Series {
         let value = match &self.value {
             SeriesValue::Ended | SeriesValue::Number(..) => 0,
             SeriesValue::Histogram(histogram) => histogram.counts.len() * 8 + size_of::<Histogram>(),
+            SeriesValue::Native(native) => native.bytes(),
             SeriesValue::Summary(summary) => summary.quantiles.len() * 16 + size_of::<SummaryPoint>(),
         };
         (self.labels.len() + value + self.recorded.bytes()) as u64
@@ -221,24 +211,16 @@ impl SeriesValue {
                 counts: vec![0; histogram.counts.len()].into(),
                 count: 0,
                 sum: histogram.sum.map(|_| 0.0),
-                spread: histogram.spread,
                 exemplars: Vec::new(),
             })),
+            SeriesValue::Native(native) => {
+                SeriesValue::Native(Box::new(Native { histogram: native.histogram.emptied(), ..Native::default() }))
+            }
         }
     }
 }
 
 impl Histogram {
-    /// Counts one value.
-    pub(crate) fn observe(&mut self, value: f64) {
-        let bucket = self.bounds.bucket_of(value);
-        if let Some(count) = self.counts.get_mut(bucket) {
-            // A sender may have sent a series of this name, with any counts.
-            *count = count.saturating_add(1);
-        }
-        self.add_totals(1, Some(value));
-    }
-
     fn add_totals(&mut self, count: u64, sum: Option<f64>) {
         self.count = self.count.saturating_add(count);
         self.sum = self.sum.zip(sum).map(|(sum, more)| sum + more);
@@ -255,6 +237,16 @@ impl Histogram {
     }
 }
 
+/// The period that the points of a metric cover.
+pub(crate) fn temporality_of(kind: MetricKind) -> Temporality {
+    match kind {
+        MetricKind::Counter(temporality)
+        | MetricKind::UpDownCounter(temporality)
+        | MetricKind::Histogram(temporality) => temporality,
+        MetricKind::Gauge | MetricKind::Summary => Temporality::Cumulative,
+    }
+}
+
 /// The value of a single point. Reuses the unchanged parts of `old`, which it replaces.
 fn value_of(value: PointValue, old: SeriesValue, table: &mut BoundsTable) -> SeriesValue {
     match value {
@@ -262,26 +254,15 @@ fn value_of(value: PointValue, old: SeriesValue, table: &mut BoundsTable) -> Ser
         PointValue::Int(_) | PointValue::Double(_) => {
             let exemplar = match old {
                 SeriesValue::Number(_, exemplar) => exemplar,
-                SeriesValue::Ended | SeriesValue::Histogram(_) | SeriesValue::Summary(_) => None,
+                SeriesValue::Ended | SeriesValue::Histogram(_) | SeriesValue::Native(_) | SeriesValue::Summary(_) => {
+                    None
+                }
             };
             SeriesValue::Number(number_of(&value).unwrap_or(f64::NAN), exemplar)
         }
         PointValue::Histogram(point) => SeriesValue::Histogram(Box::new(explicit(*point, old, table))),
-        PointValue::Exponential(point) => {
-            let old = match old {
-                SeriesValue::Histogram(old) => Some(old),
-                SeriesValue::Ended | SeriesValue::Number(..) | SeriesValue::Summary(_) => None,
-            };
-            let before = old.as_ref().and_then(|old| old.spread.map(|spread| (spread, &*old.counts)));
-            let (found, counts) = spread(&point, before, false);
-            let bounds = match &old {
-                Some(old) if old.spread == Some(found) => old.bounds.clone(),
-                _ => table.shared(&found.bounds()),
-            };
-            let (count, sum) = (point.count, point.sum);
-            let exemplars = Vec::new();
-            let counts = counts.into();
-            SeriesValue::Histogram(Box::new(Histogram { bounds, counts, count, sum, spread: Some(found), exemplars }))
+        PointValue::Exponential(histogram) => {
+            SeriesValue::Native(Box::new(Native { histogram: *histogram, ..Native::default() }))
         }
         PointValue::Summary(point) => SeriesValue::Summary(point),
     }
@@ -290,17 +271,13 @@ fn value_of(value: PointValue, old: SeriesValue, table: &mut BoundsTable) -> Ser
 /// A histogram with the bounds that its sender chose.
 fn explicit(point: HistogramPoint, old: SeriesValue, table: &mut BoundsTable) -> Histogram {
     let HistogramPoint { count, sum, bounds, counts } = point;
-    let old = match old {
-        SeriesValue::Histogram(old) if *old.bounds.values == *bounds && old.spread.is_none() => Some(old),
-        SeriesValue::Histogram(_) | SeriesValue::Ended | SeriesValue::Number(..) | SeriesValue::Summary(_) => None,
-    };
     let (bounds, exemplars) = match old {
-        Some(old) => (old.bounds, old.exemplars),
-        None => (table.shared(&bounds), Vec::new()),
+        SeriesValue::Histogram(old) if *old.bounds.values == *bounds => (old.bounds, old.exemplars),
+        _ => (table.shared(&bounds), Vec::new()),
     };
     // Senders without buckets give the number of values, but not their distribution.
     let counts = if counts.is_empty() { vec![count] } else { counts };
-    Histogram { bounds, counts: counts.into(), count, sum, spread: None, exemplars }
+    Histogram { bounds, counts: counts.into(), count, sum, exemplars }
 }
 
 fn number_of(value: &PointValue) -> Option<f64> {

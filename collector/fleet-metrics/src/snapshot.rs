@@ -2,17 +2,19 @@
 //!
 //! Metrics counted from spans are left out, and so are exemplars: both start afresh with the process.
 
-use crate::bounds::Spread;
 use crate::history::Recorded;
+use crate::native::Native;
 use crate::series::{Histogram, Series, SeriesValue};
+use crate::starts::StartWatch;
 use crate::table::{Family, FamilyKind, Source, Table};
 use basics::{TenantId, Timestamp};
-use model::SummaryPoint;
+use model::{Bucket, BucketLayout, HISTOGRAM_SCALES, NativeHistogram, SummaryPoint};
 use std::collections::HashMap;
 use std::ops::Deref;
+use wire::remote_write::{MetricType, WrittenMetadata};
 
 const MAGIC: &[u8; 8] = b"OTRFLEET";
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 const CHECKSUM_BYTES: usize = 4;
 
 /// A value's kind in the file.
@@ -20,6 +22,7 @@ const ENDED: u8 = 0;
 const NUMBER: u8 = 1;
 const HISTOGRAM: u8 = 2;
 const SUMMARY: u8 = 3;
+const NATIVE: u8 = 4;
 /// Marks a sum that is not known.
 const NO_SUM: u64 = u64::MAX;
 
@@ -71,6 +74,12 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
             write_series(out, series);
         }
     }
+    out.count(table.described.len());
+    for (name, described) in &table.described {
+        [name, &described.unit, &described.help].into_iter().for_each(|text| out.text(text));
+        out.0.push(described.kind as u8);
+        out.u64(described.seen.0.cast_unsigned());
+    }
 }
 
 fn write_series(out: &mut SnapshotWriter, series: &Series) {
@@ -79,6 +88,7 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
     out.u64(series.time);
     out.u64(series.start);
     out.u64(series.born.0.cast_unsigned());
+    out.u64(series.since_ms.cast_unsigned());
     out.0.push(u8::from(series.is_repeated));
     match &series.value {
         SeriesValue::Ended => out.0.push(ENDED),
@@ -93,12 +103,10 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
             out.count(histogram.bounds.values.len());
             histogram.bounds.values.iter().for_each(|bound| out.u64(bound.to_bits()));
             histogram.counts.iter().for_each(|count| out.u64(*count));
-            out.0.push(u8::from(histogram.spread.is_some()));
-            if let Some((scale, first, buckets)) = histogram.spread.map(Spread::into_parts) {
-                out.u32(scale.cast_unsigned());
-                out.u64(first.cast_unsigned());
-                out.u32(buckets);
-            }
+        }
+        SeriesValue::Native(native) => {
+            out.0.push(NATIVE);
+            write_native(out, native);
         }
         SeriesValue::Summary(summary) => {
             out.0.push(SUMMARY);
@@ -109,6 +117,27 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
                 out.u64(quantile.to_bits());
                 out.u64(value.to_bits());
             }
+        }
+    }
+}
+
+fn write_native(out: &mut SnapshotWriter, native: &Native) {
+    let histogram = &native.histogram;
+    let (starts, suspected_ms) = match native.starts {
+        StartWatch::Unknown => (0, None),
+        StartWatch::Steady => (1, None),
+        StartWatch::Moving { suspected_ms } => (2, suspected_ms),
+    };
+    out.0.extend([native.scale().cast_unsigned(), starts]);
+    out.u64(suspected_ms.unwrap_or(0).cast_unsigned());
+    for number in [histogram.layout.zero_threshold(), histogram.zero_count, histogram.count, histogram.sum] {
+        out.u64(number.to_bits());
+    }
+    for buckets in [&histogram.positive, &histogram.negative] {
+        out.count(buckets.len());
+        for bucket in buckets {
+            out.u32(bucket.index.cast_unsigned());
+            out.u64(bucket.count.to_bits());
         }
     }
 }
@@ -202,7 +231,7 @@ impl<'a> SnapshotReader<'a> {
             let (name, unit, help) = (self.text()?, self.text()?, self.text()?);
             let code = self.byte()?;
             let kind = FamilyKind::ALL.into_iter().find(|kind| *kind as u8 == code)?;
-            let family = Family { name, kind, unit, help, is_counted: false, series: Vec::new() };
+            let family = Family::new(name, kind, unit, help);
             let count = self.u32()?;
             let number = table.add_family(family);
             for _ in 0..count {
@@ -213,13 +242,43 @@ impl<'a> SnapshotReader<'a> {
                 }
             }
         }
+        for _ in 0..self.u32()? {
+            let (name, unit, help) = (self.text()?, self.text()?, self.text()?);
+            let kind = MetricType::from_number(self.byte()?.into());
+            table.describe(&WrittenMetadata { name: &name, kind, help: &help, unit: &unit }, self.time()?);
+        }
         Some(())
+    }
+
+    fn native(&mut self) -> Option<Native> {
+        let scale = Some(self.byte()?.cast_signed()).filter(|scale| HISTOGRAM_SCALES.contains(scale))?;
+        let starts = match (self.byte()?, self.millis()?) {
+            (0, _) => StartWatch::Unknown,
+            (1, _) => StartWatch::Steady,
+            (2, suspected_ms) => StartWatch::Moving { suspected_ms: Some(suspected_ms).filter(|time| *time != 0) },
+            _ => return None,
+        };
+        let zero_threshold = self.double().filter(|threshold| *threshold >= 0.0)?;
+        let (zero_count, count, sum) = (self.double()?, self.double()?, self.double()?);
+        let mut buckets = || {
+            let read = self.list(|reader| Some(Bucket { index: reader.u32()?.cast_signed(), count: reader.double()? }));
+            read.filter(|buckets| buckets.is_sorted_by(|one, next| one.index < next.index))
+        };
+        let (positive, negative) = (buckets()?, buckets()?);
+        let layout = BucketLayout::Exponential { scale, zero_threshold };
+        let histogram =
+            NativeHistogram { layout, count, sum, zero_count, positive, negative, ..NativeHistogram::default() };
+        Some(Native { histogram, starts, exemplars: Vec::new() })
+    }
+
+    fn millis(&mut self) -> Option<i64> {
+        i64::try_from(self.u64()?).ok()
     }
 
     fn series(&mut self, family: u32, source: u32, table: &mut Table) -> Option<Series> {
         let labels = self.text()?;
         let (seen, time, start, born) = (self.time()?, self.u64()?, self.u64()?, self.time()?);
-        let is_repeated = self.byte()? != 0;
+        let (since_ms, is_repeated) = (self.millis()?, self.byte()? != 0);
         let value = match self.byte()? {
             ENDED => SeriesValue::Ended,
             NUMBER => SeriesValue::Number(self.double()?, None),
@@ -228,25 +287,10 @@ impl<'a> SnapshotReader<'a> {
                 let sum = (sum != NO_SUM).then(|| f64::from_bits(sum));
                 let bounds = self.list(|reader| reader.double())?;
                 let counts = (0..=bounds.len()).map(|_| self.u64()).collect::<Option<Box<[u64]>>>()?;
-                let spread = match self.byte()? {
-                    0 => None,
-                    _ => {
-                        let (scale, first) = (self.u32()?.cast_signed(), self.u64()?.cast_signed());
-                        let spread = Spread::from_parts(scale, first, self.u32()?)?;
-                        // Not compared one by one: another processor may have rounded a power of two differently.
-                        Some(Some(spread).filter(|spread| spread.bounds().len() == bounds.len())?)
-                    }
-                };
                 let bounds = table.bounds.shared(&bounds);
-                SeriesValue::Histogram(Box::new(Histogram {
-                    bounds,
-                    counts,
-                    count,
-                    sum,
-                    spread,
-                    exemplars: Vec::new(),
-                }))
+                SeriesValue::Histogram(Box::new(Histogram { bounds, counts, count, sum, exemplars: Vec::new() }))
             }
+            NATIVE => SeriesValue::Native(Box::new(self.native()?)),
             SUMMARY => {
                 let (count, sum) = (self.u64()?, self.double()?);
                 let quantiles = self.list(|reader| Some((reader.double()?, reader.double()?)))?;
@@ -262,6 +306,7 @@ impl<'a> SnapshotReader<'a> {
             time,
             start,
             born,
+            since_ms,
             is_repeated,
             is_counted: false,
             value,

@@ -5,16 +5,18 @@
 //! a large jump.
 //!
 //! The requests of a service are its own request spans, and those of its inbound proxy that none of its own answers.
-//! The spans of an outbound proxy are only calls. The top span of a gateway is a request, whatever its kind.
+//! The spans of an outbound proxy are only calls. The top span of a gateway is a request, whatever its kind, and
+//! so is the root span of a trace. All other spans have the label `is_request="false"`.
 
 mod reader;
 
-use crate::bounds::Bounds;
 use crate::calls::{Calls, Edge, Outcome, ProxiedRequest, Service, Side, SpanKey, key_of};
+use crate::history::millis;
 use crate::labels::{cut, push_label};
 use crate::limits::{COUNTED_SERVICES_MAX, LABEL_BYTES_MAX};
+use crate::native::{KeptExemplar, Native};
 use crate::numbers;
-use crate::series::{Histogram, Series, SeriesValue};
+use crate::series::{Series, SeriesValue};
 use crate::table::{Family, FamilyKind, Table};
 use basics::Timestamp;
 use model::{
@@ -31,9 +33,6 @@ use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
 /// Spans that ended longer ago than this are not counted: a rate describes the present, and they would all count at
 /// once.
 const LATE: Duration = Duration::from_secs(300);
-/// Bounds in seconds, each twice the one before.
-const SECONDS: [f64; 14] =
-    [0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 0.512, 1.024, 2.048, 4.096, 8.192, 16.384];
 
 /// The slots of the series that are counted here.
 #[derive(Debug, Default)]
@@ -94,11 +93,29 @@ impl SpanSeries {
     }
 }
 
-/// What one span adds to its counters.
+/// What one span adds to a histogram.
+#[derive(Clone, Copy)]
 struct SpanMeasurement {
-    seconds: f64,
-    exemplar: PointExemplar,
+    /// With the duration in seconds.
+    span: PointExemplar,
+    is_error: bool,
     received: Timestamp,
+}
+
+/// What tells the series of a service's spans apart.
+#[derive(Clone, Copy)]
+struct OperationKey<'a> {
+    name: &'a str,
+    kind: SpanKind,
+    status: u8,
+    is_request: bool,
+}
+
+impl OperationKey<'_> {
+    /// A request that a proxy reports.
+    fn proxied(name: &str, status: u8) -> OperationKey<'_> {
+        OperationKey { name, kind: SpanKind::Server, status, is_request: true }
+    }
 }
 
 /// A span that is being counted.
@@ -117,8 +134,8 @@ impl CountedSpan<'_> {
         Side {
             service: self.service.clone(),
             is_message: matches!(self.kind, SpanKind::Producer | SpanKind::Consumer),
-            seconds: self.measured.seconds,
-            is_error: self.status == SpanStatus::Error.number(),
+            span: self.measured.span,
+            is_error: self.measured.is_error,
             peer: None,
             request: None,
         }
@@ -158,14 +175,15 @@ impl Table {
                 trace_id: batch.trace_id[row],
                 span_id: batch.span_id[row],
             };
+            let status = batch.spans.status[row];
             let span = CountedSpan {
                 spans,
                 row,
                 service: &services[batch.stream[row] as usize],
                 kind: SpanKind::from_number(batch.spans.kind[row].into()),
-                status: batch.spans.status[row],
+                status,
                 name: cut(batch.body.get(row), LABEL_BYTES_MAX),
-                measured: SpanMeasurement { seconds, exemplar, received },
+                measured: SpanMeasurement { span: exemplar, is_error: status == SpanStatus::Error.number(), received },
             };
             match span.service.proxy {
                 // Envoy's own calls, as to an authorisation service, are ordinary client spans.
@@ -177,8 +195,10 @@ impl Table {
     }
 
     fn count_own_span(&mut self, span: &CountedSpan<'_>) {
-        self.count_operation(span.service, span.name, span.kind, span.status, &span.measured);
         let ([own, parent], now) = (span.keys(), span.measured.received);
+        let is_request = span.kind.is_request() || (parent.is_none() && span.service.proxy.is_none());
+        let key = OperationKey { name: span.name, kind: span.kind, status: span.status, is_request };
+        self.count_operation(span.service, key, &span.measured);
         let calls = &mut self.counted.calls;
         let outcome = if span.kind.is_call() {
             own.and_then(|own| calls.call(own, Side { peer: span.spans.peer(span.row), ..span.side() }, now))
@@ -188,7 +208,7 @@ impl Table {
         } else {
             None
         };
-        outcome.into_iter().for_each(|outcome| self.count_outcome(outcome, &span.measured));
+        outcome.into_iter().for_each(|outcome| self.count_outcome(outcome, now));
     }
 
     fn count_proxy_span(&mut self, span: &CountedSpan<'_>, role: ProxyRole) {
@@ -197,7 +217,7 @@ impl Table {
             && span.spans.is_attempt(span.row, role)
         {
             let outcome = self.counted.calls.attempt(own, parent, now);
-            return outcome.into_iter().for_each(|outcome| self.count_outcome(outcome, &span.measured));
+            return outcome.into_iter().for_each(|outcome| self.count_outcome(outcome, now));
         }
         let facts = span.spans.proxy_facts(span.row);
         if let Some(refusal) = facts.refusal {
@@ -206,13 +226,12 @@ impl Table {
         let upstream = facts.upstream.map(|name| Peer { kind: PeerKind::External, name });
         let call = match role {
             ProxyRole::Inbound => {
-                let request =
-                    ProxiedRequest { name: span.name.into(), status: span.status, exemplar: span.measured.exemplar };
+                let request = ProxiedRequest { name: span.name.into(), status: span.status };
                 Side { request: Some(Box::new(request)), ..span.side() }
             }
             ProxyRole::Outbound => Side { peer: upstream.or_else(|| span.spans.peer(span.row)), ..span.side() },
             ProxyRole::Gateway => {
-                self.count_operation(span.service, span.name, SpanKind::Server, span.status, &span.measured);
+                self.count_operation(span.service, OperationKey::proxied(span.name, span.status), &span.measured);
                 Side { peer: upstream, ..span.side() }
             }
         };
@@ -222,18 +241,17 @@ impl Table {
             Some(own) => calls.call(own, call, now),
             None => Some(Outcome::Unanswered(call)),
         };
-        above.into_iter().chain(below).for_each(|outcome| self.count_outcome(outcome, &span.measured));
+        above.into_iter().chain(below).for_each(|outcome| self.count_outcome(outcome, now));
     }
 
     /// Counts calls of which only one side has come in time.
     pub(crate) fn end_waiting(&mut self, now: Timestamp) {
-        let exemplar = PointExemplar { time_unix_nano: 0, value: 0.0, trace_id: [0; 16], span_id: [0; 8] };
         for outcome in self.counted.calls.ended(now) {
-            self.count_outcome(outcome, &SpanMeasurement { seconds: 0.0, exemplar, received: now });
+            self.count_outcome(outcome, now);
         }
     }
 
-    fn count_outcome(&mut self, outcome: Outcome, measured: &SpanMeasurement) {
+    fn count_outcome(&mut self, outcome: Outcome, received: Timestamp) {
         let (call, answer, is_reported) = match outcome {
             Outcome::Answered(call, answer) => {
                 let is_own = call.service.id.may_be(&answer.service.id);
@@ -245,13 +263,13 @@ impl Table {
                 let is_instrumented = self.counted.instrumented.contains(&call.service.id.name);
                 (call, None, is_instrumented)
             }
-            Outcome::Retried(service, retries) => return self.count_retries(&service, retries, measured.received),
+            Outcome::Retried(service, retries) => return self.count_retries(&service, retries, received),
         };
         if let Some(request) = call.request.as_ref().filter(|_| !is_reported) {
-            let measured = SpanMeasurement { seconds: call.seconds, exemplar: request.exemplar, ..*measured };
-            self.count_operation(&call.service, &request.name, SpanKind::Server, request.status, &measured);
+            let measured = SpanMeasurement { span: call.span, is_error: call.is_error, received };
+            self.count_operation(&call.service, OperationKey::proxied(&request.name, request.status), &measured);
         }
-        self.count_call(call, answer, measured);
+        self.count_call(&call, answer.as_ref(), received);
     }
 
     fn count_refusal(&mut self, service: &Service, refusal: ProxyRefusal, received: Timestamp) {
@@ -272,22 +290,12 @@ impl Table {
         }
     }
 
-    fn count_operation(
-        &mut self,
-        service: &Service,
-        name: &str,
-        kind: SpanKind,
-        status: u8,
-        measured: &SpanMeasurement,
-    ) {
-        let mut form = Vec::with_capacity(name.len() + 10);
-        form.extend_from_slice(&service.hash.to_le_bytes());
-        form.extend_from_slice(&[kind.number(), status]);
-        form.extend_from_slice(name.as_bytes());
-        let hash = xxh3_128_with_seed(&form, self.seed);
+    fn count_operation(&mut self, service: &Service, key: OperationKey<'_>, measured: &SpanMeasurement) {
+        let facts = u32::from_le_bytes([key.kind.number(), key.status, key.is_request.into(), 0]);
+        let hash = xxh3_128_with_seed(key.name.as_bytes(), service.hash ^ u64::from(facts));
         let known = self.counted.operations.get(&hash).copied();
         let operation = known.or_else(|| {
-            let made = self.operation(service, name, kind, status, measured.received)?;
+            let made = self.operation(service, key, measured.received)?;
             self.counted.operations.insert(hash, made);
             Some(made)
         });
@@ -297,14 +305,8 @@ impl Table {
         }
     }
 
-    fn operation(
-        &mut self,
-        service: &Service,
-        name: &str,
-        kind: SpanKind,
-        status: u8,
-        received: Timestamp,
-    ) -> Option<Operation> {
+    fn operation(&mut self, service: &Service, key: OperationKey<'_>, received: Timestamp) -> Option<Operation> {
+        let OperationKey { name, kind, status, is_request } = key;
         let kind = match kind {
             SpanKind::Unspecified => "SPAN_KIND_UNSPECIFIED",
             SpanKind::Internal => "SPAN_KIND_INTERNAL",
@@ -319,6 +321,7 @@ impl Table {
             SpanStatus::Unset => "STATUS_CODE_UNSET",
         };
         let labels = [
+            ("is_request", if is_request { "" } else { "false" }),
             ("k8s_namespace_name", &*service.id.k8s_namespace),
             ("service", &service.label),
             ("service_namespace", &service.id.namespace),
@@ -335,19 +338,19 @@ impl Table {
         })
     }
 
-    fn count_call(&mut self, call: Side, answer: Option<Side>, measured: &SpanMeasurement) {
-        let Some(edge) = Edge::of(&call, answer.as_ref(), &self.counted.names) else { return };
+    fn count_call(&mut self, call: &Side, answer: Option<&Side>, received: Timestamp) {
+        let Some(edge) = Edge::of(call, answer, &self.counted.names) else { return };
         let known = self.counted.edges.get(&edge).copied();
-        let Some(places) = known.or_else(|| self.edge(&edge, measured.received)) else { return };
+        let Some(places) = known.or_else(|| self.edge(&edge, received)) else { return };
         self.counted.edges.insert(edge, places);
-        self.add(places.requests, 1, measured.received);
+        self.add(places.requests, 1, received);
         // The answer to a proxy may be that of an attempt which it then repeated with success.
-        if call.is_error || (call.service.proxy.is_none() && answer.as_ref().is_some_and(|answer| answer.is_error)) {
-            self.add(places.failed, 1, measured.received);
+        let is_error = call.is_error || (call.service.proxy.is_none() && answer.is_some_and(|answer| answer.is_error));
+        if is_error {
+            self.add(places.failed, 1, received);
         }
-        self.observe(places.client, &SpanMeasurement { seconds: call.seconds, ..*measured });
-        let seconds = answer.map_or(call.seconds, |answer| answer.seconds);
-        self.observe(places.server, &SpanMeasurement { seconds, ..*measured });
+        self.observe(places.client, &SpanMeasurement { span: call.span, is_error, received });
+        self.observe(places.server, &SpanMeasurement { span: answer.unwrap_or(call).span, is_error, received });
     }
 
     fn edge(&mut self, edge: &Edge, received: Timestamp) -> Option<EdgePlaces> {
@@ -381,16 +384,16 @@ impl Table {
             .for_each(|(name, value)| push_label(&mut text, name, value));
         let kind = family.kind;
         let place = self.series_of(family, source, text.into())?;
-        let bounds = self.bounds.shared(&SECONDS);
         let born = self.shown(received);
         let series = self.series.get_mut(place)?;
         if series.value == SeriesValue::Ended {
-            (series.born, series.seen, series.is_repeated) = (born, received, false);
+            let before = series.bytes();
+            (series.born, series.since_ms, series.seen, series.is_repeated) = (born, millis(born), received, false);
             series.value = match kind {
-                FamilyKind::Histogram => SeriesValue::Histogram(Box::new(empty(bounds))),
+                FamilyKind::Histogram => SeriesValue::Native(Box::new(Native::for_spans())),
                 FamilyKind::Gauge | FamilyKind::Counter | FamilyKind::Summary => SeriesValue::Number(0.0, None),
             };
-            self.bytes += series.bytes();
+            self.bytes += series.bytes() - before;
         }
         Some(place)
     }
@@ -403,24 +406,22 @@ impl Table {
     }
 
     fn observe(&mut self, place: u32, measured: &SpanMeasurement) {
-        if let Some(Series { seen, value: SeriesValue::Histogram(histogram), .. }) = self.series.get_mut(place) {
-            *seen = measured.received;
-            histogram.observe(measured.seconds);
-            if measured.exemplar.trace_id != [0; 16] {
-                histogram.keep_exemplar(PointExemplar { value: measured.seconds, ..measured.exemplar });
+        let growth = self.growth();
+        if let Some(Series { seen, value: SeriesValue::Native(native), .. }) = self.series.get_mut(place) {
+            let (SpanMeasurement { span, is_error, received }, before) = (*measured, native.bytes());
+            *seen = received;
+            native.observe(span.value, growth);
+            if span.trace_id != [0; 16] {
+                native.keep_exemplar(KeptExemplar { exemplar: span, is_failed: is_error, is_recorded: false });
             }
+            self.bytes = (self.bytes + native.bytes() as u64).saturating_sub(before as u64);
         }
     }
 }
 
 fn family(name: &str, kind: FamilyKind, help: &str) -> Family {
     let unit = if name.ends_with("_seconds") { "seconds" } else { "" };
-    Family { name: name.into(), kind, unit: unit.into(), help: help.into(), is_counted: true, series: Vec::new() }
-}
-
-fn empty(bounds: Arc<Bounds>) -> Histogram {
-    let counts = vec![0; bounds.values.len() + 1].into();
-    Histogram { bounds, counts, count: 0, sum: Some(0.0), spread: None, exemplars: Vec::new() }
+    Family { is_counted: true, ..Family::new(name.into(), kind, unit.into(), help.into()) }
 }
 
 #[cfg(test)]

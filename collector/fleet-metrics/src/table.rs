@@ -10,17 +10,20 @@ pub(crate) use slots::Slots;
 pub(crate) use source::Source;
 
 use crate::bounds::BoundsTable;
-use crate::history::{Recorded, record_point};
+use crate::described::Described;
+use crate::exposition::ClassicRange;
+use crate::history::{Recorded, Taken, record_point};
 use crate::labels::{Labels, cut, pairs};
 use crate::limits::{
     FORGET_AFTER, HELP_BYTES_MAX, LABEL_BYTES_MAX, METRIC_NAME_BYTES_MAX, NAME_CHARGE_BYTES, SCRAPERS_MAX,
     SERIES_CHARGE_BYTES, STREAM_BYTES_MAX,
 };
 use crate::names::{Ending, metric_name};
-use crate::series::{PointTimes, Series, SeriesValue};
+use crate::native::Growth;
+use crate::series::{PointTimes, Series, SeriesValue, temporality_of};
 use crate::spans::SpanSeries;
 use basics::Timestamp;
-use model::{DecodedMetrics, MetricHead, MetricKind, SeriesSink};
+use model::{DecodedMetrics, MetricHead, MetricKind, PointValue, SeriesSink};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{BuildHasherDefault, Hasher};
 use std::time::Duration;
@@ -48,6 +51,10 @@ pub(crate) struct Table {
     pub(crate) bytes: u64,
     /// At this size it accepts no new series.
     pub(crate) bytes_max: u64,
+    /// At this size its native histograms gain no buckets.
+    pub(crate) growth_bytes_max: u64,
+    /// The metadata from remote write, by the name of its metric.
+    pub(crate) described: BTreeMap<Box<str>, Described>,
     pub(crate) left_out: LeftOut,
     /// The largest metric, while new series are being refused.
     pub(crate) culprit: Option<Culprit>,
@@ -57,6 +64,8 @@ pub(crate) struct Table {
     pub(crate) counted: SpanSeries,
     /// When those were last passed to the history.
     pub(crate) recorded_own: Timestamp,
+    /// When all of their exemplars were.
+    pub(crate) recorded_exemplars: Timestamp,
     /// The number of running scrapes. No series changes its slot while there is one.
     pub(crate) scrapes: u32,
     /// When the last scrape began.
@@ -76,9 +85,16 @@ pub(crate) struct Family {
     /// Created for metrics counted from spans, not by a sender.
     pub(crate) is_counted: bool,
     pub(crate) series: Vec<u32>,
+    /// The classic buckets that its native histograms were scraped with.
+    pub(crate) classic: ClassicRange,
 }
 
 impl Family {
+    /// A family of a sender, without series.
+    pub(crate) fn new(name: Box<str>, kind: FamilyKind, unit: Box<str>, help: Box<str>) -> Family {
+        Family { name, kind, unit, help, is_counted: false, series: Vec::new(), classic: ClassicRange::default() }
+    }
+
     /// Memory that its texts take, and the names of its samples.
     fn bytes(&self) -> u64 {
         let texts = 6 * self.name.len() + self.unit.len() + self.help.len();
@@ -185,11 +201,14 @@ impl Table {
             bounds: BoundsTable::default(),
             bytes: 0,
             bytes_max: u64::MAX,
+            growth_bytes_max: u64::MAX,
+            described: BTreeMap::new(),
             left_out: LeftOut::default(),
             culprit: None,
             looked_at: 0,
             counted: SpanSeries::default(),
             recorded_own: Timestamp::MIN,
+            recorded_exemplars: Timestamp::MIN,
             scrapes: 0,
             scraped: Timestamp::MIN,
             scrapers: BTreeMap::new(),
@@ -204,7 +223,7 @@ impl Table {
         let keys: Vec<u64> = batch.attributes.keys.iter().map(|key| self.text_hash(key)).collect();
         let shown = self.shown(received);
         let mut exemplars = batch.exemplars.iter().peekable();
-        let mut form = Vec::new();
+        let (mut form, mut own_exemplars) = (Vec::new(), Vec::new());
         for (row, value) in batch.value.into_iter().enumerate() {
             let metric = batch.metric[row] as usize;
             form.clear();
@@ -231,23 +250,32 @@ impl Table {
                     })
                 }
             };
-            let own_exemplars = std::iter::from_fn(|| exemplars.next_if(|(point, _)| *point as usize == row));
-            let Some(series) = place.and_then(|place| self.series.get_mut(place)) else {
-                own_exemplars.for_each(drop);
-                continue;
-            };
+            own_exemplars.clear();
+            let sent = std::iter::from_fn(|| exemplars.next_if(|(point, _)| *point as usize == row));
+            // An exemplar without a trace leads nowhere.
+            own_exemplars.extend(sent.map(|(_, exemplar)| *exemplar).filter(|exemplar| exemplar.trace_id != [0; 16]));
+            let growth = self.growth();
+            let Some(series) = place.and_then(|place| self.series.get_mut(place)) else { continue };
             let before = series.bytes();
             let (start, time) = (batch.start_unix_nano[row], batch.time_unix_nano[row]);
             let times = PointTimes { start, time, received, shown };
-            let born = series.born;
-            let late = series.take(batch.metrics[metric].kind, value, times, &mut self.bounds);
+            let (kind, born) = (batch.metrics[metric].kind, series.born);
+            let taken = match value {
+                PointValue::Exponential(sent) => {
+                    Taken::Native(series.take_native(temporality_of(kind), Some(*sent), times, growth))
+                }
+                PointValue::Missing if matches!(series.value, SeriesValue::Native(_)) => {
+                    Taken::Native(series.take_native(temporality_of(kind), None, times, growth))
+                }
+                other => series.take(kind, other, times, &mut self.bounds).map_or(Taken::Newest { born }, Taken::Late),
+            };
             if let Some(sink) = sink.as_deref_mut()
                 && let Some(family) = self.families.get(series.family)
             {
                 let source = self.sources.get(series.source).map_or("", |source| &source.labels);
-                record_point(series, (&family.name, source), late.as_ref(), (times, born), sink);
+                record_point(series, (&family.name, source), (&taken, times), &own_exemplars, sink);
             }
-            own_exemplars.for_each(|(_, exemplar)| series.keep_exemplar(*exemplar));
+            own_exemplars.iter().for_each(|exemplar| series.keep_exemplar(*exemplar));
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
         }
         if self.places.len() > 4 * self.series_max as usize + 1_024 {
@@ -292,14 +320,7 @@ impl Table {
             labels.add(key, value.to_string());
         }
         let labels = labels.beside_source().without(|name| matches!(name, "le" | "quantile")).into_text();
-        let family = Family {
-            name: name.into(),
-            kind,
-            unit: unit.into(),
-            help: cut(&head.description, HELP_BYTES_MAX).into(),
-            is_counted: false,
-            series: Vec::new(),
-        };
+        let family = Family::new(name.into(), kind, unit.into(), cut(&head.description, HELP_BYTES_MAX).into());
         self.series_of(family, number, labels)
     }
 
@@ -338,6 +359,7 @@ impl Table {
             time: 0,
             start: 0,
             born: none,
+            since_ms: 0,
             is_repeated: true,
             is_counted,
             value,
@@ -362,6 +384,10 @@ impl Table {
     /// True below the ceilings of series and of memory.
     pub(crate) fn has_capacity(&self) -> bool {
         self.series.len() < self.series_max as usize && self.bytes < self.bytes_max
+    }
+
+    pub(crate) fn growth(&self) -> Growth {
+        if self.bytes < self.growth_bytes_max { Growth::Allowed } else { Growth::NoMemory }
     }
 
     /// Adds a series that is not there yet.
@@ -410,6 +436,7 @@ impl Table {
         }
         self.source_numbers.retain(|_, number| self.sources.get(*number).is_some());
         self.bounds.sweep();
+        self.sweep_described(oldest);
     }
 
     /// Finds the largest metric if series were refused since the last call. Returns it unless it was reported already.

@@ -4,14 +4,15 @@ use crate::limits::{FORGET_AFTER, SCRAPERS_MAX, STALE_AFTER};
 use crate::{FleetMetrics, FleetSettings, Format};
 use basics::{MIB, MemoryBudget, TenantId, Timestamp};
 use model::{
-    AttributeRows, DecodedMetrics, DecodedRecords, ExponentialBuckets, ExponentialPoint, HistogramPoint, LabelSet,
-    MetricHead, MetricKind, PointExemplar, PointValue, SeriesNumber, SeriesSink, Stream, Temporality, TextColumn,
-    Value, ValueKind,
+    AttributeRows, Bucket, BucketLayout, DecodedMetrics, DecodedRecords, Exemplar, HistogramPoint, LabelSet,
+    MetricHead, MetricKind, NativeHistogram, PointExemplar, PointValue, Sample, Samples, SeriesNumber, SeriesSink,
+    Stream, Temporality, TextColumn, Value, ValueKind,
 };
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
+use wire::remote_write::{MetricType, WrittenMetadata};
 
-const BEGIN: i64 = 1_800_000_000_000_000_000;
+pub(crate) const BEGIN: i64 = 1_800_000_000_000_000_000;
 pub(crate) const TENANT: TenantId = TenantId(16);
 
 /// A fleet and the time of day.
@@ -26,33 +27,44 @@ pub(crate) struct Fleet {
 /// A history that keeps all samples as they came.
 #[derive(Debug, Default)]
 pub(crate) struct Kept {
-    series: Vec<(LabelSet, Vec<(i64, f64)>)>,
+    pub(crate) series: Vec<(LabelSet, Samples, Vec<Exemplar>)>,
 }
 
 impl SeriesSink for Kept {
     fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber> {
-        let place = self.series.iter().position(|(other, _)| other == labels).unwrap_or_else(|| {
-            self.series.push((labels.clone(), Vec::new()));
+        let place = self.series.iter().position(|(other, ..)| other == labels).unwrap_or_else(|| {
+            self.series.push((labels.clone(), Samples::default(), Vec::new()));
             self.series.len() - 1
         });
         Some(SeriesNumber(place as u64))
     }
 
-    fn append(&mut self, series: SeriesNumber, time_ms: i64, value: f64) -> bool {
-        self.series[usize::try_from(series.0).unwrap()].1.push((time_ms, value));
+    fn append_sample(&mut self, series: SeriesNumber, sample: Sample<'_>) -> bool {
+        self.series[usize::try_from(series.0).unwrap()].1.push_sample(sample);
+        true
+    }
+
+    fn append_exemplar(&mut self, series: SeriesNumber, exemplar: &Exemplar) -> bool {
+        self.series[usize::try_from(series.0).unwrap()].2.push(exemplar.clone());
         true
     }
 }
 
 impl Kept {
-    /// The samples of the series with this name and label, in seconds since [`BEGIN`].
-    pub(crate) fn of(&self, name: &str, label: (&str, &str)) -> Vec<(f64, f64)> {
+    /// The samples and exemplars of the series with this name and label.
+    pub(crate) fn find(&self, name: &str, label: (&str, &str)) -> (&Samples, &[Exemplar]) {
         let is_meant = |labels: &LabelSet| labels.get("__name__") == name && labels.get(label.0) == label.1;
-        let found: Vec<_> = self.series.iter().filter(|(labels, _)| is_meant(labels)).collect();
+        let found: Vec<_> = self.series.iter().filter(|(labels, ..)| is_meant(labels)).collect();
         assert_eq!(found.len(), 1, "{name} {label:?} among {:?}", self.series);
+        (&found[0].1, &found[0].2)
+    }
+
+    /// Its floats, with times in seconds since [`BEGIN`].
+    pub(crate) fn of(&self, name: &str, label: (&str, &str)) -> Vec<(f64, f64)> {
+        let (samples, _) = self.find(name, label);
         let since = |time_ms: i64| Duration::from_millis((time_ms - BEGIN / 1_000_000).unsigned_abs()).as_secs_f64();
         let signed = |time_ms: i64| if time_ms < BEGIN / 1_000_000 { -since(time_ms) } else { since(time_ms) };
-        found[0].1.iter().map(|(time_ms, value)| (signed(*time_ms), *value)).collect()
+        samples.times_ms.iter().zip(&samples.values).map(|(time_ms, value)| (signed(*time_ms), *value)).collect()
     }
 }
 
@@ -63,14 +75,28 @@ pub(crate) struct Point {
     attributes: Vec<(&'static str, String)>,
     start: Option<Duration>,
     age: Duration,
+    exemplars: Vec<PointExemplar>,
 }
 
 pub(crate) fn point(metric: u32, value: PointValue) -> Point {
-    Point { metric, value, attributes: Vec::new(), start: None, age: Duration::ZERO }
+    Point { metric, value, attributes: Vec::new(), start: None, age: Duration::ZERO, exemplars: Vec::new() }
+}
+
+/// An exponential histogram with these counts by index.
+pub(crate) fn exponential(scale: i8, counts: &[(i32, u32)]) -> NativeHistogram {
+    let positive: Vec<Bucket> =
+        counts.iter().map(|(index, count)| Bucket { index: *index, count: (*count).into() }).collect();
+    let count = positive.iter().map(|bucket| bucket.count).sum();
+    let layout = BucketLayout::Exponential { scale, zero_threshold: 0.0 };
+    NativeHistogram { layout, count, sum: count, positive, ..NativeHistogram::default() }
+}
+
+pub(crate) fn native_point(histogram: NativeHistogram) -> Point {
+    point(0, PointValue::Exponential(Box::new(histogram)))
 }
 
 impl Point {
-    fn with(mut self, key: &'static str, value: &str) -> Point {
+    pub(crate) fn with(mut self, key: &'static str, value: &str) -> Point {
         self.attributes.push((key, value.to_owned()));
         self
     }
@@ -78,6 +104,12 @@ impl Point {
     /// Counts since so long ago.
     pub(crate) fn since(self, ago: Duration) -> Point {
         Point { start: Some(ago), ..self }
+    }
+
+    /// Has an exemplar without a time.
+    pub(crate) fn traced(mut self, value: f64) -> Point {
+        self.exemplars.push(PointExemplar { time_unix_nano: 0, value, trace_id: [0xab; 16], span_id: [2; 8] });
+        self
     }
 
     /// Comes so late.
@@ -124,6 +156,8 @@ impl Fleet {
                 push_attribute(rows, key, value);
             }
             rows.ends.push(u32::try_from(rows.key.len()).unwrap());
+            let row = u32::try_from(batch.metric.len()).unwrap();
+            batch.exemplars.extend(point.exemplars.iter().map(|exemplar| (row, *exemplar)));
             batch.metric.push(point.metric);
             batch.value.push(point.value);
             batch.time_unix_nano.push(now - u64::try_from(point.age.as_nanos()).unwrap());
@@ -137,7 +171,7 @@ impl Fleet {
     }
 
     /// Where it is, and all that is written down of it.
-    fn snapshot(&self) -> (u64, Vec<u8>) {
+    pub(crate) fn snapshot(&self) -> (u64, Vec<u8>) {
         self.metrics.freeze(|position, newest| (position, newest()))
     }
 
@@ -145,9 +179,13 @@ impl Fleet {
         self.scrape_as(Format::Text, None)
     }
 
-    fn scrape_as(&self, format: Format, scraper: Option<&str>) -> String {
+    pub(crate) fn scrape_as(&self, format: Format, scraper: Option<&str>) -> String {
+        String::from_utf8(self.scrape_bytes(format, scraper)).unwrap()
+    }
+
+    pub(crate) fn scrape_bytes(&self, format: Format, scraper: Option<&str>) -> Vec<u8> {
         let mut scrape = self.metrics.scrape(TENANT, format, scraper, self.now.get());
-        let mut text = String::new();
+        let mut text = Vec::new();
         while scrape.step(&mut text) {}
         text
     }
@@ -420,17 +458,17 @@ fn a_snapshot_has_all_that_senders_said() {
 }
 
 /// A span as its columns have it.
-struct Spanned {
-    stream: u32,
-    name: &'static str,
-    kind: u8,
-    status: u8,
-    id: u8,
-    parent: u8,
-    millis: i64,
+pub(crate) struct Spanned {
+    pub(crate) stream: u32,
+    pub(crate) name: &'static str,
+    pub(crate) kind: u8,
+    pub(crate) status: u8,
+    pub(crate) id: u8,
+    pub(crate) parent: u8,
+    pub(crate) millis: i64,
 }
 
-fn spans(services: &[&str], given: &[Spanned], now: Timestamp) -> DecodedRecords {
+pub(crate) fn spans(services: &[&str], given: &[Spanned], now: Timestamp) -> DecodedRecords {
     let mut batch = DecodedRecords::default();
     for service in services {
         let resource = vec![("service.name".into(), Value::Str((*service).into()))];
@@ -470,7 +508,7 @@ fn rate_errors_and_duration_of_services_come_from_their_spans() {
     for want in [
         "traces_spanmetrics_calls_total{service=\"web\",span_kind=\"SPAN_KIND_SERVER\",span_name=\"GET /\",status_code=\"STATUS_CODE_UNSET\"} 1\n",
         "traces_spanmetrics_calls_total{service=\"bank\",span_kind=\"SPAN_KIND_SERVER\",span_name=\"POST /pay\",status_code=\"STATUS_CODE_ERROR\"} 1\n",
-        "traces_spanmetrics_latency_bucket{service=\"web\",span_kind=\"SPAN_KIND_SERVER\",span_name=\"GET /\",status_code=\"STATUS_CODE_UNSET\",le=\"0.032\"} 1\n",
+        "traces_spanmetrics_latency_bucket{service=\"web\",span_kind=\"SPAN_KIND_SERVER\",span_name=\"GET /\",status_code=\"STATUS_CODE_UNSET\",le=\"0.03125\"} 1\n",
         "traces_service_graph_request_total{client=\"web\",server=\"bank\"} 1\n",
         "traces_service_graph_request_failed_total{client=\"web\",server=\"bank\"} 1\n",
         "traces_service_graph_request_server_seconds_sum{client=\"web\",server=\"bank\"} 0.01\n",
@@ -509,6 +547,10 @@ fn a_scraper_gets_the_format_that_it_prefers() {
     assert_eq!(Format::accepted(prometheus), Format::OpenMetrics);
     assert_eq!(Format::accepted("text/plain,application/openmetrics-text;q=0.4"), Format::Text);
     assert_eq!(Format::accepted("*/*"), Format::Text);
+    let protobuf = "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited";
+    assert_eq!(Format::accepted(&format!("{protobuf},{prometheus}")), Format::Protobuf);
+    assert_eq!(Format::accepted(&format!("{prometheus},{protobuf};q=0.2")), Format::OpenMetrics);
+    assert_eq!(Format::accepted(&protobuf.replace("delimited", "text")), Format::Text);
 }
 
 #[test]
@@ -610,22 +652,25 @@ fn as_many_scrapers_as_are_remembered_each_see_what_began() {
     names.iter().for_each(|name| assert!(visit(name).contains("steps_total{job=\"shop\"} 0\n"), "{name}"));
 }
 
-/// Processors and libraries may differ in the last bit of a power of two, and a data directory moves between them.
 #[test]
-fn a_snapshot_of_another_machine_is_read() {
+fn metadata_of_remote_write_is_listed_survives_a_restart_and_expires() {
     let fleet = Fleet::new();
-    let positive = ExponentialBuckets { offset: 0, counts: vec![1, 1] };
-    let size = ExponentialPoint { count: 2, scale: 1, positive, ..ExponentialPoint::default() };
-    let heads = [head("size", "", MetricKind::Histogram(Temporality::Cumulative))];
-    fleet.send(&heads, vec![point(0, PointValue::Exponential(Box::new(size)))]);
-    let (_, mut bytes) = fleet.snapshot();
-    let root = 0.5f64.exp2().to_le_bytes();
-    let place = bytes.windows(8).position(|window| window == root).unwrap();
-    bytes[place] ^= 1;
-    let end = bytes.len() - 4;
-    let checksum = crc32c::crc32c(&bytes[..end]);
-    bytes[end..].copy_from_slice(&checksum.to_le_bytes());
-    assert_eq!(Fleet::new().metrics.restore(&bytes), Ok(2));
+    fleet.send(&[head("load", "", MetricKind::Gauge)], vec![point(0, PointValue::Int(1))]);
+    let sent = |name, help| WrittenMetadata { name, kind: MetricType::Counter, help, unit: "" };
+    fleet.metrics.describe(
+        TENANT,
+        fleet.now.get(),
+        &[sent("up_total", "old"), sent("load", ""), sent("up_total", "new")],
+    );
+    let after = Fleet::new();
+    after.metrics.restore(&fleet.snapshot().1).unwrap();
+    let listed = |fleet: &Fleet| -> Vec<String> {
+        fleet.metrics.families(TENANT).iter().map(|one| format!("{} {} {}", one.name, one.kind, one.help)).collect()
+    };
+    assert_eq!(listed(&after), ["load gauge ", "up_total counter new"]);
+    after.pass(FORGET_AFTER + Duration::from_secs(1));
+    after.metrics.tend(after.now.get());
+    assert_eq!((listed(&after).len(), after.metrics.stats().memory_bytes), (0, 0));
 }
 
 /// The seeds of tests/fuzz and their neighbours: any bytes on the disk are read or refused, and what is read reads back.
@@ -636,5 +681,5 @@ fn fleet_snapshot() {
     let seed = seeds.into_iter().find(|seed| seed.name == "every_type").unwrap();
     let fleet = Fleet::new();
     assert_eq!(fleet.metrics.restore(&seed.bytes), Ok(7));
-    assert_eq!(fleet.metrics.stats().series, 4);
+    assert_eq!(fleet.metrics.stats().series, 5);
 }

@@ -277,6 +277,9 @@ fn reason_code(reason: RejectReason) -> u8 {
         RejectReason::BadBuckets => 11,
         RejectReason::BadLabels => 12,
         RejectReason::NativeHistogram => 13,
+        RejectReason::HistogramLayout => 14,
+        RejectReason::HistogramBuckets => 15,
+        RejectReason::HistogramCounts => 16,
     }
 }
 

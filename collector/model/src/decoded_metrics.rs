@@ -1,6 +1,7 @@
 //! Points of metrics as they come from the wire: their fields in columns, and the metrics that they belong to.
 
 use crate::decoded_records::AttributeRows;
+use crate::histogram::NativeHistogram;
 use crate::stream::Stream;
 
 /// Decoded points. All columns hold one entry per point, in the order sent.
@@ -78,7 +79,7 @@ pub enum PointValue {
     /// Counts between bounds.
     Histogram(Box<HistogramPoint>),
     /// Counts between powers of a base.
-    Exponential(Box<ExponentialPoint>),
+    Exponential(Box<NativeHistogram>),
     /// Quantiles.
     Summary(Box<SummaryPoint>),
 }
@@ -93,32 +94,6 @@ pub struct HistogramPoint {
     /// The upper end, inclusive, of each bucket but the last, ascending.
     pub bounds: Vec<f64>,
     /// One more than bounds; or none, when only count and sum are known.
-    pub counts: Vec<u64>,
-}
-
-/// Counts between powers of `2^(2^-scale)`.
-#[derive(Debug, Clone, Default, PartialEq)]
-pub struct ExponentialPoint {
-    /// The number of values.
-    pub count: u64,
-    /// The sum of all values; `None` when it is not known.
-    pub sum: Option<f64>,
-    /// How fine the buckets are.
-    pub scale: i32,
-    /// The number of values too near to 0 for a bucket.
-    pub zero_count: u64,
-    /// The buckets of values above 0.
-    pub positive: ExponentialBuckets,
-    /// The buckets of values below 0, by absolute value.
-    pub negative: ExponentialBuckets,
-}
-
-/// A run of buckets: the one at index `i` counts values above `base^(offset+i)` up to `base^(offset+i+1)`.
-#[derive(Debug, Clone, Default, PartialEq)]
-pub struct ExponentialBuckets {
-    /// The index of the first bucket.
-    pub offset: i32,
-    /// The count of each bucket.
     pub counts: Vec<u64>,
 }
 

@@ -150,7 +150,7 @@ fn items_of(value: &PointValue) -> usize {
     match value {
         PointValue::Missing | PointValue::Int(_) | PointValue::Double(_) => 0,
         PointValue::Histogram(histogram) => histogram.bounds.len() + histogram.counts.len(),
-        PointValue::Exponential(histogram) => histogram.positive.counts.len() + histogram.negative.counts.len(),
+        PointValue::Exponential(histogram) => 2 * histogram.bucket_count(),
         PointValue::Summary(summary) => summary.quantiles.len() * 2,
     }
 }

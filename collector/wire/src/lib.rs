@@ -17,6 +17,7 @@ pub mod limits;
 
 pub mod deflate;
 mod error;
+mod histogram;
 pub mod inflate;
 pub mod log_line;
 pub mod mask;
@@ -31,7 +32,7 @@ pub mod remote_write;
 pub mod fuzz;
 
 pub use error::WireError;
-pub use protobuf::Malformed;
+pub use protobuf::{Malformed, MessageWriter, OpenMessage};
 
 #[cfg(test)]
 mod tests;

@@ -12,7 +12,7 @@ mod write;
 
 pub use walk::Malformed;
 pub(crate) use walk::{Field, Fields};
-pub(crate) use write::MessageWriter;
+pub use write::{MessageWriter, OpenMessage};
 
 #[cfg(test)]
 mod tests;

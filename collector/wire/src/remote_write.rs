@@ -10,6 +10,10 @@
 //!
 //! Start at [`survey`].
 
+mod metadata;
+
+pub use metadata::{MetricType, WrittenMetadata};
+
 use crate::WireError;
 use crate::limits::{HEAD_BYTES_MAX, RECORDS_MAX};
 use crate::otlp::records::{RecordLimits, RejectReason, Rejection, Survey};

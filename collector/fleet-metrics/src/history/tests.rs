@@ -73,3 +73,22 @@ fn a_late_histogram_with_other_buckets_ends_nothing() {
     assert_eq!(bucket("0.5"), [(0.0, 2.0), (60.0, 3.0), (120.0, 4.0)]);
     assert_eq!(bucket("1.0"), [(30.0, 1.0)]);
 }
+
+#[test]
+fn exemplars_go_to_their_counter_or_to_the_bucket_of_their_value() {
+    let fleet = Fleet::new();
+    let heads = [head("time", "s", MetricKind::Histogram(Temporality::Delta)), counter("orders", Temporality::Delta)];
+    let histogram = HistogramPoint { count: 2, sum: None, bounds: vec![0.5, 1.0], counts: vec![0, 1, 1] };
+    let time = point(0, PointValue::Histogram(Box::new(histogram))).traced(0.7).traced(3.0);
+    fleet.send(&heads, vec![time, point(1, PointValue::Int(1)).traced(1.0)]);
+    let history = fleet.history.borrow();
+    let values = |name, label| history.find(name, label).1.iter().map(|one| one.value).collect::<Vec<_>>();
+    let buckets = ["0.5", "1.0", "+Inf"].map(|bound| values("time_seconds_bucket", ("le", bound)));
+    assert_eq!(buckets, [vec![], vec![0.7], vec![3.0]]);
+    let [exemplar] = history.find("orders_total", JOB).1 else { panic!("{history:?}") };
+    assert_eq!(
+        (exemplar.labels.get("trace_id"), exemplar.labels.get("span_id")),
+        (&*"ab".repeat(16), "0202020202020202")
+    );
+    assert_eq!(exemplar.time_ms, fleet.now.get().0 / 1_000_000, "without a time of its own it has that of its point");
+}

@@ -158,8 +158,9 @@ impl Pipeline {
     fn counts(&self) -> [u64; 3] {
         let [logs, spans] = self.records.each_ref().map(|store| store.stats().records + store.part_stats().records);
         let mut scrape = self.fleet.scrape(TENANT, fleet_metrics::Format::Text, None, NOW);
-        let mut text = String::new();
+        let mut text = Vec::new();
         while scrape.step(&mut text) {}
+        let text = String::from_utf8(text).unwrap();
         let counter = text.lines().find(|line| line.starts_with("orders_total"));
         [logs, spans, counter.map_or(0, |line| line.rsplit(' ').next().unwrap().parse().unwrap())]
     }

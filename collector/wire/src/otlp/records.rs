@@ -12,6 +12,7 @@
 //! Start at [`survey`].
 
 mod decode;
+mod exponential;
 mod keys;
 mod log_record;
 mod metric;
@@ -113,11 +114,17 @@ pub enum RejectReason {
     BadLabels,
     /// A native histogram of Prometheus, which is not kept.
     NativeHistogram,
+    /// The scale, zero threshold or custom bounds of a native histogram are invalid.
+    HistogramLayout,
+    /// The buckets of a native histogram do not match its spans, or are outside of its layout.
+    HistogramBuckets,
+    /// A count of a native histogram is negative, or its buckets do not add up.
+    HistogramCounts,
 }
 
 impl RejectReason {
     /// All reasons.
-    pub const ALL: [RejectReason; 11] = [
+    pub const ALL: [RejectReason; 14] = [
         RejectReason::RecordTooLarge,
         RejectReason::TooManyAttributes,
         RejectReason::TooDeep,
@@ -129,6 +136,9 @@ impl RejectReason {
         RejectReason::BadBuckets,
         RejectReason::BadLabels,
         RejectReason::NativeHistogram,
+        RejectReason::HistogramLayout,
+        RejectReason::HistogramBuckets,
+        RejectReason::HistogramCounts,
     ];
 
     /// The reason as it appears in metric labels and in the ledger.
@@ -145,6 +155,9 @@ impl RejectReason {
             RejectReason::BadBuckets => "bad_buckets",
             RejectReason::BadLabels => "bad_labels",
             RejectReason::NativeHistogram => "native_histogram",
+            RejectReason::HistogramLayout => "histogram_layout",
+            RejectReason::HistogramBuckets => "histogram_buckets",
+            RejectReason::HistogramCounts => "histogram_counts",
         }
     }
 
@@ -166,6 +179,16 @@ impl RejectReason {
             RejectReason::BadLabels => "series has a label twice or one without a name",
             RejectReason::NativeHistogram => {
                 "native histograms are not kept; set send_native_histograms: false, so that Prometheus sends classic buckets"
+            }
+            RejectReason::HistogramLayout => {
+                "histogram must have a scale (schema) from -10 to 52 and a finite zero threshold of 0 or more, or fewer \
+                 than 4096 ascending custom bounds without +Inf and without a zero bucket"
+            }
+            RejectReason::HistogramBuckets => {
+                "histogram has buckets that do not match its spans, or that are beyond its bounds or the range of a double"
+            }
+            RejectReason::HistogramCounts => {
+                "histogram has a negative count, or buckets that do not add up to its count"
             }
         }
     }

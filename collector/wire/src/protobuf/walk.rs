@@ -106,6 +106,16 @@ impl<'a> Fields<'a> {
         Ok(Some(Field { number, value }))
     }
 
+    /// The next field that has this number.
+    pub(crate) fn next_numbered(&mut self, number: u32) -> Result<Option<Field<'a>>, Malformed> {
+        while let Some(field) = self.next()? {
+            if field.number == number {
+                return Ok(Some(field));
+            }
+        }
+        Ok(None)
+    }
+
     #[inline]
     fn key(&mut self) -> Result<(u32, u8), Malformed> {
         let (key, rest) = split_varint(self.rest)?;

@@ -2,14 +2,14 @@
 
 /// Where a nested message's length is to be written.
 #[must_use = "a message that was begun must be ended"]
-pub(crate) struct OpenMessage {
+pub struct OpenMessage {
     body_start: usize,
     /// The bytes kept free for the length.
     length_bytes: usize,
 }
 
 /// Appends fields to a buffer. Fields that hold the default may be written or left out; readers see no difference.
-pub(crate) struct MessageWriter<'a> {
+pub struct MessageWriter<'a> {
     out: &'a mut Vec<u8>,
 }
 
@@ -18,7 +18,8 @@ pub(crate) struct MessageWriter<'a> {
 const LENGTH_BYTES: usize = 4;
 
 impl<'a> MessageWriter<'a> {
-    pub(crate) fn new(out: &'a mut Vec<u8>) -> MessageWriter<'a> {
+    /// Writes at the end of `out`.
+    pub fn new(out: &'a mut Vec<u8>) -> MessageWriter<'a> {
         MessageWriter { out }
     }
 
@@ -30,8 +31,13 @@ impl<'a> MessageWriter<'a> {
     }
 
     /// Begins a nested message of about `bytes`, which [`MessageWriter::end_short`] then rarely has to move.
-    pub(crate) fn begin_about(&mut self, number: u32, bytes: usize) -> OpenMessage {
+    pub fn begin_about(&mut self, number: u32, bytes: usize) -> OpenMessage {
         self.key(number, 2);
+        self.begin_delimited(bytes)
+    }
+
+    /// Like [`MessageWriter::begin_about`], for a message in a stream, which has a length and no field number.
+    pub fn begin_delimited(&mut self, bytes: usize) -> OpenMessage {
         let length_start = self.out.len();
         put_varint(self.out, bytes as u64);
         OpenMessage { body_start: self.out.len(), length_bytes: self.out.len() - length_start }
@@ -50,8 +56,8 @@ impl<'a> MessageWriter<'a> {
         assert!(length == 0, "nested messages are shorter than 256 MiB");
     }
 
-    /// Like [`MessageWriter::end`], with the length in as few bytes as it needs: for messages to other programs.
-    pub(crate) fn end_short(&mut self, open: OpenMessage) {
+    /// Ends a nested message, with the length in as few bytes as it needs: for messages to other programs.
+    pub fn end_short(&mut self, open: OpenMessage) {
         // The length is written behind the message first, and then moved to its place.
         let (length_start, end) = (open.body_start - open.length_bytes, self.out.len());
         put_varint(self.out, (end - open.body_start) as u64);
@@ -79,12 +85,19 @@ impl<'a> MessageWriter<'a> {
         self.out.extend_from_slice(piece);
     }
 
-    pub(crate) fn varint(&mut self, number: u32, value: u64) {
+    /// Appends an integer, enum or bool.
+    pub fn varint(&mut self, number: u32, value: u64) {
         self.key(number, 0);
         put_varint(self.out, value);
     }
 
-    pub(crate) fn fixed64(&mut self, number: u32, bits: u64) {
+    /// Appends a `sint32` or `sint64`.
+    pub fn zigzag(&mut self, number: u32, value: i64) {
+        self.varint(number, (value << 1 ^ value >> 63).cast_unsigned());
+    }
+
+    /// Appends a `fixed64`, or the bits of a double.
+    pub fn fixed64(&mut self, number: u32, bits: u64) {
         self.key(number, 1);
         self.out.extend_from_slice(&bits.to_le_bytes());
     }
@@ -104,7 +117,8 @@ impl<'a> MessageWriter<'a> {
         put_varint(self.out, value);
     }
 
-    pub(crate) fn bytes(&mut self, number: u32, value: &[u8]) {
+    /// Appends a string, or a message that is already written.
+    pub fn bytes(&mut self, number: u32, value: &[u8]) {
         self.key(number, 2);
         put_varint(self.out, value.len() as u64);
         self.out.extend_from_slice(value);

@@ -3,7 +3,10 @@
 use super::build::{RECEIVED, RECEIVED_NANOS, attribute, string, wide_limits};
 use crate::otlp::records::{RecordLimits, RejectReason, decode_metrics, survey};
 use crate::otlp_json;
-use model::{DecodedMetrics, MetricKind, PointValue, Telemetry, Temporality, ValueKind};
+use model::limits::HISTOGRAM_BUCKETS_MAX;
+use model::{
+    Bucket, BucketLayout, DecodedMetrics, MetricKind, NativeHistogram, PointValue, Telemetry, Temporality, ValueKind,
+};
 use opentelemetry_proto::tonic::collector::metrics::v1::ExportMetricsServiceRequest;
 use opentelemetry_proto::tonic::metrics::v1::{
     Exemplar, ExponentialHistogram, ExponentialHistogramDataPoint, Histogram, HistogramDataPoint, Metric,
@@ -96,9 +99,85 @@ fn all_kinds_of_points_are_read() {
     let PointValue::Histogram(wait) = &batch.value[1] else { panic!("{:?}", batch.value[1]) };
     assert_eq!((wait.count, wait.sum, &*wait.bounds, &*wait.counts), (6, Some(4.5), &[0.5, 1.0][..], &[1, 2, 3][..]));
     let PointValue::Exponential(size) = &batch.value[2] else { panic!("{:?}", batch.value[2]) };
-    assert_eq!((size.scale, size.zero_count, size.positive.offset, &*size.positive.counts), (-1, 1, -7, &[2, 300][..]));
+    assert_eq!((scale_of(size), size.zero_count, pairs(&size.positive)), (-1, 1.0, vec![(-6, 2.0), (-5, 300.0)]));
     let PointValue::Summary(old) = &batch.value[3] else { panic!("{:?}", batch.value[3]) };
     assert_eq!((old.count, old.sum, &*old.quantiles), (2, 6.0, &[(0.5, 3.0)][..]));
+}
+
+fn scale_of(histogram: &NativeHistogram) -> i8 {
+    let BucketLayout::Exponential { scale, .. } = histogram.layout else { panic!("{histogram:?}") };
+    scale
+}
+
+fn pairs(buckets: &[Bucket]) -> Vec<(i32, f64)> {
+    buckets.iter().map(|bucket| (bucket.index, bucket.count)).collect()
+}
+
+fn exponential(scale: i32, offset: i32, counts: &[u64]) -> ExponentialHistogramDataPoint {
+    let positive = Some(Buckets { offset, bucket_counts: counts.to_vec() });
+    ExponentialHistogramDataPoint { scale, positive, ..ExponentialHistogramDataPoint::default() }
+}
+
+#[track_caller]
+fn read_exponential(point: ExponentialHistogramDataPoint) -> Result<NativeHistogram, RejectReason> {
+    let data = ExponentialHistogram { data_points: vec![point], aggregation_temporality: 2 };
+    let (batch, rejected) = read(&encoded(vec![metric("size", metric::Data::ExponentialHistogram(data))]));
+    match (&batch.value[..], &rejected[..]) {
+        ([PointValue::Exponential(histogram)], []) => Ok((**histogram).clone()),
+        ([], [(0, reason)]) => Err(*reason),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn an_exponential_histogram_keeps_its_scale_its_zero_bucket_and_both_signs() {
+    let negative = Some(Buckets { offset: -1, bucket_counts: vec![4] });
+    let point = ExponentialHistogramDataPoint {
+        count: 10,
+        sum: Some(2.5),
+        zero_count: 3,
+        zero_threshold: 0.25,
+        negative,
+        ..exponential(20, 0, &[1, 0, 2])
+    };
+    let found = read_exponential(point).unwrap();
+    assert_eq!((found.count, found.sum, scale_of(&found)), (10.0, 2.5, 20));
+    let step = (-20f64).exp2();
+    let ranges: Vec<_> = found.ranges().map(|range| (range.upper, range.count)).collect();
+    let want = [(-(-step).exp2(), 4.0), (0.25, 3.0), (step.exp2(), 1.0), ((3.0 * step).exp2(), 2.0)];
+    assert_eq!(ranges.len(), want.len());
+    for (found, want) in ranges.into_iter().zip(want) {
+        assert!((found.0 - want.0).abs() < 1e-12 && found.1 == want.1, "{found:?} {want:?}");
+    }
+}
+
+#[test]
+fn the_scale_is_lowered_only_for_too_many_buckets_or_beyond_the_highest() {
+    for (buckets, scale) in [(HISTOGRAM_BUCKETS_MAX, 12), (HISTOGRAM_BUCKETS_MAX + 1, 11), (100_000, 7)] {
+        let found = read_exponential(exponential(12, 0, &vec![1; buckets])).unwrap();
+        let total: f64 = found.positive.iter().map(|bucket| bucket.count).sum();
+        assert_eq!((scale_of(&found), total, found.count), (scale, buckets as f64, buckets as f64));
+    }
+    let found = read_exponential(exponential(22, 3, &[1, 1, 1])).unwrap();
+    assert_eq!((scale_of(&found), pairs(&found.positive)), (20, vec![(1, 1.0), (2, 2.0)]));
+    assert_eq!(scale_of(&read_exponential(exponential(0, 0, &[])).unwrap()), 20, "it coarsens no sum");
+}
+
+#[test]
+fn an_exponential_histogram_that_no_doubles_can_fill_is_rejected() {
+    for scale in [i32::MIN, -11, 53, i32::MAX] {
+        assert_eq!(read_exponential(exponential(scale, 0, &[1])), Err(RejectReason::HistogramLayout));
+    }
+    for zero_threshold in [-1.0, f64::NAN, f64::INFINITY] {
+        let point = ExponentialHistogramDataPoint { zero_threshold, ..exponential(0, 0, &[1]) };
+        assert_eq!(read_exponential(point), Err(RejectReason::HistogramLayout));
+    }
+    for (scale, offset) in [(0, 1_025), (0, -1_076), (20, i32::MAX), (20, i32::MIN), (-10, 2)] {
+        assert_eq!(read_exponential(exponential(scale, offset, &[1])), Err(RejectReason::HistogramBuckets));
+    }
+    for (scale, offset) in [(0, 1_023), (0, -1_075), (20, (1_024 << 20) - 1), (-10, -2), (-10, 0)] {
+        assert!(read_exponential(exponential(scale, offset, &[1])).is_ok(), "{scale} {offset}");
+    }
 }
 
 #[test]
@@ -173,7 +252,7 @@ fn json_means_the_same() {
     let buckets = "{\"scale\":-2,\"count\":1,\"positive\":{\"offset\":-3,\"bucketCounts\":[1]}}";
     let batch = read_json(&with_points("exponentialHistogram", buckets));
     let PointValue::Exponential(found) = &batch.value[0] else { panic!("{:?}", batch.value[0]) };
-    assert_eq!((found.scale, found.positive.offset, &*found.positive.counts), (-2, -3, &[1][..]));
+    assert_eq!((scale_of(found), pairs(&found.positive)), (-2, vec![(-2, 1.0)]));
 }
 
 /// The JavaScript exporter writes what JSON has no word for as `null`, and whole doubles of any size as integers.

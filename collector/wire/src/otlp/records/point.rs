@@ -4,17 +4,15 @@
 
 use super::RejectReason;
 use super::decode::push_attribute;
+use super::exponential::read_exponential;
 use super::keys::KeyTable;
 use super::survey::{RecordFindings, Surveyor};
 use crate::limits::BUCKETS_MAX;
 use crate::otlp::schema::{
-    exemplar, exponential_buckets, exponential_point, histogram_point, number_point, point, quantile_value,
-    summary_point,
+    exemplar, exponential_point, histogram_point, number_point, point, quantile_value, summary_point,
 };
 use crate::protobuf::{Field, Fields, Malformed};
-use model::{
-    AttributeRows, ExponentialBuckets, ExponentialPoint, HistogramPoint, PointExemplar, PointValue, SummaryPoint,
-};
+use model::{AttributeRows, HistogramPoint, PointExemplar, PointValue, SummaryPoint};
 
 /// How the bytes of a point are laid out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,7 +56,7 @@ impl<'a> Surveyor<'a> {
         findings: &mut RecordFindings,
     ) -> Result<(), Malformed> {
         let shared = kind.shared_fields();
-        let mut items = Items::default();
+        let (mut items, mut flags) = (Items::default(), 0);
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
             match field.number {
@@ -67,9 +65,7 @@ impl<'a> Surveyor<'a> {
                 }
                 point::TIME_UNIX_NANO => findings.time_unix_nano = field.fixed64()?,
                 number if number == shared.attributes => self.read_attribute(field.bytes()?, findings)?,
-                number if number == shared.flags => {
-                    field.varint()?;
-                }
+                number if number == shared.flags => flags = field.varint_u32()?,
                 number if number == shared.exemplars => {
                     read_exemplar(field.bytes()?)?;
                     findings.weight.text_bytes += size_of::<(u32, PointExemplar)>() as u64;
@@ -80,6 +76,13 @@ impl<'a> Surveyor<'a> {
         findings.weight.text_bytes += items.count * ITEM_BYTES;
         if !items.fit(kind) {
             findings.own_fault = Some(RejectReason::BadBuckets);
+        }
+        if kind == PointKind::Exponential && flags & point::NO_RECORDED_VALUE == 0 {
+            match read_exponential(message)? {
+                // The history gets a copy.
+                Ok(histogram) => findings.weight.text_bytes += 2 * histogram.bytes() as u64,
+                Err(reason) => findings.own_fault = Some(reason),
+            }
         }
         Ok(())
     }
@@ -114,22 +117,8 @@ impl Items {
                 }),
                 _ => add_to_histogram(&mut HistogramPoint::default(), field),
             },
-            PointKind::Exponential => match field.number {
-                exponential_point::POSITIVE | exponential_point::NEGATIVE => {
-                    let mut fields = Fields::new(field.bytes()?);
-                    while let Some(field) = fields.next()? {
-                        match field.number {
-                            exponential_buckets::OFFSET => {
-                                field.zigzag_i32()?;
-                            }
-                            exponential_buckets::BUCKET_COUNTS => field.each_varint(|_| self.count += 1)?,
-                            _ => {}
-                        }
-                    }
-                    Ok(())
-                }
-                _ => add_to_exponential(&mut ExponentialPoint::default(), field),
-            },
+            // It is read as a whole.
+            PointKind::Exponential => Ok(()),
             PointKind::Summary => match field.number {
                 summary_point::QUANTILE_VALUES => {
                     self.count += 2;
@@ -149,7 +138,6 @@ impl Items {
             }
             // Each quantile is two numbers.
             PointKind::Summary => self.count <= 2 * BUCKETS_MAX,
-            // Shown with few buckets, whatever it has.
             PointKind::Number | PointKind::Exponential => true,
         }
     }
@@ -172,9 +160,8 @@ pub(super) fn read_value(
 ) -> Result<Point, Malformed> {
     let shared = kind.shared_fields();
     let value = match kind {
-        PointKind::Number => PointValue::Missing,
+        PointKind::Number | PointKind::Exponential => PointValue::Missing,
         PointKind::Histogram => PointValue::Histogram(Box::default()),
-        PointKind::Exponential => PointValue::Exponential(Box::default()),
         PointKind::Summary => PointValue::Summary(Box::default()),
     };
     let mut found = Point { start_unix_nano: 0, time_unix_nano: 0, value, exemplars: Vec::new() };
@@ -187,9 +174,10 @@ pub(super) fn read_value(
             number if number == shared.attributes => push_attribute(attributes, keys, field.bytes()?)?,
             number if number == shared.flags => flags = field.varint_u32()?,
             number if number == shared.exemplars => found.exemplars.push(read_exemplar(field.bytes()?)?),
+            _ if kind == PointKind::Exponential => {}
             _ => match &mut found.value {
                 PointValue::Histogram(histogram) => add_to_histogram(histogram, &field)?,
-                PointValue::Exponential(histogram) => add_to_exponential(histogram, &field)?,
+                PointValue::Exponential(_) => {}
                 PointValue::Summary(summary) => add_to_summary(summary, &field)?,
                 number @ (PointValue::Missing | PointValue::Int(_) | PointValue::Double(_)) => {
                     add_number(number, &field)?;
@@ -199,6 +187,10 @@ pub(super) fn read_value(
     }
     if flags & point::NO_RECORDED_VALUE != 0 {
         found.value = PointValue::Missing;
+    } else if kind == PointKind::Exponential {
+        // A program with other rules may have accepted an invalid one; it then has no value.
+        found.value =
+            read_exponential(message)?.map_or(PointValue::Missing, |read| PointValue::Exponential(read.into()));
     }
     Ok(found)
 }
@@ -224,34 +216,6 @@ fn add_to_histogram(histogram: &mut HistogramPoint, field: &Field<'_>) -> Result
             field.fixed64()?;
         }
         _ => {}
-    }
-    Ok(())
-}
-
-fn add_to_exponential(histogram: &mut ExponentialPoint, field: &Field<'_>) -> Result<(), Malformed> {
-    match field.number {
-        exponential_point::COUNT => histogram.count = field.fixed64()?,
-        exponential_point::SUM => histogram.sum = Some(f64::from_bits(field.fixed64()?)),
-        exponential_point::SCALE => histogram.scale = field.zigzag_i32()?,
-        exponential_point::ZERO_COUNT => histogram.zero_count = field.fixed64()?,
-        exponential_point::POSITIVE => add_buckets(&mut histogram.positive, field.bytes()?)?,
-        exponential_point::NEGATIVE => add_buckets(&mut histogram.negative, field.bytes()?)?,
-        exponential_point::MIN | exponential_point::MAX | exponential_point::ZERO_THRESHOLD => {
-            field.fixed64()?;
-        }
-        _ => {}
-    }
-    Ok(())
-}
-
-fn add_buckets(buckets: &mut ExponentialBuckets, message: &[u8]) -> Result<(), Malformed> {
-    let mut fields = Fields::new(message);
-    while let Some(field) = fields.next()? {
-        match field.number {
-            exponential_buckets::OFFSET => buckets.offset = field.zigzag_i32()?,
-            exponential_buckets::BUCKET_COUNTS => field.each_varint(|count| buckets.counts.push(count))?,
-            _ => {}
-        }
     }
     Ok(())
 }

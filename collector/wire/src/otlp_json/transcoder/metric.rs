@@ -178,7 +178,7 @@ impl Transcoder<'_, '_> {
     /// A `sint32`.
     fn signed(&mut self, number: u32) -> Outcome {
         if let Some(signed) = self.read(JsonReader::i32)? {
-            self.out.varint(number, u64::from((signed << 1 ^ signed >> 31).cast_unsigned()));
+            self.out.zigzag(number, signed.into());
         }
         Ok(())
     }

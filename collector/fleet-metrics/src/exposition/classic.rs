@@ -1,0 +1,113 @@
+//! Classic buckets for native histograms, for scrapers that take no others.
+//!
+//! A scraper stores each bucket as a series, and `sum by (le)` is right only where series have the same bounds. So:
+//! - all series of a family have the same bounds, and each is a bound of their own buckets, so that counts are exact;
+//! - the range covers whole doublings and only grows, so that bounds rarely change;
+//! - the first bound is the lower edge of the range, so that a quantile is not spread from 0.
+//!
+//! Start at [`ClassicRange::cover`].
+
+use crate::bounds::Bounds;
+use crate::limits::{CLASSIC_BUCKETS_MAX, CLASSIC_SCALE_MAX};
+use crate::native::Native;
+use crate::numbers;
+use crate::series::Histogram;
+use model::{HISTOGRAM_SCALES, coarser_index, exponential_bound};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// Bounds are powers of two from and to these, at any scale. Values beyond count in the outermost buckets.
+const EXPONENTS: (i32, i32) = (-960, 960);
+/// At this scale the buckets of both signs cover all of [`EXPONENTS`].
+const SCALE_MIN: i8 = -6;
+
+/// The values that the native histograms of a family have had.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct ClassicRange {
+    /// The lowest scale of a series.
+    scale: i8,
+    /// For negative and for positive values, the powers of two below and above their absolute values.
+    exponents: [Option<(i32, i32)>; 2],
+}
+
+/// The bounds of a range.
+pub(super) struct ClassicView {
+    scale: i8,
+    /// For negative and for positive values, the indexes of the buckets that end at a bound.
+    indexes: [Range<i32>; 2],
+    bounds: Arc<Bounds>,
+}
+
+impl Default for ClassicRange {
+    fn default() -> ClassicRange {
+        ClassicRange { scale: *HISTOGRAM_SCALES.end(), exponents: [None; 2] }
+    }
+}
+
+impl ClassicRange {
+    /// Grows to hold the buckets of a series.
+    pub(super) fn cover(&mut self, native: &Native) {
+        let histogram = &native.histogram;
+        for (exponents, buckets) in self.exponents.iter_mut().zip([&histogram.negative, &histogram.positive]) {
+            let (Some(first), Some(last)) = (buckets.first(), buckets.last()) else { continue };
+            self.scale = self.scale.min(native.scale());
+            // The lower edge is rounded down, which is rounding its mirror image up.
+            let low = rescaled(first.index.saturating_neg().saturating_add(1), native.scale(), 0).saturating_neg();
+            let [low, high] =
+                [low, rescaled(last.index, native.scale(), 0)].map(|end| end.clamp(EXPONENTS.0, EXPONENTS.1));
+            *exponents = Some(exponents.map_or((low, high), |known| (known.0.min(low), known.1.max(high))));
+        }
+    }
+
+    /// The finest bounds that are not too many.
+    pub(super) fn view(&self) -> ClassicView {
+        let indexes_at = |scale: i8| {
+            let indexes = |(low, high): (i32, i32)| -rescaled(-low, 0, scale)..rescaled(high, 0, scale) + 1;
+            self.exponents.map(|exponents| exponents.map_or(0..0, indexes))
+        };
+        let buckets_at =
+            |scale| indexes_at(scale).iter().map(|range| (range.end - range.start - 1).max(0)).sum::<i32>();
+        let mut scales = (SCALE_MIN..=self.scale.min(CLASSIC_SCALE_MAX)).rev();
+        let scale = scales.find(|scale| buckets_at(*scale) <= CLASSIC_BUCKETS_MAX).unwrap_or(SCALE_MIN);
+        let indexes = indexes_at(scale);
+        let negative = indexes[0].clone().rev().map(|index| -exponential_bound(index, scale));
+        let positive = indexes[1].clone().map(|index| exponential_bound(index, scale));
+        let values: Vec<f64> = negative.chain([0.0]).chain(positive).collect();
+        ClassicView { scale, indexes, bounds: Arc::new(Bounds::new(&values)) }
+    }
+}
+
+impl ClassicView {
+    /// The counts of a series between these bounds. Its zero bucket counts at the bound 0.
+    pub(super) fn histogram(&self, native: &Native) -> Histogram {
+        let ([negative, positive], histogram) = (&self.indexes, &native.histogram);
+        let (zero, mut counts) = (negative.len(), vec![0u64; self.bounds.values.len() + 1]);
+        let mut add = |place: usize, count: f64| counts[place] = counts[place].saturating_add(numbers::to_count(count));
+        let steps = |from: i32, to: i32| usize::try_from(i64::from(to) - i64::from(from)).unwrap_or(0);
+        for bucket in &histogram.negative {
+            // It ends where the bucket before it ends on the positive side.
+            let index = rescaled(bucket.index, native.scale(), self.scale);
+            add(steps(index, negative.end).min(zero), bucket.count);
+        }
+        add(zero, histogram.zero_count);
+        for bucket in &histogram.positive {
+            let index = rescaled(bucket.index, native.scale(), self.scale);
+            add(zero + 1 + steps(positive.start, index).min(positive.len()), bucket.count);
+        }
+        let mut classic = Histogram {
+            bounds: self.bounds.clone(),
+            counts: counts.into(),
+            count: numbers::to_count(histogram.count),
+            sum: Some(histogram.sum).filter(|sum| !sum.is_nan()),
+            exemplars: Vec::new(),
+        };
+        native.exemplars.iter().for_each(|kept| classic.keep_exemplar(kept.exemplar));
+        classic
+    }
+}
+
+/// The index of the first bound of another scale that is not below the bound `index`.
+fn rescaled(index: i32, from: i8, to: i8) -> i32 {
+    let steps = from.abs_diff(to);
+    if from >= to { coarser_index(index, steps) } else { index.saturating_mul(1 << steps) }
+}

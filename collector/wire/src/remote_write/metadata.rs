@@ -1,0 +1,53 @@
+//! What a sender says about a metric: its type, help text and unit.
+
+/// The metadata of a metric, borrowed from its request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct WrittenMetadata<'a> {
+    /// The name of the family: that of a classic histogram has no `_bucket`.
+    pub name: &'a str,
+    /// Its type.
+    pub kind: MetricType,
+    /// Its help text.
+    pub help: &'a str,
+    /// Its unit; usually empty.
+    pub unit: &'a str,
+}
+
+/// The types of OpenMetrics, in the order of their numbers in both versions of remote write.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[allow(missing_docs)]
+pub enum MetricType {
+    #[default]
+    Unknown,
+    Counter,
+    Gauge,
+    Histogram,
+    GaugeHistogram,
+    Summary,
+    Info,
+    StateSet,
+}
+
+const TYPES: [(MetricType, &str); 8] = [
+    (MetricType::Unknown, "unknown"),
+    (MetricType::Counter, "counter"),
+    (MetricType::Gauge, "gauge"),
+    (MetricType::Histogram, "histogram"),
+    (MetricType::GaugeHistogram, "gaugehistogram"),
+    (MetricType::Summary, "summary"),
+    (MetricType::Info, "info"),
+    (MetricType::StateSet, "stateset"),
+];
+
+impl MetricType {
+    /// The type of a number on the wire.
+    pub fn from_number(number: u64) -> MetricType {
+        let known = usize::try_from(number).ok().and_then(|number| TYPES.get(number));
+        known.map_or(MetricType::Unknown, |(kind, _)| *kind)
+    }
+
+    /// As Prometheus' API writes it.
+    pub fn name(self) -> &'static str {
+        TYPES.get(self as usize).map_or("unknown", |(_, name)| name)
+    }
+}
