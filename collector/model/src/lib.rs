@@ -11,6 +11,7 @@ mod amount;
 mod decoded_metrics;
 mod decoded_records;
 mod filter;
+mod histogram;
 mod ids;
 pub mod json;
 pub mod limits;
@@ -35,8 +36,7 @@ mod zone;
 
 pub use amount::{Amount, AmountKind};
 pub use decoded_metrics::{
-    DecodedMetrics, ExponentialBuckets, ExponentialPoint, HistogramPoint, MetricHead, MetricKind, PointExemplar,
-    PointValue, SummaryPoint, Temporality,
+    DecodedMetrics, HistogramPoint, MetricHead, MetricKind, PointExemplar, PointValue, SummaryPoint, Temporality,
 };
 pub use decoded_records::{AttributeRows, DecodedRecords, SpanColumns};
 pub use filter::body_path::BodyPath;
@@ -44,6 +44,10 @@ pub use filter::ip_range::IpRange;
 pub use filter::path;
 pub use filter::wildcard::Wildcard;
 pub use filter::{Comparison, Field, Filter, Literal, RecordField, Term, TextTarget};
+pub use histogram::{
+    BoundsMatch, Bucket, BucketLayout, BucketRange, HISTOGRAM_SCALES, MixedLayouts, NativeHistogram, ResetHint,
+    coarser_index, exponential_bound, exponential_index,
+};
 pub use ids::{CollectorId, IdError, SpanId, TraceId};
 pub use message::{LineSyntax, MESSAGE_KEYS, WRAPPERS_MAX, message_in_body};
 pub use peer::{PEER_KEYS, Peer, PeerKind};
@@ -52,8 +56,8 @@ pub use proxy::{PROXY_KEYS, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyFacts, Proxy
 pub use record::{Record, RecordPosition};
 pub use regex_cost::regex_cost;
 pub use series::{
-    FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, STALE, Samples, SeriesError,
-    SeriesNumber, SeriesSelection, SeriesSink, SeriesSource, is_stale,
+    Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, STALE, Sample, SampleValue,
+    Samples, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource, is_stale,
 };
 pub use service::{PROXIED_SERVICE_KEY, ServiceId, ServiceNames, UNNAMED_SERVICE, is_placeholder_service};
 pub use severity::{Level, Severity};

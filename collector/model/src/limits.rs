@@ -26,3 +26,10 @@ pub const BODY_PATH_NAMES_MAX: usize = 16;
 pub const STRUCTURED_BODY_BYTES_MAX: usize = 256 * 1024;
 /// Deepest nesting of a JSON body that has fields; the parser keeps one bit for each level. A deeper one has none.
 pub const STRUCTURED_BODY_DEPTH_MAX: usize = 64;
+
+/// Most buckets of a native histogram, of both signs together. One with more is stored at a lower scale; with custom
+/// bounds it is rejected.
+pub const HISTOGRAM_BUCKETS_MAX: usize = 4096;
+/// Most bytes of the names and values of an exemplar's labels: the 128 characters of OpenMetrics. An exemplar with more
+/// is dropped, and its sample is kept.
+pub const EXEMPLAR_LABEL_BYTES_MAX: usize = 512;

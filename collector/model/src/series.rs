@@ -4,10 +4,12 @@
 //! - a [`LabelSet`] is sorted by name, has each name once and no empty value, which means the same as no label;
 //! - times are in milliseconds, as everywhere in Prometheus;
 //! - a sample whose value is [`STALE`] says that its series ended there. It is a signalling NaN: carry it, never
-//!   calculate with it.
+//!   calculate with it. A series of histograms ends with the same float;
+//! - one series may have floats at some times and histograms at others.
 //!
 //! Start at [`SeriesSource`].
 
+use crate::histogram::NativeHistogram;
 use regex::Regex;
 use std::fmt;
 use std::sync::Arc;
@@ -121,27 +123,115 @@ pub struct FoundSeries {
     pub place: u64,
 }
 
+/// One sample.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Sample<'a> {
+    /// In milliseconds.
+    pub time_ms: i64,
+    /// Since when the value counts, in milliseconds; 0 when that is not known.
+    pub start_ms: i64,
+    /// What was measured.
+    pub value: SampleValue<'a>,
+}
+
+/// What a sample holds.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum SampleValue<'a> {
+    /// A number, or [`STALE`].
+    Float(f64),
+    /// A distribution.
+    Histogram(&'a Arc<NativeHistogram>),
+}
+
+impl Sample<'_> {
+    /// A number without a start time.
+    pub fn float(time_ms: i64, value: f64) -> Sample<'static> {
+        Sample { time_ms, start_ms: 0, value: SampleValue::Float(value) }
+    }
+}
+
 /// Samples of a series, ascending in time, one for each time.
+///
+/// `histograms` and `starts_ms` are either empty or as long as `times_ms`, so series without them cost nothing.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Samples {
     /// In milliseconds.
     pub times_ms: Vec<i64>,
-    /// One value for each entry of `times_ms`.
+    /// One value for each entry of `times_ms`; an ordinary NaN where the sample is a histogram.
     pub values: Vec<f64>,
+    /// `None` where the sample is a float.
+    pub histograms: Vec<Option<Arc<NativeHistogram>>>,
+    /// [`Sample::start_ms`] of each sample.
+    pub starts_ms: Vec<i64>,
 }
 
 impl Samples {
-    /// Adds one that is later than all others.
+    /// Floats without start times.
+    pub fn floats(times_ms: Vec<i64>, values: Vec<f64>) -> Samples {
+        Samples { times_ms, values, ..Samples::default() }
+    }
+
+    /// Adds a float that is later than all other samples.
     pub fn push(&mut self, time_ms: i64, value: f64) {
-        self.times_ms.push(time_ms);
+        self.push_sample(Sample::float(time_ms, value));
+    }
+
+    /// Adds a sample that is later than all others.
+    #[inline]
+    pub fn push_sample(&mut self, sample: Sample<'_>) {
+        let (value, histogram) = match sample.value {
+            SampleValue::Float(value) => (value, None),
+            SampleValue::Histogram(histogram) => (f64::NAN, Some(histogram.clone())),
+        };
+        if histogram.is_some() || !self.histograms.is_empty() {
+            self.histograms.resize(self.times_ms.len(), None);
+            self.histograms.push(histogram);
+        }
+        if sample.start_ms != 0 || !self.starts_ms.is_empty() {
+            self.starts_ms.resize(self.times_ms.len(), 0);
+            self.starts_ms.push(sample.start_ms);
+        }
+        self.times_ms.push(sample.time_ms);
         self.values.push(value);
+    }
+
+    /// The sample at a place below the length of `times_ms`.
+    pub fn get(&self, place: usize) -> Sample<'_> {
+        let value = match self.histograms.get(place) {
+            Some(Some(histogram)) => SampleValue::Histogram(histogram),
+            Some(None) | None => SampleValue::Float(self.values[place]),
+        };
+        Sample { time_ms: self.times_ms[place], start_ms: self.starts_ms.get(place).copied().unwrap_or(0), value }
+    }
+
+    /// All samples, oldest first.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = Sample<'_>> + ExactSizeIterator {
+        (0..self.times_ms.len()).map(|place| self.get(place))
+    }
+
+    /// Keeps the first `length` samples.
+    pub fn truncate(&mut self, length: usize) {
+        self.times_ms.truncate(length);
+        self.values.truncate(length);
+        self.histograms.truncate(length);
+        self.starts_ms.truncate(length);
     }
 
     /// Removes all samples, and keeps the capacity.
     pub fn clear(&mut self) {
-        self.times_ms.clear();
-        self.values.clear();
+        self.truncate(0);
     }
+}
+
+/// One measured value that went into a series, with labels that lead to its trace.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Exemplar {
+    /// When it was measured, in milliseconds.
+    pub time_ms: i64,
+    /// The value.
+    pub value: f64,
+    /// Usually `trace_id` and `span_id`, in hexadecimal.
+    pub labels: LabelSet,
 }
 
 /// Why series could not be read to their end.
@@ -168,7 +258,8 @@ pub trait QuestionWatch: Sync {
 
 /// A source of series: a store, a test, another server. It does not change during a query.
 pub trait SeriesSource: Sync {
-    /// The series that match and may have samples in the range, each label set once, sorted by labels.
+    /// The series that match and may have samples in the range, each label set once. Their order depends only on their
+    /// labels; stores sort by them.
     fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError>;
 
     /// Reads the samples of found series, passes them on in the order of `series`, and stops at the first error.
@@ -193,5 +284,13 @@ pub trait SeriesSink {
     fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber>;
 
     /// Takes a sample, in any order. False when the number is not known any more: ask for it again.
-    fn append(&mut self, series: SeriesNumber, time_ms: i64, value: f64) -> bool;
+    fn append_sample(&mut self, series: SeriesNumber, sample: Sample<'_>) -> bool;
+
+    /// Like [`SeriesSink::append_sample`], for a float without a start time.
+    fn append(&mut self, series: SeriesNumber, time_ms: i64, value: f64) -> bool {
+        self.append_sample(series, Sample::float(time_ms, value))
+    }
+
+    /// Takes an exemplar, in any order; a repeated one is kept once. False when the number is not known any more.
+    fn append_exemplar(&mut self, series: SeriesNumber, exemplar: &Exemplar) -> bool;
 }
