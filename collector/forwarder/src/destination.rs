@@ -68,6 +68,9 @@ impl Destination {
     pub(crate) async fn send(&self, signal: Telemetry, request: &SentRequest) -> Outcome {
         let path = path_of(request.format, signal);
         let mut asked = Request::post(format!("{}{path}", self.url)).header(CONTENT_TYPE, content_type(request.format));
+        if request.format == Format::RemoteWrite2 {
+            asked = asked.header("x-prometheus-remote-write-version", "2.0.0");
+        }
         if request.is_compressed() {
             asked = asked.header(CONTENT_ENCODING, request.coding.name());
         }
@@ -110,7 +113,7 @@ impl Destination {
             Format::Protobuf => (Coding::Identity, Bytes::new()),
             Format::Json => (Coding::Identity, Bytes::from_static(b"{}")),
             // An empty snappy block.
-            Format::RemoteWrite => (Coding::Snappy, Bytes::from_static(&[0])),
+            Format::RemoteWrite | Format::RemoteWrite2 => (Coding::Snappy, Bytes::from_static(&[0])),
         };
         let nothing = SentRequest { position: 0, tenant: TenantId::DEFAULT, format, coding, body };
         self.send(signal, &nothing).await == Outcome::Taken
@@ -120,7 +123,7 @@ impl Destination {
 /// The path for a format and signal.
 pub(crate) fn path_of(format: Format, signal: Telemetry) -> &'static str {
     match (format, signal) {
-        (Format::RemoteWrite, _) => "/api/v1/write",
+        (Format::RemoteWrite | Format::RemoteWrite2, _) => "/api/v1/write",
         (Format::Protobuf | Format::Json, Telemetry::Logs) => "/v1/logs",
         (Format::Protobuf | Format::Json, Telemetry::Spans) => "/v1/traces",
         (Format::Protobuf | Format::Json, Telemetry::Metrics) => "/v1/metrics",
@@ -131,6 +134,7 @@ pub(crate) fn content_type(format: Format) -> &'static str {
     match format {
         Format::Json => "application/json",
         Format::Protobuf | Format::RemoteWrite => "application/x-protobuf",
+        Format::RemoteWrite2 => "application/x-protobuf;proto=io.prometheus.write.v2.Request",
     }
 }
 
@@ -141,11 +145,15 @@ fn outcome(format: Format, status: StatusCode, headers: &HeaderMap, body: &[u8])
         format!("{status} {text}").trim_end().to_owned()
     };
     match status.as_u16() {
+        // A receiver of 1.0 that ignores the content type finds no series in the request, and answers that all is well.
+        200..=299 if format == Format::RemoteWrite2 && !headers.keys().any(is_written_count) => {
+            Outcome::Refused(format!("{status} without the counts of remote write 2.0; the destination takes only 1.0"))
+        }
         200..=299 => {
             let partial = match format {
                 Format::Json => partial_success(body),
                 Format::Protobuf => PartialSuccess::from_protobuf(body),
-                Format::RemoteWrite => PartialSuccess::default(),
+                Format::RemoteWrite | Format::RemoteWrite2 => PartialSuccess::default(),
             };
             match partial.rejected {
                 0 => Outcome::Taken,
@@ -155,7 +163,7 @@ fn outcome(format: Format, status: StatusCode, headers: &HeaderMap, body: &[u8])
             }
         }
         // Many OTLP endpoints do not support remote write, and that must not block the other metrics.
-        404 | 405 if format == Format::RemoteWrite => Outcome::Refused(reason()),
+        404 | 405 if format.is_remote_write() => Outcome::Refused(reason()),
         // A wrong token or address is not the request's fault. All requests wait until an operator fixes it; redirects
         // are not followed.
         300..=399 | 401..=405 | 407 | 408 | 429 | 503 => {
@@ -164,9 +172,13 @@ fn outcome(format: Format, status: StatusCode, headers: &HeaderMap, body: &[u8])
         }
         502 | 504 => Outcome::Failed(reason()),
         // These statuses are permanent in OTLP, but retryable in remote write.
-        500..=599 if format == Format::RemoteWrite => Outcome::Failed(reason()),
+        500..=599 if format.is_remote_write() => Outcome::Failed(reason()),
         _ => Outcome::Refused(reason()),
     }
+}
+
+fn is_written_count(header: &http::HeaderName) -> bool {
+    header.as_str().starts_with("x-prometheus-remote-write-") && header.as_str().ends_with("-written")
 }
 
 /// The partial success in a JSON response; empty if the response has none.

@@ -168,6 +168,7 @@ impl RefusedStore {
             return Err(wrong("its checksum does not match its body"));
         }
         let format = match (headers.starts_with("POST /api/v1/write "), header("content-type")?) {
+            (true, sent) if sent == content_type(Format::RemoteWrite2) => Format::RemoteWrite2,
             (true, _) => Format::RemoteWrite,
             (false, "application/json") => Format::Json,
             (false, _) => Format::Protobuf,

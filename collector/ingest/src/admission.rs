@@ -28,6 +28,7 @@ use wal::NewEntry;
 use wire::inflate::Coding;
 use wire::log_line::{self, Bounds};
 use wire::otlp::records::RecordLimits;
+use wire::remote_write::{WrittenCounts, v2};
 
 /// The encoding of a body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -38,6 +39,15 @@ pub enum Format {
     Json,
     /// Prometheus remote write 1.0. Only metrics use it.
     RemoteWrite,
+    /// Prometheus remote write 2.0.
+    RemoteWrite2,
+}
+
+impl Format {
+    /// True for either version.
+    pub fn is_remote_write(self) -> bool {
+        matches!(self, Format::RemoteWrite | Format::RemoteWrite2)
+    }
 }
 
 /// A request as a receiver submits it: read, decompressed, and with its memory reserved.
@@ -57,7 +67,7 @@ pub struct IngestRequest {
 }
 
 /// The answer for the sender.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Receipt {
     /// Records counted in the request.
     pub received: u32,
@@ -65,6 +75,8 @@ pub struct Receipt {
     pub rejected: u32,
     /// Why records were rejected, or what else the sender should know; empty when there is nothing to say.
     pub message: String,
+    /// What was accepted of a remote write request besides floats.
+    pub written: WrittenCounts,
 }
 
 /// How far admission may run ahead of the store.
@@ -219,7 +231,7 @@ impl Ingest {
             Ok(prepared) => prepared,
             Err(error) => return done(Err(refused(&self.ledger, (tenant, self.signal), bytes, error))),
         };
-        if prepared.pending.records == 0 {
+        if prepared.is_empty {
             // Nothing is left to store, so nothing has to be durable.
             self.ledger.acknowledge(tenant, self.signal, prepared.receipt.received, &prepared.sums);
             return done(Ok(prepared.receipt));
@@ -299,7 +311,7 @@ impl Ingest {
         }
         self.log.check_share(self.signal)?;
         let IngestRequest { tenant, format, coding, raw, plain, mut reservation } = request;
-        let plain_bytes = plain.len() as u64;
+        let mut plain_bytes = plain.len() as u64;
         let limits = self.limits(tenant, received_at);
         let (message, survey, json_remarks) = match format {
             Format::Protobuf => {
@@ -309,6 +321,16 @@ impl Ingest {
             Format::RemoteWrite => {
                 let survey = wire::remote_write::survey(&plain, &limits)?;
                 (plain, survey, Vec::new())
+            }
+            Format::RemoteWrite2 => {
+                let (held, growth) = (reservation.bytes(), v2::expanded_bytes(&plain)?);
+                self.grow(&mut reservation, held + growth)?;
+                let mut message = Vec::with_capacity(usize::try_from(growth).unwrap_or(0));
+                v2::expand(&plain, &mut message)?;
+                // A quota costs the same in both versions, and so limits the work that symbols can cause.
+                plain_bytes = plain_bytes.max(message.len() as u64);
+                let survey = wire::remote_write::survey(&message, &limits)?;
+                (Bytes::from(message), survey, Vec::new())
             }
             Format::Json => {
                 let held = reservation.bytes();
@@ -357,6 +379,7 @@ impl Ingest {
             message: told,
             has_untimed: survey.has_untimed,
             is_doubtful: false,
+            written: survey.written,
             left_out,
         };
         let (receipt, sums) = (entry.receipt(), RequestSums { by_rule, ..entry.sums() });
@@ -366,7 +389,7 @@ impl Ingest {
             entry_bytes: 0,
             tenant,
             received_at,
-            is_remote_write: format == Format::RemoteWrite,
+            is_remote_write: format.is_remote_write(),
             message,
             records: entry.records(),
             rejected,
@@ -375,13 +398,15 @@ impl Ingest {
             doubt: None,
             answer: None,
         };
-        Ok(PreparedRequest { sums, masked_key, entry, raw, pending, cost, receipt })
+        // Prometheus sends metadata, and at times exemplars, in requests without samples.
+        let is_empty = pending.records == 0 && survey.written.exemplars == 0 && !survey.has_metadata;
+        Ok(PreparedRequest { is_empty, sums, masked_key, entry, raw, pending, cost, receipt })
     }
 
     /// Appends a request to the log. `key` is the one given to [`Retries::begin`](crate::retries::Retries::begin), if
     /// that was called.
     fn append(&self, prepared: PreparedRequest, key: Option<RequestKey>, done: Done) {
-        let PreparedRequest { sums, masked_key, entry, raw, mut pending, cost, receipt } = prepared;
+        let PreparedRequest { sums, masked_key, entry, raw, mut pending, cost, receipt, .. } = prepared;
         let mut slices = Vec::with_capacity(raw.len() + 1);
         slices.push(Bytes::from(entry.encode_header()));
         slices.extend(raw);
@@ -456,7 +481,7 @@ impl Ingest {
         }
     }
 
-    fn limits(&self, tenant: TenantId, received_at: Timestamp) -> RecordLimits {
+    pub(crate) fn limits(&self, tenant: TenantId, received_at: Timestamp) -> RecordLimits {
         RecordLimits {
             signal: self.signal,
             records_max: RECORDS_MAX,
@@ -484,6 +509,7 @@ impl Ingest {
 }
 
 struct PreparedRequest {
+    is_empty: bool,
     sums: RequestSums,
     /// Identifies the request after a restart, if it was masked.
     masked_key: Option<RequestKey>,

@@ -10,6 +10,7 @@ use model::Telemetry;
 use std::collections::BTreeMap;
 use wire::inflate::Coding;
 use wire::otlp::records::{RejectReason, Rejection};
+use wire::remote_write::WrittenCounts;
 
 /// The kind of a log entry that holds OTLP requests of a signal. A number is never reused.
 pub fn entry_kind(signal: Telemetry) -> u8 {
@@ -37,6 +38,8 @@ const LENGTH_BYTES: usize = 4;
 const FLAG_UNTIMED: u8 = 1;
 /// The request may be a retry of an earlier one.
 const FLAG_DOUBTFUL: u8 = 2;
+/// The counts of histograms and exemplars follow the message.
+const FLAG_WRITTEN: u8 = 4;
 /// A reason and an ordinal.
 const REJECTION_BYTES: usize = 5;
 
@@ -63,6 +66,8 @@ pub struct IngestEntry {
     pub has_untimed: bool,
     /// It was admitted during a replay, so it may repeat an earlier entry.
     pub is_doubtful: bool,
+    /// What was accepted of a remote write request besides floats.
+    pub written: WrittenCounts,
     /// Set when the entry holds a masked request.
     pub left_out: Option<LeftOut>,
 }
@@ -99,7 +104,7 @@ impl IngestEntry {
         let rejected = left_out.fold(self.received - self.records(), |sum, count| sum.saturating_add(*count));
         let dropped = self.left_out.as_ref().map_or(0, |left_out| left_out.dropped);
         let received = self.records().saturating_add(rejected).saturating_add(dropped);
-        Receipt { received, rejected, message: self.message.clone() }
+        Receipt { received, rejected, message: self.message.clone(), written: self.written }
     }
 
     /// What the ledger counts of the records that are not stored.
@@ -120,7 +125,10 @@ impl IngestEntry {
         let message_bytes = u32::try_from(self.message.len()).expect("messages are limited");
         let length = HEADER_BYTES + LENGTH_BYTES + self.rejections.len() * REJECTION_BYTES + self.message.len();
         let flag = |is_set: bool, flag: u8| if is_set { flag } else { 0 };
-        let flags = flag(self.has_untimed, FLAG_UNTIMED) | flag(self.is_doubtful, FLAG_DOUBTFUL);
+        let has_written = self.written != WrittenCounts::default();
+        let flags = flag(self.has_untimed, FLAG_UNTIMED)
+            | flag(self.is_doubtful, FLAG_DOUBTFUL)
+            | flag(has_written, FLAG_WRITTEN);
         let mut bytes = Vec::with_capacity(length);
         let version = if self.left_out.is_some() { MASKED_VERSION } else { VERSION };
         bytes.extend_from_slice(&[version, format_code(self.format), coding_code(self.coding), flags]);
@@ -135,6 +143,9 @@ impl IngestEntry {
             bytes.extend_from_slice(&rejection.ordinal.to_le_bytes());
         }
         bytes.extend_from_slice(self.message.as_bytes());
+        if has_written {
+            bytes.extend([self.written.histograms, self.written.exemplars].map(u32::to_le_bytes).as_flattened());
+        }
         if let Some(LeftOut { rejected, dropped }) = &self.left_out {
             bytes.extend_from_slice(&dropped.to_le_bytes());
             bytes.push(u8::try_from(rejected.len()).expect("there are few reasons"));
@@ -174,6 +185,8 @@ impl IngestEntry {
         let (message, mut request) = rest.split_at_checked(message_bytes).ok_or(cut_short)?;
         let message = std::str::from_utf8(message).map_err(|_| EntryError::Malformed("the message is not text"))?;
         let rejections = decode_rejections(rejections)?;
+        let written =
+            (flags & FLAG_WRITTEN != 0).then(|| decode_written(&mut request)).transpose()?.unwrap_or_default();
         let left_out = (version == MASKED_VERSION).then(|| decode_left_out(&mut request)).transpose()?;
         if rejections.last().is_some_and(|last| last.ordinal >= received) {
             return Err(EntryError::Malformed("a rejection beyond the records"));
@@ -189,6 +202,7 @@ impl IngestEntry {
             message: message.to_owned(),
             has_untimed: flags & FLAG_UNTIMED != 0,
             is_doubtful: flags & FLAG_DOUBTFUL != 0,
+            written,
             left_out,
         };
         Ok((entry, request))
@@ -207,6 +221,13 @@ fn decode_rejections(bytes: &[u8]) -> Result<Vec<Rejection>, EntryError> {
         rejections.push(Rejection { ordinal, reason });
     }
     Ok(rejections)
+}
+
+fn decode_written(rest: &mut &[u8]) -> Result<WrittenCounts, EntryError> {
+    let (counts, after) = rest.split_first_chunk::<8>().ok_or(EntryError::Malformed("cut short"))?;
+    *rest = after;
+    let mut counts = EntryCursor(counts);
+    Ok(WrittenCounts { histograms: u32::from_le_bytes(counts.take()), exemplars: u32::from_le_bytes(counts.take()) })
 }
 
 fn decode_left_out(rest: &mut &[u8]) -> Result<LeftOut, EntryError> {
@@ -241,11 +262,14 @@ fn format_code(format: Format) -> u8 {
         Format::Protobuf => 1,
         Format::Json => 2,
         Format::RemoteWrite => 3,
+        Format::RemoteWrite2 => 4,
     }
 }
 
 fn format_of(code: u8) -> Option<Format> {
-    [Format::Protobuf, Format::Json, Format::RemoteWrite].into_iter().find(|format| format_code(*format) == code)
+    [Format::Protobuf, Format::Json, Format::RemoteWrite, Format::RemoteWrite2]
+        .into_iter()
+        .find(|format| format_code(*format) == code)
 }
 
 fn coding_code(coding: Coding) -> u8 {
@@ -276,7 +300,6 @@ fn reason_code(reason: RejectReason) -> u8 {
         RejectReason::Nameless => 10,
         RejectReason::BadBuckets => 11,
         RejectReason::BadLabels => 12,
-        RejectReason::NativeHistogram => 13,
         RejectReason::HistogramLayout => 14,
         RejectReason::HistogramBuckets => 15,
         RejectReason::HistogramCounts => 16,

@@ -178,7 +178,7 @@ impl TenantRules<'_> {
         let dropped = self.find_dropped(&message, &survey, received_at, &mut ordinals, reservation)?;
         let (format, form) = match format {
             Format::Protobuf | Format::Json => (Format::Protobuf, RequestForm::Otlp(self.ingest.signal())),
-            Format::RemoteWrite => (Format::RemoteWrite, RequestForm::RemoteWrite),
+            Format::RemoteWrite | Format::RemoteWrite2 => (Format::RemoteWrite, RequestForm::RemoteWrite),
         };
         let MaskedRequest { message: mut masked, counts } = self.rewrite(form, &message, &ordinals, reservation)?;
         drop((raw, message));

@@ -24,7 +24,7 @@ pub(crate) struct Pending {
     pub(crate) entry_bytes: u64,
     pub(crate) tenant: TenantId,
     pub(crate) received_at: Timestamp,
-    /// The message is a remote write request rather than OTLP.
+    /// The message is a request of remote write 1.0 rather than OTLP.
     pub(crate) is_remote_write: bool,
     /// The body as a protobuf message.
     pub(crate) message: Bytes,

@@ -22,6 +22,7 @@ use std::time::Duration;
 use wal::{Position, ReadEntry, WalError};
 use wire::inflate::{Coding, Inflater, snappy_bytes, unsnap};
 use wire::otlp::records::RecordLimits;
+use wire::remote_write::v2;
 
 /// How often a replay that waits for memory tries again. Only searches wait for the replay, and their answers say so.
 const MEMORY_PAUSE: Duration = Duration::from_millis(100);
@@ -290,13 +291,17 @@ impl Destination {
                 new.push(new_records(pending, batch));
             }
             Destination::Metrics { fleet, history, written } if pending.is_remote_write => {
+                let (tenant, received_at) = (pending.tenant, pending.received_at);
+                let limits = ingest.limits(tenant, received_at);
                 // A replayed request is validated before anything is stored, so that it is stored entirely or not at
                 // all.
                 if origin != Origin::Sender {
-                    wire::remote_write::read(&pending.message, &pending.rejected, |_, _| {})?;
+                    wire::remote_write::read(&pending.message, &pending.rejected, &limits, |_, _, _| {})?;
                 }
                 fleet.advance(pending.position, || {
-                    history.write(pending.tenant, |sink| written.take(&pending, sink));
+                    let mut metadata = Vec::new();
+                    history.write(tenant, |sink| metadata = written.take(&pending, &limits, sink));
+                    fleet.describe(tenant, received_at, &metadata);
                 });
             }
             Destination::Metrics { fleet, history, .. } => {
@@ -401,7 +406,7 @@ impl Replay<'_> {
             entry_bytes: entry.body.len() as u64,
             tenant: header.tenant,
             received_at: header.received_at,
-            is_remote_write: header.format == Format::RemoteWrite,
+            is_remote_write: header.format.is_remote_write(),
             message: message.into(),
             rejected: header.rejections.iter().map(|rejection| rejection.ordinal).collect(),
             records,
@@ -479,7 +484,7 @@ impl Replay<'_> {
         Ok(inflater.finish(&mut plain).map(|()| plain).map_err(DecodeError::from))
     }
 
-    /// The request as an OTLP protobuf message.
+    /// The request as a protobuf message of OTLP or of remote write 1.0.
     fn message_of(
         &mut self,
         header: &IngestEntry,
@@ -488,6 +493,15 @@ impl Replay<'_> {
     ) -> Result<Result<Vec<u8>, DecodeError>, Closed> {
         match header.format {
             Format::Protobuf | Format::RemoteWrite => Ok(Ok(plain)),
+            Format::RemoteWrite2 => {
+                let growth = match v2::expanded_bytes(&plain) {
+                    Ok(growth) => growth,
+                    Err(error) => return Ok(Err(error.into())),
+                };
+                self.reserve(memory, memory.bytes + growth)?;
+                let mut message = Vec::with_capacity(usize::try_from(growth).unwrap_or(0));
+                Ok(v2::expand(&plain, &mut message).map(|()| message).map_err(DecodeError::from))
+            }
             Format::Json => {
                 let growth = json_growth_bytes(memory.ingest.signal(), &plain);
                 self.reserve(memory, memory.bytes + growth)?;

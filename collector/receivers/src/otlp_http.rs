@@ -166,7 +166,7 @@ fn content_length(headers: &HeaderMap) -> Option<u64> {
 fn success(signal: Telemetry, format: Format, receipt: &Receipt) -> Response<ReplyBody> {
     let partial = PartialSuccess { rejected: u64::from(receipt.rejected), message: receipt.message.clone() };
     let body = match format {
-        Format::Protobuf | Format::RemoteWrite => response::success_protobuf(&partial),
+        Format::Protobuf | Format::RemoteWrite | Format::RemoteWrite2 => response::success_protobuf(&partial),
         Format::Json => response::success_json(signal, &partial).into_bytes(),
     };
     reply(StatusCode::OK, format, body)
@@ -200,7 +200,7 @@ fn failure(status: StatusCode, format: Format, message: &str, detail: Option<Det
     let details = detail.into_iter().collect();
     let rpc_status = Status { code: rpc_code_of(status), message: message.to_owned(), details };
     let body = match format {
-        Format::Protobuf | Format::RemoteWrite => rpc_status.to_protobuf(),
+        Format::Protobuf | Format::RemoteWrite | Format::RemoteWrite2 => rpc_status.to_protobuf(),
         Format::Json => rpc_status.to_json().into_bytes(),
     };
     with_message(reply(status, format, body), message)
@@ -210,7 +210,7 @@ fn reply(status: StatusCode, format: Format, body: Vec<u8>) -> Response<ReplyBod
     let mut reply = Response::new(Full::new(Bytes::from(body)).boxed_unsync());
     *reply.status_mut() = status;
     let content_type = match format {
-        Format::Protobuf | Format::RemoteWrite => HeaderValue::from_static(PROTOBUF),
+        Format::Protobuf | Format::RemoteWrite | Format::RemoteWrite2 => HeaderValue::from_static(PROTOBUF),
         Format::Json => HeaderValue::from_static(JSON),
     };
     reply.headers_mut().insert(CONTENT_TYPE, content_type);

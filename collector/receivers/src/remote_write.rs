@@ -1,4 +1,4 @@
-//! Remote write 1.0: `POST /api/v1/write`, by which Prometheus, its agent, vmagent and others forward series.
+//! Remote write 1.0 and 2.0: `POST /api/v1/write`, by which Prometheus, its agent, vmagent and others forward series.
 //!
 //! Senders retry a request after a status of 500 and above, and drop it after any other failure. An exceeded quota, 429
 //! in OTLP, is therefore 503 here: by default Prometheus drops a request that is answered with 429.
@@ -8,11 +8,11 @@ use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
 use crate::refused_requests::{with_message, with_reason};
 use basics::ErrorClass;
 use bytes::Bytes;
-use http::header::{ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
+use http::header::{ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body::Body;
 use http_body_util::{BodyExt, Full};
-use ingest::{Format, RefuseReason, Telemetry};
+use ingest::{Format, Receipt, RefuseReason, Telemetry};
 use service::Caller;
 use std::fmt::Display;
 use wire::inflate::Coding;
@@ -23,7 +23,29 @@ pub const PATH: &str = "/api/v1/write";
 const SIGNAL: Telemetry = Telemetry::Metrics;
 
 /// Answers one request.
-pub(crate) async fn handle<B>(shared: &ReceiverState, mut request: Request<B>) -> Response<ReplyBody>
+pub(crate) async fn handle<B>(shared: &ReceiverState, request: Request<B>) -> Response<ReplyBody>
+where
+    B: Body<Data = Bytes> + Unpin,
+    B::Error: Display,
+{
+    let (format, mut receipt) = (format_of(request.headers()), Receipt::default());
+    let mut reply = receive(shared, request, &mut receipt).await;
+    // Senders of 2.0 need these in every answer. Some of 1.0 log false errors when they get them.
+    if format == Ok(Format::RemoteWrite2) {
+        let (accepted, written) = (receipt.received.saturating_sub(receipt.rejected), receipt.written);
+        for (name, count) in [
+            ("x-prometheus-remote-write-samples-written", accepted.saturating_sub(written.histograms)),
+            ("x-prometheus-remote-write-histograms-written", written.histograms),
+            ("x-prometheus-remote-write-exemplars-written", written.exemplars),
+        ] {
+            reply.headers_mut().insert(name, count.into());
+        }
+    }
+    reply
+}
+
+/// Sets `written` if anything is.
+async fn receive<B>(shared: &ReceiverState, mut request: Request<B>, written: &mut Receipt) -> Response<ReplyBody>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
@@ -39,8 +61,9 @@ where
         Ok(sender) => sender,
         Err(refusal) => return refused(shared, &refusal),
     };
-    let coding = match coding_of(request.headers()) {
-        Ok(coding) => coding,
+    let headers = request.headers();
+    let (format, coding) = match format_of(headers).and_then(|format| Ok((format, coding_of(headers)?))) {
+        Ok(form) => form,
         Err(message) => {
             shared.refuse(SIGNAL, tenant, RefuseReason::Unsupported);
             return failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, message);
@@ -55,29 +78,40 @@ where
             return refused(shared, &ReceiveError::Body(error));
         }
     };
-    match shared.admit(SIGNAL, (&caller, tenant), Format::RemoteWrite, coding, body).await {
-        Ok(receipt) if receipt.rejected == 0 => reply(StatusCode::NO_CONTENT, String::new()),
+    let receipt = match shared.admit(SIGNAL, (&caller, tenant), format, coding, body).await {
+        Ok(receipt) => receipt,
+        Err(refusal) => return refused(shared, &refusal),
+    };
+    let answer = match receipt.rejected {
+        0 => reply(StatusCode::NO_CONTENT, String::new()),
         // The other samples are stored. Senders do not retry after this status, so nothing arrives twice.
-        Ok(receipt) => failure(StatusCode::BAD_REQUEST, &receipt.message),
-        Err(refusal) => refused(shared, &refusal),
+        _ => failure(StatusCode::BAD_REQUEST, &receipt.message),
+    };
+    *written = receipt;
+    answer
+}
+
+fn header(headers: &HeaderMap, name: HeaderName) -> &str {
+    headers.get(name).map_or("", |value| value.to_str().unwrap_or("?"))
+}
+
+/// The version that the content type names. Some senders omit headers whose value is always the same.
+fn format_of(headers: &HeaderMap) -> Result<Format, &'static str> {
+    let mut parts = header(headers, CONTENT_TYPE).split(';').map(str::trim);
+    let is_protobuf =
+        parts.next().is_some_and(|name| name.is_empty() || name.eq_ignore_ascii_case("application/x-protobuf"));
+    let mut parameters = parts.filter_map(|parameter| parameter.split_once('='));
+    let message = parameters.rfind(|(name, _)| name.trim().eq_ignore_ascii_case("proto"));
+    match message.map(|(_, value)| value.trim().trim_matches('"')) {
+        None | Some("prometheus.WriteRequest") if is_protobuf => Ok(Format::RemoteWrite),
+        Some("io.prometheus.write.v2.Request") if is_protobuf => Ok(Format::RemoteWrite2),
+        _ => Err("the content type of remote write must be application/x-protobuf, with the parameter \
+                  proto=io.prometheus.write.v2.Request for 2.0, and none or proto=prometheus.WriteRequest for 1.0"),
     }
 }
 
-/// The compression of a version 1.0 body. Some senders omit headers whose value is always the same.
 fn coding_of(headers: &HeaderMap) -> Result<Coding, &'static str> {
-    let text = |name| headers.get(name).map_or("", |value: &HeaderValue| value.to_str().unwrap_or("?"));
-    let mut parts = text(CONTENT_TYPE).split(';').map(str::trim);
-    let is_protobuf =
-        parts.next().is_some_and(|name| name.is_empty() || name.eq_ignore_ascii_case("application/x-protobuf"));
-    let is_first = parts.all(|parameter| match parameter.split_once('=') {
-        Some((name, value)) if name.trim().eq_ignore_ascii_case("proto") => value.trim() == "prometheus.WriteRequest",
-        _ => true,
-    });
-    if !is_protobuf || !is_first {
-        return Err("this collector takes remote write 1.0: the content type must be application/x-protobuf, \
-                    with no proto parameter but prometheus.WriteRequest");
-    }
-    match text(CONTENT_ENCODING).trim() {
+    match header(headers, CONTENT_ENCODING).trim() {
         "" => Ok(Coding::Snappy),
         name if name.eq_ignore_ascii_case("snappy") => Ok(Coding::Snappy),
         name if name.eq_ignore_ascii_case("zstd") => Ok(Coding::Zstd),

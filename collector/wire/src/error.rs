@@ -25,6 +25,12 @@ pub enum WireError {
         /// The limit for both together.
         limit: u32,
     },
+    /// More symbols in a request of remote write 2.0 than are allowed.
+    #[error("request holds more than {limit} symbols; send smaller batches")]
+    TooManySymbols {
+        /// The limit.
+        limit: u32,
+    },
     /// The records would take more memory than any request may.
     #[error(
         "records of the request need an estimated {needed_bytes} bytes of memory, and the limit is {limit_bytes}; send smaller batches"
@@ -91,6 +97,7 @@ impl WireError {
             WireError::BodyTooLarge { .. }
             | WireError::TooManyRecords { .. }
             | WireError::TooManyEnvelopes { .. }
+            | WireError::TooManySymbols { .. }
             | WireError::TooMuchMemory { .. } => ErrorClass::TooLarge,
             WireError::Compression { .. }
             | WireError::Protobuf(_)
@@ -112,6 +119,7 @@ impl WireError {
             WireError::BodyTooLarge { .. }
             | WireError::TooManyRecords { .. }
             | WireError::TooManyEnvelopes { .. }
+            | WireError::TooManySymbols { .. }
             | WireError::TooMuchMemory { .. }
             | WireError::Compression { .. }
             | WireError::Protobuf(_) => "",

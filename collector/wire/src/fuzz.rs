@@ -9,6 +9,7 @@ use crate::otlp::records::{RecordLimits, Survey, decode, decode_metrics, survey}
 use crate::otlp::schema::{any_value, export_request, log_record, resource_records, scope_records};
 use crate::otlp_json as json;
 use crate::protobuf::MessageWriter;
+use crate::remote_write::v2;
 use basics::{Timestamp, carry_on};
 use model::{PointValue, Signal, Telemetry, ValueKind};
 use std::sync::LazyLock;
@@ -188,6 +189,34 @@ pub fn mask(input: &[u8]) {
     assert_eq!(masked.message.capacity(), job.bytes_max, "the output stays within what was reserved");
     let after = survey_of(&masked.message).expect("a masked request is sound");
     assert_eq!((after.received as usize + left_out.len(), after.rejected.len()), (before.received as usize, 0));
+}
+
+/// Remote write: what is surveyed is read, also when it is masked. The first byte chooses the version.
+pub fn remote_write(input: &[u8]) {
+    let Some((first, mut body)) = input.split_first() else { return };
+    let (limits, mut expanded) = (limits(Telemetry::Metrics), Vec::new());
+    if first % 2 == 0 {
+        let Ok(bytes_max) = v2::expanded_bytes(body) else { return };
+        let Ok(()) = v2::expand(body, &mut expanded) else { return };
+        assert!(expanded.len() as u64 <= bytes_max, "estimated {bytes_max} bytes, wrote {}", expanded.len());
+        body = &expanded;
+    }
+    let Ok(survey) = crate::remote_write::survey(body, &limits) else { return };
+    let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+    let (mut records, mut exemplars, mut bytes) = (rejected.len(), 0, 0);
+    let metadata = crate::remote_write::read(body, &rejected, &limits, |_, samples, of_series| {
+        (records, exemplars) = (records + samples.len(), exemplars + of_series.len());
+        for histogram in samples.iter().filter_map(|sample| sample.histogram.as_ref()) {
+            for buckets in [&histogram.positive, &histogram.negative] {
+                assert!(buckets.is_sorted_by(|one, next| one.index < next.index), "{histogram:?}");
+            }
+            bytes += histogram.bytes() as u64;
+        }
+    });
+    assert_eq!(metadata.expect("what was surveyed is read").is_empty(), !survey.has_metadata);
+    assert_eq!((records, exemplars), (survey.received as usize, survey.written.exemplars as usize));
+    assert!(bytes <= survey.head_bytes, "estimated {} bytes, holds {bytes}", survey.head_bytes);
+    mask(&[&[3], body].concat());
 }
 
 /// The output never exceeds the limit. The first byte chooses the coding.

@@ -8,7 +8,6 @@
 //! Start at [`HistogramBuilder`].
 
 use crate::otlp::records::RejectReason;
-use crate::protobuf::Malformed;
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{Bucket, BucketLayout, HISTOGRAM_SCALES, NativeHistogram};
 
@@ -18,9 +17,6 @@ const SENT_SCALE_MAX: i32 = 52;
 const EXPONENT_MIN: i64 = -1_074;
 /// All finite doubles are below 2 to this power.
 const EXPONENT_MAX: i64 = 1_024;
-
-/// A histogram, or why it is rejected. The outer error is for bytes that are not protobuf.
-pub(crate) type ReadHistogram = Result<Result<NativeHistogram, RejectReason>, Malformed>;
 
 /// The side of 0 that a bucket is on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -164,3 +164,9 @@ pub const MASK_REGEX_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub const MASK_REGEX_CACHE_BYTES: usize = 512 * 1024;
 
 const _: () = assert!(MESSAGE_BYTES_MAX as u64 == 4 * KIB);
+
+/// Most symbols of a request of remote write 2.0; at one more it is refused. Their table takes 8 MiB then.
+pub const SYMBOLS_MAX: u32 = 2 * RECORDS_MAX;
+
+/// The most that such a request may take once each reference is replaced by its symbol; beyond it, it is refused.
+pub const EXPANDED_BYTES_MAX: u64 = HEAD_BYTES_MAX / 2;

@@ -1,16 +1,21 @@
-//! Remote write 1.0, by which Prometheus and its agents send series: labels as text, then samples.
+//! Remote write, by which Prometheus and its agents send series: labels as text, then samples.
+//!
+//! This file reads version 1.0. A request of 2.0 is first rewritten in that form by [`v2::expand`]; its start times keep
+//! their field numbers, which 1.0 does not use.
 //!
 //! Always true:
 //! - a sample is treated like a record: it is counted, validated on its own, and has an ordinal in the order of the
-//!   request; within a series its samples come first, then its native histograms;
+//!   request; within a series its floats come first, then its native histograms;
 //! - a series whose labels break a rule loses its own samples and no other's;
+//! - exemplars and metadata are not records: a bad one is left out, and costs nothing else. A series whose samples are
+//!   all rejected loses its exemplars;
 //! - [`read`] returns everything that [`survey`] accepts.
-//!
-//! Exemplars and metadata (help, type) are skipped.
 //!
 //! Start at [`survey`].
 
+mod histogram;
 mod metadata;
+pub mod v2;
 
 pub use metadata::{MetricType, WrittenMetadata};
 
@@ -19,6 +24,13 @@ use crate::limits::{HEAD_BYTES_MAX, RECORDS_MAX};
 use crate::otlp::records::{RecordLimits, RejectReason, Rejection, Survey};
 use crate::protobuf::{Field, Fields, Malformed};
 use basics::Timestamp;
+use histogram::read_histogram;
+pub(crate) use histogram::{bucket_span, histogram_fields};
+pub(crate) use metadata::metadata_fields;
+use metadata::read_metadata;
+use model::limits::EXEMPLAR_LABEL_BYTES_MAX;
+use model::{Exemplar, LabelSet, NativeHistogram, Sample, SampleValue};
+use std::sync::Arc;
 
 pub(crate) mod write_request {
     pub(crate) const TIMESERIES: u32 = 1;
@@ -29,6 +41,13 @@ pub(crate) mod time_series {
     pub(crate) const SAMPLES: u32 = 2;
     pub(crate) const EXEMPLARS: u32 = 3;
     pub(crate) const HISTOGRAMS: u32 = 4;
+    /// Where the first drafts of 2.0 have the start of all samples of the series.
+    pub(crate) const START_TIMESTAMP: u32 = 6;
+}
+pub(crate) mod exemplar {
+    pub(crate) const LABELS: u32 = 1;
+    pub(crate) const VALUE: u32 = 2;
+    pub(crate) const TIMESTAMP: u32 = 3;
 }
 pub(crate) mod label {
     pub(crate) const NAME: u32 = 1;
@@ -37,12 +56,15 @@ pub(crate) mod label {
 pub(crate) mod sample {
     pub(crate) const VALUE: u32 = 1;
     pub(crate) const TIMESTAMP: u32 = 2;
+    pub(crate) const START_TIMESTAMP: u32 = 3;
 }
 
 /// The label that names the metric.
 pub(crate) const NAME_LABEL: &str = "__name__";
 /// What a sample takes until it is in a part.
 const SAMPLE_CHARGE_BYTES: u64 = 24;
+/// What an exemplar takes, and each of its labels besides its texts.
+const EXEMPLAR_CHARGE_BYTES: u64 = 80;
 const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// A series, borrowed from its request.
@@ -72,94 +94,196 @@ impl<'a> WrittenSeries<'a> {
 }
 
 /// A sample of a series.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub struct WrittenSample {
     /// Milliseconds since 1970.
     pub time_ms: i64,
+    /// Since when it counts; 0 when that is not known.
+    pub start_ms: i64,
     /// Bit for bit as sent, since one NaN marks the end of a series.
     pub value: f64,
+    /// Takes the place of the value.
+    pub histogram: Option<Arc<NativeHistogram>>,
+}
+
+impl WrittenSample {
+    /// As a store takes it.
+    #[inline]
+    pub fn as_sample(&self) -> Sample<'_> {
+        let value = self.histogram.as_ref().map_or(SampleValue::Float(self.value), SampleValue::Histogram);
+        // A bad start costs only itself.
+        let start_ms = if (0..=self.time_ms).contains(&self.start_ms) { self.start_ms } else { 0 };
+        Sample { time_ms: self.time_ms, start_ms, value }
+    }
+}
+
+/// What is accepted of a request besides floats. Senders of 2.0 compare it with what they sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct WrittenCounts {
+    /// The accepted records that are native histograms.
+    pub histograms: u32,
+    /// The accepted exemplars.
+    pub exemplars: u32,
 }
 
 /// Validates a request, counts its samples and estimates their memory.
 pub fn survey(body: &[u8], limits: &RecordLimits) -> Result<Survey, WireError> {
     let mut survey = Survey::default();
-    let (mut labels, mut samples) = (Vec::new(), Vec::new());
-    let records_max = limits.records_max.min(RECORDS_MAX);
-    each_series(body, |message| {
-        labels.clear();
-        samples.clear();
-        let mut is_readable = true;
-        let walked = walk(message, |part| match part {
-            SeriesField::Label(field) => match field.bytes().and_then(read_label) {
-                Ok(label) => labels.push(label),
-                Err(_) => is_readable = false,
-            },
-            SeriesField::Sample(field) => {
-                let time = read_sample(field).map(|sample| fault_of_time(sample.time_ms, limits));
-                samples.push(time.unwrap_or(Some(RejectReason::Unreadable)));
+    let (mut labels, mut samples) = (Labels::default(), Vec::new());
+    let mut fields = Fields::new(body);
+    while let Some(field) = fields.next()? {
+        match field.number {
+            write_request::TIMESERIES => {
+                survey_series(field.bytes()?, limits, (&mut labels, &mut samples), &mut survey)?
             }
-        })?;
-        let fault = match is_readable && is_text(walked.key, &labels) {
-            true => fault_of(message, &labels, limits),
-            false => Some(RejectReason::Unreadable),
-        };
-        let judged = samples.iter().map(|of_time| fault.or(*of_time));
-        for reason in judged.chain((0..walked.histograms).map(|_| Some(RejectReason::NativeHistogram))) {
-            let ordinal = survey.received;
-            if ordinal >= records_max {
-                return Err(WireError::TooManyRecords { limit: records_max });
+            write_request::METADATA if read_metadata(field).is_some() => {
+                survey.has_metadata = true;
+                survey.head_bytes += 2 * size_of::<WrittenMetadata<'_>>() as u64;
             }
-            survey.received += 1;
-            survey.rejected.extend(reason.map(|reason| Rejection { ordinal, reason }));
-            survey.head_bytes += SAMPLE_CHARGE_BYTES;
+            _ => {}
         }
-        survey.head_bytes += message.len() as u64;
         if survey.head_bytes > HEAD_BYTES_MAX {
             return Err(WireError::TooMuchMemory { needed_bytes: survey.head_bytes, limit_bytes: HEAD_BYTES_MAX });
         }
-        Ok(())
-    })?;
+    }
     Ok(survey)
 }
 
-/// Calls back with each series that has accepted samples, and those samples: all whose ordinals are not in the sorted
-/// list `rejected`.
-pub fn read(
-    body: &[u8],
-    rejected: &[u32],
-    mut each: impl FnMut(&WrittenSeries<'_>, &[WrittenSample]),
+/// `labels` and `samples` are buffers.
+fn survey_series<'a>(
+    message: &'a [u8],
+    limits: &RecordLimits,
+    (labels, samples): (&mut Labels<'a>, &mut Vec<Option<RejectReason>>),
+    survey: &mut Survey,
 ) -> Result<(), WireError> {
-    let (mut ordinal, mut rejected) = (0u32, rejected.iter().copied().peekable());
-    let mut samples = Vec::new();
-    each_series(body, |message| {
-        samples.clear();
-        let mut fault = None;
-        let walked = walk(message, |part| {
-            if let SeriesField::Sample(field) = part {
-                if rejected.next_if_eq(&ordinal).is_none() {
-                    match read_sample(field) {
-                        Ok(sample) => samples.push(sample),
-                        Err(error) => fault = Some(error),
-                    }
-                }
-                ordinal += 1;
-            }
+    labels.clear();
+    samples.clear();
+    let walked = walk(message, |part| match part {
+        SeriesField::Label(field) => labels.add(field, limits),
+        SeriesField::Sample(field) => {
+            let time = read_sample(field).map(|sample| fault_of_time(sample.time_ms, limits));
+            samples.push(time.unwrap_or(Some(RejectReason::Unreadable)));
+        }
+    })?;
+    let fault = labels.fault(message, walked.key, limits);
+    let (first, rejected_before) = (survey.received, survey.rejected.len());
+    for of_time in samples {
+        count_record(survey, fault.or(*of_time), limits)?;
+    }
+    let mut fields = Fields::new(walked.rest);
+    while let Some(field) = fields.next_numbered(time_series::HISTOGRAMS)? {
+        let read = fault.map_or_else(|| read_histogram(field).unwrap_or(Err(RejectReason::Unreadable)), Err);
+        let read = read.and_then(|sample| fault_of_time(sample.time_ms, limits).map_or(Ok(sample), Err));
+        if let Ok(sample) = &read {
+            survey.written.histograms += 1;
+            survey.head_bytes += sample.histogram.as_ref().map_or(0, |histogram| histogram.bytes() as u64);
+        }
+        count_record(survey, read.err(), limits)?;
+    }
+    let (records, rejected) = ((survey.received - first) as usize, survey.rejected.len() - rejected_before);
+    if fault.is_none() && (records == 0 || rejected < records) {
+        each_exemplar(walked.rest, limits, |exemplar| {
+            survey.written.exemplars += 1;
+            survey.head_bytes += EXEMPLAR_CHARGE_BYTES * (1 + exemplar.labels.len() as u64);
         })?;
-        if let Some(fault) = fault {
-            return Err(fault.into());
-        }
-        for _ in 0..walked.histograms {
-            rejected.next_if_eq(&ordinal);
-            ordinal += 1;
-        }
-        if !samples.is_empty() {
-            each(&WrittenSeries { key: walked.key, message }, &samples);
-        }
-        Ok(())
-    })
+    }
+    // It also covers texts and custom bounds.
+    survey.head_bytes += message.len() as u64;
+    Ok(())
 }
 
-/// What a series is made of.
+#[inline]
+fn count_record(survey: &mut Survey, fault: Option<RejectReason>, limits: &RecordLimits) -> Result<(), WireError> {
+    let (ordinal, limit) = (survey.received, limits.records_max.min(RECORDS_MAX));
+    if ordinal >= limit {
+        return Err(WireError::TooManyRecords { limit });
+    }
+    survey.received += 1;
+    survey.rejected.extend(fault.map(|reason| Rejection { ordinal, reason }));
+    survey.head_bytes += SAMPLE_CHARGE_BYTES;
+    Ok(())
+}
+
+/// Calls back with each series that has accepted samples or exemplars, and returns the metadata. Samples are accepted
+/// unless their ordinals are in the sorted list `rejected`; exemplars have no ordinals, and are judged by `limits`.
+pub fn read<'a>(
+    body: &'a [u8],
+    rejected: &[u32],
+    limits: &RecordLimits,
+    mut each: impl FnMut(&WrittenSeries<'_>, &[WrittenSample], &[Exemplar]),
+) -> Result<Vec<WrittenMetadata<'a>>, WireError> {
+    let mut verdicts = Verdicts { ordinal: 0, rejected };
+    let (mut samples, mut exemplars, mut metadata) = (Vec::new(), Vec::new(), Vec::new());
+    let mut fields = Fields::new(body);
+    while let Some(field) = fields.next()? {
+        match field.number {
+            write_request::TIMESERIES => {
+                let (message, first) = (field.bytes()?, verdicts.ordinal);
+                let walked = read_samples(message, &mut verdicts, &mut samples)?;
+                exemplars.clear();
+                // Version 1.0 sends each exemplar as a series without samples.
+                if !samples.is_empty() || (verdicts.ordinal == first && has_valid_labels(message, limits)?) {
+                    each_exemplar(walked.rest, limits, |exemplar| exemplars.push(exemplar))?;
+                }
+                if !samples.is_empty() || !exemplars.is_empty() {
+                    each(&WrittenSeries { key: walked.key, message }, &samples, &exemplars);
+                }
+            }
+            write_request::METADATA => metadata.extend(read_metadata(field)),
+            _ => {}
+        }
+    }
+    Ok(metadata)
+}
+
+/// What a survey has decided about the records that are still to be read.
+struct Verdicts<'a> {
+    ordinal: u32,
+    rejected: &'a [u32],
+}
+
+impl Verdicts<'_> {
+    #[inline]
+    fn is_next_accepted(&mut self) -> bool {
+        let rest = self.rejected.split_first().filter(|(first, _)| **first == self.ordinal).map(|(_, rest)| rest);
+        self.rejected = rest.unwrap_or(self.rejected);
+        self.ordinal += 1;
+        rest.is_none()
+    }
+}
+
+/// Replaces `samples` by the accepted ones of a series.
+fn read_samples<'a>(
+    message: &'a [u8],
+    verdicts: &mut Verdicts<'_>,
+    samples: &mut Vec<WrittenSample>,
+) -> Result<Walked<'a>, Malformed> {
+    samples.clear();
+    let mut fault = Ok(());
+    let walked = walk(message, |part| match part {
+        SeriesField::Sample(field) if verdicts.is_next_accepted() => match read_sample(field) {
+            Ok(sample) => samples.push(sample),
+            Err(error) => fault = Err(error),
+        },
+        SeriesField::Sample(_) | SeriesField::Label(_) => {}
+    })?;
+    fault?;
+    let (mut fields, mut start_ms) = (Fields::new(walked.rest), 0);
+    while let Some(field) = fields.next()? {
+        match field.number {
+            // A program with other rules may have accepted an invalid one.
+            time_series::HISTOGRAMS if verdicts.is_next_accepted() => samples.extend(read_histogram(field)?.ok()),
+            time_series::START_TIMESTAMP => start_ms = field.varint().map_or(0, u64::cast_signed),
+            _ => {}
+        }
+    }
+    if start_ms != 0 {
+        samples.iter_mut().filter(|sample| sample.start_ms == 0).for_each(|sample| sample.start_ms = start_ms);
+    }
+    Ok(walked)
+}
+
+/// What most series are made of.
 enum SeriesField<'a> {
     Label(Field<'a>),
     Sample(Field<'a>),
@@ -168,13 +292,14 @@ enum SeriesField<'a> {
 struct Walked<'a> {
     /// The bytes of all labels, when they are contiguous at the beginning.
     key: Option<&'a [u8]>,
-    histograms: u32,
+    /// The whole series if it has any other field, or else nothing.
+    rest: &'a [u8],
 }
 
-/// Walks a series once.
+/// Walks the labels and floats of a series.
 fn walk<'a>(message: &'a [u8], mut each: impl FnMut(SeriesField<'a>)) -> Result<Walked<'a>, Malformed> {
     let mut fields = Fields::new(message);
-    let (mut end, mut is_together, mut histograms) = (0, true, 0);
+    let (mut end, mut is_together, mut rest): (_, _, &[u8]) = (0, true, &[]);
     while let Some(field) = fields.next()? {
         match field.number {
             time_series::LABELS => {
@@ -184,21 +309,83 @@ fn walk<'a>(message: &'a [u8], mut each: impl FnMut(SeriesField<'a>)) -> Result<
                 each(SeriesField::Label(field));
             }
             time_series::SAMPLES => each(SeriesField::Sample(field)),
-            time_series::HISTOGRAMS => histograms += 1,
+            _ => rest = message,
+        }
+    }
+    Ok(Walked { key: message.get(..end).filter(|_| is_together), rest })
+}
+
+/// The labels of a series, up to one more than it may have.
+#[derive(Default)]
+struct Labels<'a> {
+    pairs: Vec<(&'a [u8], &'a [u8])>,
+    is_unreadable: bool,
+}
+
+impl<'a> Labels<'a> {
+    fn clear(&mut self) {
+        self.pairs.clear();
+        self.is_unreadable = false;
+    }
+
+    #[inline]
+    fn add(&mut self, field: Field<'a>, limits: &RecordLimits) {
+        match field.bytes().and_then(read_label) {
+            Ok(_) if self.pairs.len() > limits.attributes_max as usize => {}
+            Ok(label) => self.pairs.push(label),
+            Err(_) => self.is_unreadable = true,
+        }
+    }
+
+    #[inline]
+    fn fault(&self, message: &[u8], key: Option<&[u8]>, limits: &RecordLimits) -> Option<RejectReason> {
+        if self.is_unreadable || !is_text(key, &self.pairs) {
+            return Some(RejectReason::Unreadable);
+        }
+        fault_of(message, &self.pairs, limits)
+    }
+}
+
+fn has_valid_labels(message: &[u8], limits: &RecordLimits) -> Result<bool, Malformed> {
+    let (mut labels, mut fields) = (Labels::default(), Fields::new(message));
+    while let Some(field) = fields.next_numbered(time_series::LABELS)? {
+        labels.add(field, limits);
+    }
+    Ok(labels.fault(message, None, limits).is_none())
+}
+
+/// Calls `each` with the valid exemplars of a series.
+#[inline]
+fn each_exemplar(series: &[u8], limits: &RecordLimits, mut each: impl FnMut(Exemplar)) -> Result<(), Malformed> {
+    let mut fields = Fields::new(series);
+    while let Some(field) = fields.next_numbered(time_series::EXEMPLARS)? {
+        read_exemplar(field)
+            .filter(|read| fault_of_time(read.time_ms, limits).is_none())
+            .into_iter()
+            .for_each(&mut each);
+    }
+    Ok(())
+}
+
+fn read_exemplar(field: Field<'_>) -> Option<Exemplar> {
+    let (mut labels, mut label_bytes, mut time_ms, mut value) = (Vec::new(), 0, 0, 0.0);
+    let mut fields = Fields::new(field.bytes().ok()?);
+    while let Some(field) = fields.next().ok()? {
+        match field.number {
+            exemplar::LABELS => {
+                let (name, value) = field.bytes().and_then(read_label).ok()?;
+                label_bytes += name.len() + value.len();
+                if name.is_empty() || label_bytes > EXEMPLAR_LABEL_BYTES_MAX {
+                    return None;
+                }
+                labels.push((str::from_utf8(name).ok()?.into(), str::from_utf8(value).ok()?.into()));
+            }
+            exemplar::VALUE => value = f64::from_bits(field.fixed64().ok()?),
+            exemplar::TIMESTAMP => time_ms = field.varint().ok()?.cast_signed(),
             _ => {}
         }
     }
-    Ok(Walked { key: message.get(..end).filter(|_| is_together), histograms })
-}
-
-fn each_series<'a>(body: &'a [u8], mut each: impl FnMut(&'a [u8]) -> Result<(), WireError>) -> Result<(), WireError> {
-    let mut fields = Fields::new(body);
-    while let Some(field) = fields.next()? {
-        if field.number == write_request::TIMESERIES {
-            each(field.bytes()?)?;
-        }
-    }
-    Ok(())
+    Some(Exemplar { time_ms, value, labels: LabelSet::new(labels) })
 }
 
 /// Whether names and values are UTF-8. When they are short and contiguous, only ASCII bytes separate them, so they are
@@ -237,6 +424,9 @@ fn fault_of(message: &[u8], labels: &[(&[u8], &[u8])], limits: &RecordLimits) ->
     if labels.len() > limits.attributes_max as usize {
         return Some(RejectReason::TooManyAttributes);
     }
+    if labels.iter().any(|(name, _)| name.is_empty()) {
+        return Some(RejectReason::BadLabels);
+    }
     if !labels.iter().any(|(name, value)| *name == NAME_LABEL.as_bytes() && !value.is_empty()) {
         return Some(RejectReason::Nameless);
     }
@@ -246,7 +436,7 @@ fn fault_of(message: &[u8], labels: &[(&[u8], &[u8])], limits: &RecordLimits) ->
         names.sort_unstable();
         names.iter().zip(names.iter().skip(1)).any(|(one, next)| one == next)
     };
-    (is_twice || labels.iter().any(|(name, _)| name.is_empty())).then_some(RejectReason::BadLabels)
+    is_twice.then_some(RejectReason::BadLabels)
 }
 
 fn fault_of_time(time_ms: i64, limits: &RecordLimits) -> Option<RejectReason> {
@@ -259,12 +449,13 @@ fn fault_of_time(time_ms: i64, limits: &RecordLimits) -> Option<RejectReason> {
 }
 
 fn read_sample(field: Field<'_>) -> Result<WrittenSample, Malformed> {
-    let mut found = WrittenSample { time_ms: 0, value: 0.0 };
+    let mut found = WrittenSample::default();
     let mut fields = Fields::new(field.bytes()?);
     while let Some(field) = fields.next()? {
         match field.number {
             sample::VALUE => found.value = f64::from_bits(field.fixed64()?),
             sample::TIMESTAMP => found.time_ms = field.varint()?.cast_signed(),
+            sample::START_TIMESTAMP => found.start_ms = field.varint().map_or(0, u64::cast_signed),
             _ => {}
         }
     }

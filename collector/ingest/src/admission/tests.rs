@@ -11,7 +11,7 @@ use std::time::Duration;
 use testkit::faulty_disk::{Call, Fault};
 use wal::WalError;
 use wire::WireError;
-use wire::otlp::records::{RejectReason, Rejection, Survey, SurveyNotes};
+use wire::otlp::records::{RejectReason, Rejection, Survey};
 
 fn at(time: Timestamp) -> LogRecord {
     LogRecord { time_unix_nano: time.0.cast_unsigned(), ..record("timed") }
@@ -26,7 +26,7 @@ fn a_sender_hears_yes_only_after_the_sync() {
     let syncs = shop.setup.disk.calls().iter().filter(|call| **call == Call::Sync).count();
     shop.sync();
     assert!(shop.setup.disk.calls().iter().filter(|call| **call == Call::Sync).count() > syncs);
-    assert_eq!(reply.receipt(), Receipt { received: 2, rejected: 0, message: String::new() });
+    assert_eq!(reply.receipt(), Receipt { received: 2, rejected: 0, message: String::new(), ..Receipt::default() });
     assert_eq!((shop.account().in_flight, shop.account().stored), (2, 0));
     shop.feed();
     assert_eq!((shop.account().in_flight, shop.account().stored), (0, 2));
@@ -94,7 +94,10 @@ fn reasons_are_told_one_by_one_with_the_first_few_places() {
 #[test]
 fn a_request_with_nothing_to_store_is_answered_at_once_and_leaves_no_entry() {
     let mut shop = Shop::open(Setup::default());
-    assert_eq!(shop.send(vec![]).receipt(), Receipt { received: 0, rejected: 0, message: String::new() });
+    assert_eq!(
+        shop.send(vec![]).receipt(),
+        Receipt { received: 0, rejected: 0, message: String::new(), ..Receipt::default() }
+    );
     assert_eq!(shop.send(vec![bad_record(), bad_record()]).receipt().rejected, 2);
     shop.sync();
     assert_eq!(shop.wal.stats().entries, 0);
@@ -232,7 +235,7 @@ fn half_a_surrogate_pair_is_told_although_its_record_is_taken() {
     shop.sync();
     shop.feed();
     let want = "1 texts held half a surrogate pair, which is not a character; it is replaced by U+FFFD";
-    assert_eq!(reply.receipt(), Receipt { received: 2, rejected: 0, message: want.to_owned() });
+    assert_eq!(reply.receipt(), Receipt { received: 2, rejected: 0, message: want.to_owned(), ..Receipt::default() });
     assert_eq!(shop.bodies(), ["half \u{fffd}", "whole \u{1f600}"]);
 }
 
@@ -328,9 +331,7 @@ fn an_answer_about_a_request_is_never_longer_than_its_ceiling() {
         rejected: (0..72)
             .map(|ordinal| Rejection { ordinal, reason: RejectReason::ALL[ordinal as usize % RejectReason::ALL.len()] })
             .collect(),
-        head_bytes: 0,
-        has_untimed: false,
-        notes: SurveyNotes::default(),
+        ..Survey::default()
     };
     let endless = "é".repeat(10_000);
     let message = message_for_sender(Telemetry::Logs, &survey, &[endless]);

@@ -16,6 +16,7 @@ fn sample() -> IngestEntry {
         message: "odd".to_owned(),
         has_untimed: false,
         is_doubtful: true,
+        written: WrittenCounts::default(),
         left_out: None,
     }
 }
@@ -38,12 +39,25 @@ fn the_layout_is_the_documented_one() {
 }
 
 #[test]
+fn an_entry_of_remote_write_has_the_counts_that_its_sender_was_told() {
+    let entry = IngestEntry {
+        format: Format::RemoteWrite2,
+        written: WrittenCounts { histograms: 5, exemplars: 6 },
+        ..sample()
+    };
+    let bytes = entry.encode_header();
+    assert_eq!((&bytes[..4], &bytes[49..]), (&[2, 4, 2, 6][..], &[5, 0, 0, 0, 6, 0, 0, 0][..]));
+    assert_eq!(IngestEntry::decode(&bytes), Ok((entry, &[][..])));
+    assert_eq!(IngestEntry::decode(&bytes[..56]), Err(EntryError::Malformed("cut short")));
+}
+
+#[test]
 fn a_masked_entry_counts_the_records_that_it_does_not_hold() {
     let left_out = Some(LeftOut { rejected: [(RejectReason::TooOld, 2)].into(), dropped: 7 });
     let entry = IngestEntry { rejections: Vec::new(), left_out, ..sample() };
     let bytes = [&entry.encode_header()[..], b"{}"].concat();
     assert_eq!((bytes[0], &bytes[39..]), (3, &[7, 0, 0, 0, 1, 6, 2, 0, 0, 0, b'{', b'}'][..]));
-    assert_eq!(entry.receipt(), Receipt { received: 19, rejected: 2, message: "odd".to_owned() });
+    assert_eq!(entry.receipt(), Receipt { received: 19, rejected: 2, message: "odd".to_owned(), ..Receipt::default() });
     assert_eq!(IngestEntry::decode(&bytes), Ok((entry, b"{}".as_slice())));
     assert_eq!(IngestEntry::decode(&bytes[..46]), Err(EntryError::Malformed("cut short")));
 }

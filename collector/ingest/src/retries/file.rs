@@ -9,15 +9,16 @@ use crate::limits::{MESSAGE_BYTES_MAX, RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX};
 use basics::{ByteReader, Disk, StateError, StateFormat, StateLayout, TenantId, Timestamp};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use wire::remote_write::WrittenCounts;
 
 /// Both counts.
 const HEADER_BYTES: usize = 8;
 /// A request without its message.
-const REQUEST_BYTES: usize = 46;
+const REQUEST_BYTES: usize = 54;
 /// Allows for the requests that arrived since the limits in memory were last enforced.
 const STATE_BYTES_MAX: usize = HEADER_BYTES + 2 * (RETRIES_MAX * (REQUEST_BYTES + 8) + RETRY_MESSAGE_BYTES_MAX);
 const FORMAT: StateFormat =
-    StateFormat { magic: *b"OTRRETRY", version: 2, bytes_max: STATE_BYTES_MAX as u64, layout: StateLayout::Single };
+    StateFormat { magic: *b"OTRRETRY", version: 3, bytes_max: STATE_BYTES_MAX as u64, layout: StateLayout::Single };
 
 /// The location of the file.
 pub(crate) struct RetriesFile {
@@ -51,13 +52,14 @@ fn render(requests: &[(RequestKey, KnownRequest)], repeats: &[u64]) -> Vec<u8> {
     bytes.extend_from_slice(&count(requests.len()));
     bytes.extend_from_slice(&count(repeats.len()));
     for (key, known) in requests {
-        let Receipt { received, rejected, message } = &known.receipt;
+        let Receipt { received, rejected, message, written } = &known.receipt;
         bytes.extend_from_slice(&known.masked_key.as_deref().unwrap_or(key).hash().to_le_bytes());
         bytes.extend_from_slice(&key.tenant.0.to_le_bytes());
         bytes.extend_from_slice(&known.position.to_le_bytes());
         bytes.extend_from_slice(&known.received_at.0.to_le_bytes());
         bytes.extend_from_slice(&received.to_le_bytes());
         bytes.extend_from_slice(&rejected.to_le_bytes());
+        bytes.extend([written.histograms, written.exemplars].map(u32::to_le_bytes).as_flattened());
         bytes.extend_from_slice(&u16::try_from(message.len()).expect("messages are limited").to_le_bytes());
         bytes.extend_from_slice(message.as_bytes());
     }
@@ -90,10 +92,16 @@ fn take_request(input: &mut ByteReader<'_>) -> Option<(RequestKey, KnownRequest)
     let received_at = Timestamp(input.i64()?);
     let received = input.u32()?;
     let rejected = input.u32()?;
+    let written = WrittenCounts { histograms: input.u32()?, exemplars: input.u32()? };
     let message = input.text().filter(|message| message.len() <= MESSAGE_BYTES_MAX)?.to_owned();
     Some((
         RequestKey { hash, tenant },
-        KnownRequest { position, received_at, receipt: Receipt { received, rejected, message }, masked_key: None },
+        KnownRequest {
+            position,
+            received_at,
+            receipt: Receipt { received, rejected, message, written },
+            masked_key: None,
+        },
     ))
 }
 

@@ -12,7 +12,7 @@ fn known(position: u64, received_at: Timestamp) -> KnownRequest {
         masked_key: None,
         position,
         received_at,
-        receipt: Receipt { received: 1, rejected: 0, message: String::new() },
+        receipt: Receipt { received: 1, rejected: 0, message: String::new(), ..Receipt::default() },
     }
 }
 
@@ -47,7 +47,7 @@ fn at_the_ceiling_the_oldest_are_forgotten() {
     assert!(is_first(&retries, key(9), NOW) && !is_first(&retries, key(10), NOW));
     let long = "x".repeat(4_096);
     for number in 0..2_000 {
-        let receipt = Receipt { received: 1, rejected: 0, message: long.clone() };
+        let receipt = Receipt { received: 1, rejected: 0, message: long.clone(), ..Receipt::default() };
         retries.remember(
             key(1 << 40 | number),
             KnownRequest { receipt, ..known(1 << 40, NOW.saturating_add(RETRY_WINDOW)) },

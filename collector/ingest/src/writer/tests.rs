@@ -29,6 +29,7 @@ fn header(records: u32) -> IngestEntry {
         message: String::new(),
         has_untimed: false,
         is_doubtful: false,
+        written: Default::default(),
         left_out: None,
     }
 }

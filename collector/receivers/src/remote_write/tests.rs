@@ -15,11 +15,19 @@ fn senders_are_understood_by_their_headers() {
         // vmagent tries this first.
         (vec![protobuf.clone(), (CONTENT_ENCODING, "zstd")], Some(Coding::Zstd)),
         (vec![(CONTENT_TYPE, "application/x-protobuf;proto=prometheus.WriteRequest")], Some(Coding::Snappy)),
-        (vec![(CONTENT_TYPE, "application/x-protobuf;proto=io.prometheus.write.v2.Request")], None),
+        (vec![(CONTENT_TYPE, "application/x-protobuf;proto=io.prometheus.write.v3.Request")], None),
         (vec![(CONTENT_TYPE, "application/json")], None),
         (vec![protobuf, (CONTENT_ENCODING, "gzip")], None),
     ];
     for (pairs, expected) in cases {
-        assert_eq!(coding_of(&headers(&pairs)).ok(), expected, "{pairs:?}");
+        let headers = headers(&pairs);
+        assert_eq!(format_of(&headers).and(coding_of(&headers)).ok(), expected, "{pairs:?}");
+        assert_ne!(format_of(&headers), Ok(Format::RemoteWrite2));
+    }
+    for second in [
+        "application/x-protobuf;proto=io.prometheus.write.v2.Request",
+        "Application/X-Protobuf; charset=utf-8; Proto=\"io.prometheus.write.v2.Request\"",
+    ] {
+        assert_eq!(format_of(&headers(&[(CONTENT_TYPE, second)])), Ok(Format::RemoteWrite2));
     }
 }

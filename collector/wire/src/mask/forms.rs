@@ -5,7 +5,9 @@ use crate::otlp::schema::{
     metric_data, number_point, point, quantile_value, resource, resource_records, scope, scope_records, span,
     span_event, span_link, span_status, summary_point,
 };
-use crate::remote_write::{sample, time_series, write_request};
+use crate::remote_write::{
+    bucket_span, exemplar as written_exemplar, histogram_fields, metadata_fields, sample, time_series, write_request,
+};
 use model::Telemetry;
 
 /// The message that a request is.
@@ -13,7 +15,7 @@ use model::Telemetry;
 pub enum RequestForm {
     /// An export request of OTLP.
     Otlp(Telemetry),
-    /// Prometheus remote write 1.0.
+    /// Prometheus remote write 1.0, or 2.0 in that form.
     RemoteWrite,
 }
 
@@ -46,7 +48,7 @@ pub(super) enum Holds {
     Metric,
     /// A list of points.
     Points(Form),
-    /// A native histogram of remote write. It is always rejected, and its ordinal follows those of the samples.
+    /// A native histogram of remote write. It is a record whose ordinal follows those of the floats.
     NativeHistogram,
 }
 
@@ -241,16 +243,47 @@ const EXEMPLAR: Form = &[
     (exemplar::TRACE_ID, TRACE_ID),
 ];
 
-const WRITE_REQUEST: Form = &[
-    (write_request::TIMESERIES, Envelope(TIME_SERIES)),
-    // Type, name, help and unit.
-    (write_request::METADATA, Message(&[(1, Number), (2, Text), (4, Text), (5, Text)])),
+const WRITE_REQUEST: Form =
+    &[(write_request::TIMESERIES, Envelope(TIME_SERIES)), (write_request::METADATA, Message(METADATA))];
+
+const METADATA: Form = &[
+    (metadata_fields::TYPE, Number),
+    (metadata_fields::NAME, Text),
+    (metadata_fields::HELP, Text),
+    (metadata_fields::UNIT, Text),
 ];
 
 const TIME_SERIES: Form = &[
     (time_series::LABELS, Label),
-    (time_series::SAMPLES, Record(&[(sample::VALUE, Number), (sample::TIMESTAMP, Number)])),
-    // Labels, value and time.
-    (time_series::EXEMPLARS, Message(&[(1, Label), (2, Number), (3, Number)])),
+    (time_series::SAMPLES, Record(SAMPLE)),
+    (time_series::EXEMPLARS, Message(WRITTEN_EXEMPLAR)),
     (time_series::HISTOGRAMS, Holds::NativeHistogram),
+    (time_series::START_TIMESTAMP, Number),
 ];
+
+const SAMPLE: Form = &[(sample::VALUE, Number), (sample::TIMESTAMP, Number), (sample::START_TIMESTAMP, Number)];
+
+const WRITTEN_EXEMPLAR: Form =
+    &[(written_exemplar::LABELS, Label), (written_exemplar::VALUE, Number), (written_exemplar::TIMESTAMP, Number)];
+
+pub(super) const NATIVE_HISTOGRAM: Form = &[
+    (histogram_fields::COUNT_INT, Number),
+    (histogram_fields::COUNT_FLOAT, Number),
+    (histogram_fields::SUM, Number),
+    (histogram_fields::SCHEMA, Number),
+    (histogram_fields::ZERO_THRESHOLD, Number),
+    (histogram_fields::ZERO_COUNT_INT, Number),
+    (histogram_fields::ZERO_COUNT_FLOAT, Number),
+    (histogram_fields::NEGATIVE_SPANS, Message(BUCKET_SPAN)),
+    (histogram_fields::NEGATIVE_DELTAS, Numbers),
+    (histogram_fields::NEGATIVE_COUNTS, Numbers),
+    (histogram_fields::POSITIVE_SPANS, Message(BUCKET_SPAN)),
+    (histogram_fields::POSITIVE_DELTAS, Numbers),
+    (histogram_fields::POSITIVE_COUNTS, Numbers),
+    (histogram_fields::RESET_HINT, Number),
+    (histogram_fields::TIMESTAMP, Number),
+    (histogram_fields::CUSTOM_VALUES, Numbers),
+    (histogram_fields::START_TIMESTAMP, Number),
+];
+
+const BUCKET_SPAN: Form = &[(bucket_span::OFFSET, Number), (bucket_span::LENGTH, Number)];

@@ -1,6 +1,6 @@
 //! Copies a request field by field, as [`forms`](super::forms) describes it, and masks each text on the way.
 
-use super::forms::{Form, Holds, METRIC, RequestForm};
+use super::forms::{Form, Holds, METRIC, NATIVE_HISTOGRAM, RequestForm};
 use super::pairs::{holds_name, holds_value, key_of_item};
 use super::rule::MaskRule;
 use super::text::{Searcher, Tagger, render, write_marker};
@@ -86,19 +86,22 @@ type Outcome = Result<(), MaskError>;
 
 impl<'a> Rewriter<'a, '_> {
     fn fields(&mut self, message: &'a [u8], form: Form) -> Outcome {
-        let (mut fields, mut histograms) = (Fields::new(message), 0);
+        let (mut fields, mut histograms) = (Fields::new(message), None);
         while let Some(field) = fields.next()? {
             let Some((_, holds)) = form.iter().find(|(number, _)| *number == field.number) else { continue };
             let (start, ordinal) = (self.out.len(), self.ordinal);
-            histograms += u32::from(matches!(holds, Holds::NativeHistogram));
+            if matches!(holds, Holds::NativeHistogram) {
+                histograms = Some(field.number);
+            }
             match self.field(field, *holds) {
                 // The survey does not read every field. A broken one cannot be searched, so it is left out.
                 Err(MaskError::Malformed(_)) if self.ordinal == ordinal => self.out.truncate(start),
                 outcome => outcome?,
             }
         }
-        for _ in 0..histograms {
-            self.is_next_left_out();
+        let (Some(number), mut fields) = (histograms, Fields::new(message)) else { return Ok(()) };
+        while let Some(field) = fields.next_numbered(number)? {
+            self.field(field, Holds::Record(NATIVE_HISTOGRAM))?;
         }
         Ok(())
     }

@@ -27,6 +27,7 @@ pub use metric::decode_metrics;
 pub(crate) use metric::points_of;
 pub use survey::survey;
 
+use crate::remote_write::WrittenCounts;
 use basics::Timestamp;
 use model::Telemetry;
 
@@ -63,6 +64,10 @@ pub struct Survey {
     pub has_untimed: bool,
     /// What is odd, but no reason to reject.
     pub notes: SurveyNotes,
+    /// What is accepted of a remote write request besides floats.
+    pub written: WrittenCounts,
+    /// A remote write request has metadata.
+    pub has_metadata: bool,
 }
 
 /// Oddities of a request that its sender may want to hear of.
@@ -110,10 +115,8 @@ pub enum RejectReason {
     Nameless,
     /// The buckets of a histogram do not fit its bounds, or there are too many buckets or quantiles.
     BadBuckets,
-    /// A series that Prometheus sends has a label twice, or one without a name.
+    /// A series that Prometheus sends has a label twice, one without a name, or one that refers to no symbol.
     BadLabels,
-    /// A native histogram of Prometheus, which is not kept.
-    NativeHistogram,
     /// The scale, zero threshold or custom bounds of a native histogram are invalid.
     HistogramLayout,
     /// The buckets of a native histogram do not match its spans, or are outside of its layout.
@@ -124,7 +127,7 @@ pub enum RejectReason {
 
 impl RejectReason {
     /// All reasons.
-    pub const ALL: [RejectReason; 14] = [
+    pub const ALL: [RejectReason; 13] = [
         RejectReason::RecordTooLarge,
         RejectReason::TooManyAttributes,
         RejectReason::TooDeep,
@@ -135,7 +138,6 @@ impl RejectReason {
         RejectReason::Nameless,
         RejectReason::BadBuckets,
         RejectReason::BadLabels,
-        RejectReason::NativeHistogram,
         RejectReason::HistogramLayout,
         RejectReason::HistogramBuckets,
         RejectReason::HistogramCounts,
@@ -154,7 +156,6 @@ impl RejectReason {
             RejectReason::Nameless => "nameless",
             RejectReason::BadBuckets => "bad_buckets",
             RejectReason::BadLabels => "bad_labels",
-            RejectReason::NativeHistogram => "native_histogram",
             RejectReason::HistogramLayout => "histogram_layout",
             RejectReason::HistogramBuckets => "histogram_buckets",
             RejectReason::HistogramCounts => "histogram_counts",
@@ -176,10 +177,7 @@ impl RejectReason {
                 "histogram must have ascending bounds, one bucket more than bounds or none at all, and no point may have more than 1024 \
                  buckets or quantiles"
             }
-            RejectReason::BadLabels => "series has a label twice or one without a name",
-            RejectReason::NativeHistogram => {
-                "native histograms are not kept; set send_native_histograms: false, so that Prometheus sends classic buckets"
-            }
+            RejectReason::BadLabels => "series has a label twice, one without a name, or one that refers to no symbol",
             RejectReason::HistogramLayout => {
                 "histogram must have a scale (schema) from -10 to 52 and a finite zero threshold of 0 or more, or fewer \
                  than 4096 ascending custom bounds without +Inf and without a zero bucket"

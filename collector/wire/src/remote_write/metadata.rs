@@ -1,5 +1,14 @@
 //! What a sender says about a metric: its type, help text and unit.
 
+use crate::protobuf::{Field, Fields};
+
+pub(crate) mod metadata_fields {
+    pub(crate) const TYPE: u32 = 1;
+    pub(crate) const NAME: u32 = 2;
+    pub(crate) const HELP: u32 = 4;
+    pub(crate) const UNIT: u32 = 5;
+}
+
 /// The metadata of a metric, borrowed from its request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct WrittenMetadata<'a> {
@@ -50,4 +59,21 @@ impl MetricType {
     pub fn name(self) -> &'static str {
         TYPES.get(self as usize).map_or("unknown", |(_, name)| name)
     }
+}
+
+/// `None` for metadata that is broken or has no name.
+pub(super) fn read_metadata(field: Field<'_>) -> Option<WrittenMetadata<'_>> {
+    let mut found = WrittenMetadata::default();
+    let mut fields = Fields::new(field.bytes().ok()?);
+    while let Some(field) = fields.next().ok()? {
+        let text = || simdutf8::basic::from_utf8(field.bytes().ok()?).ok();
+        match field.number {
+            metadata_fields::TYPE => found.kind = MetricType::from_number(field.varint().ok()?),
+            metadata_fields::NAME => found.name = text()?,
+            metadata_fields::HELP => found.help = text()?,
+            metadata_fields::UNIT => found.unit = text()?,
+            _ => {}
+        }
+    }
+    (!found.name.is_empty()).then_some(found)
 }

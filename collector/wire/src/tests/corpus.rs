@@ -34,6 +34,11 @@ fn otlp_metrics_protobuf() {
 }
 
 #[test]
+fn remote_write() {
+    replay("remote_write", Effort::default(), fuzz::remote_write);
+}
+
+#[test]
 fn otlp_metrics_json() {
     replay("otlp_metrics_json", Effort::default(), fuzz::otlp_metrics_json);
 }

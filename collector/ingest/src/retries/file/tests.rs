@@ -8,7 +8,8 @@ const NOW: Timestamp = Timestamp(1_800_000_000_000_000_000);
 fn filled(requests: u64) -> Retries {
     let retries = Retries::default();
     for position in 1..=requests {
-        let receipt = Receipt { received: 3, rejected: 1, message: format!("odd {position}") };
+        let written = WrittenCounts { histograms: 2, exemplars: 5 };
+        let receipt = Receipt { received: 3, rejected: 1, message: format!("odd {position}"), written };
         let key = RequestKey::of(TenantId(16), Telemetry::Logs, &position.to_le_bytes());
         retries.remember(
             key,

@@ -185,7 +185,8 @@ fn series(all: &[(&str, &[u32])]) -> Vec<u8> {
             out.bytes(2, value.as_bytes());
             out.end_short(label);
         }
-        fields.iter().for_each(|field| out.bytes(*field, &[16, 1]));
+        // The time is field 2 of a sample and field 15 of a histogram.
+        fields.iter().for_each(|field| out.bytes(*field, &[if *field == 4 { 120 } else { 16 }, 1]));
         out.end_short(series);
     }
     body

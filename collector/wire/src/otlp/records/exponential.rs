@@ -1,12 +1,13 @@
 //! Reads the point of an exponential histogram as a native histogram.
 
-use crate::histogram::{HistogramBuilder, ReadHistogram, Sign, as_count};
+use super::RejectReason;
+use crate::histogram::{HistogramBuilder, Sign, as_count};
 use crate::otlp::schema::{exponential_buckets, exponential_point};
 use crate::protobuf::{Field, Fields, Malformed};
-use model::{BucketLayout, HISTOGRAM_SCALES};
+use model::{BucketLayout, HISTOGRAM_SCALES, NativeHistogram};
 
-/// Reads all but the times, attributes, flags and exemplars of a point.
-pub(super) fn read_exponential(point: &[u8]) -> ReadHistogram {
+/// Reads all but the times, attributes, flags and exemplars of a point. The outer error is for bytes that are not protobuf.
+pub(super) fn read_exponential(point: &[u8]) -> Result<Result<NativeHistogram, RejectReason>, Malformed> {
     let (mut count, mut sum, mut scale, mut zero_count, mut zero_threshold) = (0, f64::NAN, 0, 0, 0.0);
     let mut fields = Fields::new(point);
     while let Some(field) = fields.next()? {
