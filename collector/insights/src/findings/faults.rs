@@ -7,7 +7,7 @@ use super::Inquiry;
 use super::episodes::{Episode, episodes, is_clear, is_clear_in, is_confirmed};
 use super::measured::{Measure, Side, measure};
 use super::messages::end_of;
-use super::operations::{Course, Operation, courses};
+use super::operations::{Course, Example, Operation, courses};
 use super::origin::{TraceSpan, TraceSpans, Trouble, origin};
 use super::question::{equals, of_service, one_of};
 use super::releases::Release;
@@ -114,6 +114,8 @@ const EXAMPLES_MAX: usize = 5;
 const FOLLOWED_IN_FULL: usize = 4;
 /// A search for samples covers the time of about this many spans. For a quiet service it would otherwise read them all.
 const SEARCHED_SPANS: u64 = 1_000_000;
+/// The spans of an example's trace are looked for this long before and after it, in case clocks differ.
+const AROUND_EXAMPLE: Duration = Duration::from_secs(30);
 /// Spans that are read at a time.
 const SPANS_MAX: usize = 20_000;
 /// A smaller share of failed spans, in thousandths, is not reported.
@@ -131,7 +133,7 @@ struct Candidate {
     episode: Episode,
     trouble: Trouble,
     slow_nanos: Option<i64>,
-    examples: Vec<[u8; 16]>,
+    examples: Vec<Example>,
 }
 
 impl Candidate {
@@ -241,7 +243,7 @@ fn drafts_of(
     let (clearest, others) = candidates.split_at(candidates.len().min(FOLLOWED_IN_FULL));
     let in_full = clearest.iter().flat_map(|candidate| &candidate.examples);
     let one_each = others.iter().filter_map(|candidate| candidate.examples.get(candidate.examples.len() / 2));
-    let mut traces = read_traces(inquiry, spans, in_full.chain(one_each).copied().collect())?;
+    let mut traces = read_traces(inquiry, spans, in_full.chain(one_each))?;
     let follow = |candidate, traces: &_, names: &_| followed(candidate, traces, courses, names);
     let mut drafts: Vec<Draft> = clearest.iter().flat_map(|one| follow(one, &traces, &inquiry.names)).collect();
     let mut unexplained = Vec::new();
@@ -254,27 +256,47 @@ fn drafts_of(
             _ => unexplained.push(candidate),
         }
     }
-    let rest = unexplained.iter().flat_map(|candidate| &candidate.examples).filter(|id| !traces.contains_key(*id));
-    traces.extend(read_traces(inquiry, spans, rest.copied().collect())?);
+    let rest = unexplained.iter().flat_map(|candidate| &candidate.examples);
+    traces.extend(read_traces(inquiry, spans, rest.filter(|example| !traces.contains_key(&example.trace)))?);
     drafts.extend(unexplained.into_iter().flat_map(|one| follow(one, &traces, &inquiry.names)));
     Ok(drafts)
 }
 
-/// Traces by their ids.
-fn read_traces(
+/// The traces of examples, by their ids.
+///
+/// Each is looked for only around its own time: the filters of ids err now and then, so that a search for many ids in
+/// all the time would read a share of all spans.
+fn read_traces<'e>(
     inquiry: &mut Inquiry<'_>,
     spans: &Snapshot,
-    ids: BTreeSet<[u8; 16]>,
+    examples: impl Iterator<Item = &'e Example>,
 ) -> Result<HashMap<[u8; 16], TraceSpans>, QueryError> {
-    let of_any: Vec<Filter> = ids.into_iter().filter_map(TraceId::new).map(query::engine::of_id).collect();
-    let mut traces: HashMap<[u8; 16], TraceSpans> = HashMap::new();
-    if of_any.is_empty() {
-        return Ok(traces);
+    let mut times: BTreeMap<[u8; 16], (Timestamp, Timestamp)> = BTreeMap::new();
+    for example in examples {
+        // Rounded, so that the examples of one cell share a search.
+        let took = Duration::from_nanos(example.nanos.unsigned_abs());
+        let margin =
+            AROUND_EXAMPLE * u32::try_from(1 + took.as_secs() / AROUND_EXAMPLE.as_secs() * 4).unwrap_or(u32::MAX);
+        let start = inquiry.grid.time_of(example.cell).saturating_sub(margin);
+        let end = inquiry.grid.time_of(example.cell + 1).saturating_add(margin);
+        times
+            .entry(example.trace)
+            .and_modify(|known| *known = (start.min(known.0), end.max(known.1)))
+            .or_insert((start, end));
     }
-    let found = inquiry.newest(spans, Filter::Or(of_any), inquiry.window(), SPANS_MAX)?;
-    for record in &found.records {
-        if let Some((id, step)) = record.trace_id.zip(TraceSpan::of(record, &inquiry.names)) {
-            traces.entry(*id.bytes()).or_default().add(step);
+    let mut by_times: BTreeMap<(Timestamp, Timestamp), Vec<Filter>> = BTreeMap::new();
+    for (id, times) in times {
+        by_times.entry(times).or_default().extend(TraceId::new(id).map(query::engine::of_id));
+    }
+    let (mut traces, mut left) = (HashMap::<[u8; 16], TraceSpans>::new(), SPANS_MAX);
+    for ((start, end), of_any) in by_times.into_iter().rev() {
+        let found =
+            inquiry.newest(spans, Filter::Or(of_any), inquiry.window().intersect(TimeRange { start, end }), left)?;
+        left -= found.records.len();
+        for record in &found.records {
+            if let Some((id, step)) = record.trace_id.zip(TraceSpan::of(record, &inquiry.names)) {
+                traces.entry(*id.bytes()).or_default().add(step);
+            }
         }
     }
     Ok(traces)
@@ -295,7 +317,7 @@ fn followed(
         let mut known = known.borrow_mut();
         *known.entry(operation.clone()).or_insert_with(|| candidate.is_unusual(operation, courses))
     };
-    for steps in candidate.examples.iter().filter_map(|id| traces.get(id)) {
+    for steps in candidate.examples.iter().filter_map(|example| traces.get(&example.trace)) {
         let Some(found) = origin(steps, &candidate.operation, candidate.trouble, is_unusual) else { continue };
         followed += 1;
         let step = &steps[found.step];

@@ -32,13 +32,22 @@ pub(super) struct Course {
     cells: BTreeMap<usize, Spans>,
 }
 
+/// A span that shows what happened in a cell.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Example {
+    pub(super) cell: usize,
+    /// Its duration.
+    pub(super) nanos: i64,
+    pub(super) trace: [u8; 16],
+}
+
 /// The spans of one cell.
 #[derive(Debug, Clone, Default)]
 struct Spans {
     all: Slot,
     failed: u64,
-    /// The trace of a span that failed.
-    failed_in: Option<[u8; 16]>,
+    /// The duration and the trace of a span that failed.
+    failed_in: Option<(i64, [u8; 16])>,
 }
 
 /// The course of each operation.
@@ -59,7 +68,7 @@ pub(super) fn courses(counts: &mut Counts, grid: Grid, names: &ServiceNames) -> 
         let spans = courses[place].cells.entry(cell).or_default();
         if class.is_error {
             spans.failed += slot.spans;
-            spans.failed_in = spans.failed_in.max(slot.example.map(|(_, trace)| trace));
+            spans.failed_in = spans.failed_in.max(slot.example);
         }
         if spans.all.spans == 0 {
             spans.all = slot;
@@ -104,11 +113,13 @@ impl Course {
         Some(rounded_up(slow))
     }
 
-    /// Traces of failed, or of the slowest, spans in some cells, spread over them.
-    pub(super) fn examples(&self, cells: std::ops::Range<usize>, of_failed: bool, most: usize) -> Vec<[u8; 16]> {
-        let of_cell =
-            |spans: &Spans| if of_failed { spans.failed_in } else { spans.all.example.map(|(_, trace)| trace) };
-        let all: Vec<[u8; 16]> = self.cells.range(cells).filter_map(|(_, spans)| of_cell(spans)).collect();
+    /// Failed spans, or the slowest ones, in some cells, spread over them.
+    pub(super) fn examples(&self, cells: std::ops::Range<usize>, of_failed: bool, most: usize) -> Vec<Example> {
+        let of_cell = |(cell, spans): (&usize, &Spans)| {
+            let (nanos, trace) = if of_failed { spans.failed_in } else { spans.all.example }?;
+            Some(Example { cell: *cell, nanos, trace })
+        };
+        let all: Vec<Example> = self.cells.range(cells).filter_map(of_cell).collect();
         let step = all.len().div_ceil(most).max(1);
         all.into_iter().step_by(step).collect()
     }
