@@ -190,7 +190,8 @@ impl Asker for HistoryAsker<'_> {
         if let Some(lookback) = lookback {
             settings.lookback_ms = i64::try_from(lookback.as_millis()).unwrap_or(i64::MAX);
         }
-        let source = self.history.snapshot(self.tenant);
+        let stored = self.history.snapshot(self.tenant);
+        let source = metric_store::ClassicView::of(&stored);
         Engine { source: &source, watch: &limits, workers: &limits, settings: &settings }.instant(query, time_ms)
     }
 }

@@ -5,8 +5,9 @@
 //! cycle of parts is `parts::Store`; this crate has only what is specific to series.
 //!
 //! Always true:
-//! - a value is returned bit for bit, including stale markers, other NaNs and the sign of zero;
-//! - of two samples of one series and time, the later arrival wins, wherever the two are stored;
+//! - a float or histogram is returned bit for bit, including stale markers, other NaNs and the sign of zero;
+//! - of two samples of one series and time, the later arrival wins, wherever the two are stored. Two deltas add up;
+//! - a deleted sample is in no later snapshot, also after a crash;
 //! - a [`SeriesSnapshot`] finds each label set once, and always returns the same samples for a series that it has found;
 //! - every acknowledged sample is in parts, or in the write-ahead log from [`MetricStore::sealed`] on. The file of newest values
 //!   ([`MetricStore::read_newest`]) belongs to exactly that position;
@@ -17,6 +18,8 @@
 //!
 //! Start at [`MetricStore`], then `head.rs` and `snapshot.rs`.
 
+mod classic;
+mod delete;
 mod error;
 mod head;
 pub mod limits;
@@ -27,6 +30,8 @@ mod series_kind;
 mod snapshot;
 mod store;
 
+pub use classic::ClassicView;
+pub use delete::{FreezeNow, SeriesDelete};
 pub use error::MetricStoreError;
 pub use head::HeadStats;
 pub use snapshot::{SeriesSnapshot, metric_of};

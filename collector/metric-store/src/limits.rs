@@ -24,3 +24,8 @@ pub(crate) const SERIES_AT_ONCE: usize = 1_024;
 pub(crate) const CHARGE_BYTES: u64 = MIB;
 /// A query checks its deadline after this many samples.
 pub(crate) const SAMPLES_AT_ONCE: usize = 8_192;
+
+/// The series that the classic view aims at for one name in a selector. With more histograms, each gets fewer bounds.
+pub(crate) const CLASSIC_SERIES_TARGET: usize = 32_768;
+/// The bounds that an exponential histogram gets in the classic view, at least and at most. Buckets are joined until they fit.
+pub(crate) const CLASSIC_BOUNDS: std::ops::RangeInclusive<usize> = 32..=512;

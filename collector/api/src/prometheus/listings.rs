@@ -10,7 +10,7 @@ use crate::routes::{Access, ApiState};
 use axum::Json;
 use axum::extract::{Path, State};
 use basics::{ErrorClass, TenantId};
-use metric_store::{MetricStore, SeriesSnapshot};
+use metric_store::{ClassicView, MetricStore, SeriesSnapshot};
 use model::{SeriesError, SeriesSelection, SeriesSource};
 use query::SeriesGuard;
 use schemars::JsonSchema;
@@ -45,7 +45,8 @@ pub(crate) async fn series(
             return Err(PrometheusError::parameter("match[]", "it is missing; send a selector such as match[]=up"));
         }
         let limit = params.limit()?;
-        let source = source_of(question)?;
+        let stored = source_of(question)?;
+        let source = ClassicView::of(&stored);
         let mut found = BTreeSet::new();
         for selection in &selections {
             found.extend(source.find(selection, &limits)?.into_iter().map(|series| series.labels));
@@ -89,14 +90,14 @@ const LABEL: &str = "label of the path";
 fn listed(
     question: &Question<'_>,
     params: &Params,
-    look: impl Fn(&SeriesSnapshot, &SeriesSelection, &SeriesGuard) -> Result<Vec<Box<str>>, SeriesError>,
+    look: impl Fn(&ClassicView<'_>, &SeriesSelection, &SeriesGuard) -> Result<BTreeSet<Box<str>>, SeriesError>,
 ) -> Result<Answer, PrometheusError> {
     let limits = question.guard.for_series();
     let selections = params.selections_or_all(question.state.clock.now(), &limits)?;
     let (source, limit) = (source_of(question)?, params.limit()?);
     let mut texts: BTreeSet<Box<str>> = BTreeSet::new();
     for selection in &selections {
-        texts.extend(look(&source, selection, &limits)?);
+        texts.extend(look(&ClassicView::of(&source), selection, &limits)?);
     }
     answer::list(question, texts.iter(), limit)
 }

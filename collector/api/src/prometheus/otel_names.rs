@@ -4,7 +4,7 @@
 //! A name that Prometheus would not have written itself is looked up among the metrics that were sent. Others cost nothing.
 
 use fleet_metrics::FamilyView;
-use metric_store::SeriesSnapshot;
+use metric_store::ClassicView;
 use model::{
     FoundSeries, LabelMatcher, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection,
     SeriesSource,
@@ -13,7 +13,7 @@ use regex::Regex;
 
 /// The series of a tenant under both names.
 pub(super) struct NamedSeries<'a> {
-    pub(super) series: &'a SeriesSnapshot,
+    pub(super) series: ClassicView<'a>,
     /// The metadata that senders gave for their metrics. Called only when a name needs it.
     pub(super) families: &'a (dyn Fn() -> Vec<FamilyView> + Sync),
 }

@@ -11,7 +11,7 @@ use crate::limits::{LOOKBACK_MS, RANGE_STEPS_MAX, STEPS_USUAL};
 use crate::question::Question;
 use crate::routes::{Access, ApiState};
 use axum::extract::State;
-use metric_store::metric_of;
+use metric_store::{ClassicView, metric_of};
 use model::{LabelMatcher, QuestionWatch};
 use promql::{Engine, PromqlError, Query, Settings, Steps};
 use schemars::JsonSchema;
@@ -164,7 +164,7 @@ fn answered(
     let series = state.series()?.snapshot(question.tenant.unwrap_or(UNKNOWN_TENANT));
     let of_tenant = state.metrics.as_ref().zip(question.tenant);
     let families = || of_tenant.map(|(metrics, tenant)| metrics.families(tenant)).unwrap_or_default();
-    let source = NamedSeries { series: &series, families: &families };
+    let source = NamedSeries { series: ClassicView::of(&series), families: &families };
     let engine = Engine { source: &source, watch: &limits, workers: &limits, settings: &settings };
     let mut answer = evaluate(&engine, &query)?;
     if state.metrics_ingest.as_ref().is_some_and(|ingest| ingest.is_replaying()) {

@@ -1,0 +1,158 @@
+//! Chooses the values of `le` for the histograms of one name.
+//!
+//! Custom bounds are shown as they are. Exponential histograms get the first of these that exists:
+//! 1. the bounds of stored classic series of that name, so that both can be added up while a fleet changes over;
+//! 2. the bound that the selector names, as objectives such as `le="0.3"` do;
+//! 3. the edges of all buckets that any of them fills, at the finest scale that the limit allows.
+
+use super::{is_on_bound, signed};
+use crate::limits::{CLASSIC_BOUNDS, CLASSIC_SERIES_TARGET};
+use crate::snapshot::SeriesSnapshot;
+use model::{
+    BucketLayout, FoundSeries, HISTOGRAM_SCALES, LabelMatcher, LabelTest, NativeHistogram, QuestionWatch, SeriesError,
+    SeriesSelection, SeriesSource,
+};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// A zero threshold below this one only keeps buckets from being endless, and is shown as 0.
+const NEGLIGIBLE_THRESHOLD: f64 = 1e-30;
+/// The memory of a bound with its text.
+const BOUND_BYTES: usize = 64;
+
+/// The upper bound of a classic bucket.
+#[derive(Clone)]
+pub(super) struct Bound {
+    pub(super) value: f64,
+    pub(super) text: Arc<str>,
+}
+
+/// The bounds of each histogram that `selection` matches, ascending. `stored` are those of the stored series it matches.
+pub(super) fn bounds_of<'t>(
+    snapshot: &SeriesSnapshot,
+    (of_histograms, histograms): (&SeriesSelection, &[FoundSeries]),
+    selection: &SeriesSelection,
+    stored: impl Iterator<Item = &'t Arc<str>>,
+    watch: &dyn QuestionWatch,
+) -> Result<Vec<Arc<[Bound]>>, SeriesError> {
+    let most = (CLASSIC_SERIES_TARGET / histograms.len()).clamp(*CLASSIC_BOUNDS.start(), *CLASSIC_BOUNDS.end());
+    let mut filled = Filled { all: None, most };
+    // For each histogram: whether it was ever exponential, and the bits of its custom bounds.
+    let mut layouts: Vec<(bool, BTreeSet<u64>)> = Vec::new();
+    snapshot.read(of_histograms, histograms, watch, &mut |_, samples| {
+        let (mut is_exponential, mut custom, mut before) = (false, BTreeSet::new(), None);
+        for histogram in samples.histograms.iter().flatten() {
+            match &histogram.layout {
+                BucketLayout::Exponential { .. } => {
+                    is_exponential = true;
+                    watch.worked(filled.add(histogram))?;
+                }
+                BucketLayout::Custom(bounds) if before != Some(bounds) => {
+                    let known = custom.len();
+                    custom.extend(bounds.iter().chain([&f64::INFINITY]).map(|bound| bound.to_bits()));
+                    watch.holds(signed((custom.len() - known) * BOUND_BYTES))?;
+                    watch.worked(bounds.len())?;
+                    before = Some(bounds);
+                }
+                BucketLayout::Custom(_) => {}
+            }
+        }
+        layouts.push((is_exponential, custom));
+        Ok(())
+    })?;
+    let matchers: Vec<&LabelMatcher> = selection.matchers.iter().filter(|matcher| is_on_bound(matcher)).collect();
+    let stored: BTreeSet<&Arc<str>> = stored.collect();
+    let named = matchers.iter().find_map(|matcher| match &matcher.test {
+        LabelTest::Equal(text) if !matcher.is_negated => Some(&**text),
+        LabelTest::Equal(_) | LabelTest::Pattern(_) => None,
+    });
+    let shared: Vec<Bound> = match named {
+        _ if !stored.is_empty() => stored.into_iter().filter_map(|text| Bound::parse(text)).collect(),
+        Some(text) => Bound::parse(text).into_iter().collect(),
+        // A pattern such as `1(\.0)?` names round numbers, which are seldom the edge of a bucket.
+        None if matchers.iter().any(|matcher| !matcher.is_negated) => {
+            filled.edges().into_iter().chain(round_numbers()).map(Bound::of).collect()
+        }
+        None => filled.edges().into_iter().map(Bound::of).collect(),
+    };
+    let chosen = |mut bounds: Vec<Bound>| -> Result<Arc<[Bound]>, SeriesError> {
+        watch.worked(bounds.len() * matchers.len() * BOUND_BYTES)?;
+        bounds.retain(|bound| matchers.iter().all(|matcher| matcher.matches(&bound.text)));
+        bounds.sort_by(|one, other| one.value.total_cmp(&other.value));
+        bounds.dedup_by(|later, earlier| later.value == earlier.value);
+        Ok(bounds.into())
+    };
+    let of_exponential = chosen(shared.clone())?;
+    let of_histogram = |(is_exponential, custom): (bool, BTreeSet<u64>)| {
+        if custom.is_empty() {
+            return Ok(if is_exponential { of_exponential.clone() } else { Arc::default() });
+        }
+        // The shared ones come first, so that their spelling is kept: `1` or `1.0`.
+        let shared = shared.iter().filter(|bound| is_exponential || custom.contains(&bound.value.to_bits())).cloned();
+        chosen(shared.chain(custom.iter().map(|bits| Bound::of(f64::from_bits(*bits)))).collect())
+    };
+    layouts.into_iter().map(of_histogram).collect()
+}
+
+impl Bound {
+    /// Spelled as Prometheus 3 does: a whole number ends in `.0`.
+    fn of(value: f64) -> Bound {
+        Bound { value, text: if value == f64::INFINITY { "+Inf".into() } else { format!("{value:?}").into() } }
+    }
+
+    fn parse(text: &str) -> Option<Bound> {
+        Some(Bound { value: text.parse().ok().filter(|value: &f64| !value.is_nan())?, text: text.into() })
+    }
+}
+
+/// Numbers of up to two digits that people choose as bounds, from 0.0001 to 9,500,000.
+fn round_numbers() -> impl Iterator<Item = f64> {
+    let of_exponent =
+        |exponent: i32| (10..100).step_by(5).filter_map(move |digits| format!("{digits}e{exponent}").parse().ok());
+    (-5..=5).flat_map(of_exponent)
+}
+
+/// The buckets that any of the exponential histograms fills.
+struct Filled {
+    all: Option<NativeHistogram>,
+    /// The most edges.
+    most: usize,
+}
+
+impl Filled {
+    /// Returns the number of buckets that it looked at.
+    fn add(&mut self, histogram: &NativeHistogram) -> usize {
+        let all = self.all.get_or_insert_with(|| histogram.emptied());
+        all.add(histogram).expect("both are exponential");
+        // The counts of gauges must not cancel each other out.
+        all.positive.iter_mut().chain(&mut all.negative).for_each(|bucket| bucket.count = f64::INFINITY);
+        let work = all.bucket_count() + histogram.bucket_count();
+        while all.bucket_count() > self.most && halve(all) {}
+        work
+    }
+
+    /// Ascending, with `+Inf`.
+    fn edges(&mut self) -> Vec<f64> {
+        let Some(all) = &mut self.all else { return Vec::new() };
+        loop {
+            let mut edges: Vec<f64> = all.ranges().flat_map(|range| [range.lower, range.upper]).collect();
+            // Without negative values, the zero bucket begins at 0.
+            edges.retain(|edge| *edge >= 0.0 || !all.negative.is_empty());
+            edges.iter_mut().filter(|edge| edge.abs() == all.layout.zero_threshold()).for_each(|edge| {
+                *edge = if edge.abs() < NEGLIGIBLE_THRESHOLD { 0.0 } else { *edge };
+            });
+            edges.push(f64::INFINITY);
+            edges.dedup();
+            if edges.len() <= self.most || !halve(all) {
+                return edges;
+            }
+        }
+    }
+}
+
+/// Joins each two buckets. False at the lowest scale.
+fn halve(histogram: &mut NativeHistogram) -> bool {
+    let BucketLayout::Exponential { scale, .. } = histogram.layout else { return false };
+    histogram.reduce_scale((scale - 1).max(*HISTOGRAM_SCALES.start()));
+    scale > *HISTOGRAM_SCALES.start()
+}

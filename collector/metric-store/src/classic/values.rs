@@ -1,0 +1,158 @@
+//! Computes the samples of classic series from those of a native histogram.
+//!
+//! A bound inside an exponential bucket gets a share of it, on the logarithmic scale, as `histogram_fraction` does. That share is
+//! taken at the lowest scale of the series: otherwise a count could fall when the scale changes, which would read as a reset.
+
+use model::{
+    BucketLayout, NativeHistogram, QuestionWatch, ResetHint, STALE, Sample, SampleValue, Samples, SeriesError,
+    exponential_bound, exponential_index, is_stale,
+};
+
+/// What a classic series shows of a histogram.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Figure {
+    /// The observations up to a bound.
+    UpTo(f64),
+    Count,
+    Sum,
+}
+
+/// The samples of one histogram.
+pub(super) struct Histograms<'s> {
+    samples: &'s Samples,
+    lowest_scale: i8,
+    /// Start times that mark every reset; empty when there are none.
+    starts_ms: Vec<i64>,
+}
+
+/// Where a bound cuts the buckets of one layout.
+#[derive(Clone, Copy)]
+struct Cut {
+    /// The [`rank`] of the bucket that it cuts.
+    rank: i64,
+    /// The share of that bucket that is at or below the bound.
+    share: f64,
+}
+
+impl<'s> Histograms<'s> {
+    pub(super) fn of(samples: &'s Samples, watch: &dyn QuestionWatch) -> Result<Histograms<'s>, SeriesError> {
+        let (mut lowest_scale, mut starts_ms) = (i8::MAX, Vec::with_capacity(samples.times_ms.len()));
+        let mut before: Option<(Sample<'_>, &NativeHistogram)> = None;
+        for sample in samples.iter() {
+            let mut start_ms = sample.start_ms;
+            if let SampleValue::Histogram(histogram) = sample.value {
+                watch.worked(1 + histogram.bucket_count())?;
+                if let BucketLayout::Exponential { scale, .. } = histogram.layout {
+                    lowest_scale = lowest_scale.min(scale);
+                }
+                // A float shows a reset only by falling, or by a start after the sample before it.
+                if let Some((earlier, of_earlier)) = before
+                    && histogram.reset_hint != ResetHint::Gauge
+                    && (of_earlier.reset_hint == ResetHint::Delta || histogram.is_reset_after(of_earlier))
+                {
+                    let is_marked =
+                        (earlier.time_ms + i64::from(earlier.start_ms == 0)..sample.time_ms).contains(&start_ms);
+                    start_ms = if is_marked { start_ms } else { earlier.time_ms + 1 };
+                }
+                before = Some((sample, histogram));
+            }
+            starts_ms.push(start_ms);
+        }
+        if starts_ms.iter().all(|start_ms| *start_ms == 0) {
+            starts_ms.clear();
+        }
+        Ok(Histograms { samples, lowest_scale, starts_ms })
+    }
+
+    /// The times that all classic series have.
+    pub(super) fn without_values(&self) -> Samples {
+        Samples { times_ms: self.samples.times_ms.clone(), starts_ms: self.starts_ms.clone(), ..Samples::default() }
+    }
+
+    /// The values of each figure, whose bounds ascend. A series ends where the histogram does not have its figure.
+    pub(super) fn values(&self, figures: &[Figure], watch: &dyn QuestionWatch) -> Result<Vec<Vec<f64>>, SeriesError> {
+        let mut all = vec![vec![STALE; self.samples.times_ms.len()]; figures.len()];
+        let mut cuts: Option<(BucketLayout, Vec<Option<Cut>>)> = None;
+        for (place, histogram) in self.samples.histograms.iter().enumerate() {
+            let Some(histogram) = histogram else { continue };
+            watch.worked(figures.len() + histogram.bucket_count())?;
+            let mut histogram = std::borrow::Cow::Borrowed(&**histogram);
+            if matches!(histogram.layout, BucketLayout::Exponential { scale, .. } if scale > self.lowest_scale) {
+                histogram.to_mut().reduce_scale(self.lowest_scale);
+            }
+            let layout = &histogram.layout;
+            cuts.take_if(|(known, _)| known != layout);
+            let (_, cuts) = cuts
+                .get_or_insert_with(|| (layout.clone(), figures.iter().map(|figure| cut(layout, *figure)).collect()));
+            let negative = histogram.negative.iter().rev().map(|bucket| (-rank(bucket.index), bucket.count));
+            let positive = histogram.positive.iter().map(|bucket| (rank(bucket.index), bucket.count));
+            let mut buckets = negative.chain([(0, histogram.zero_count)]).chain(positive).peekable();
+            let mut below = 0.0;
+            for ((figure, cut), values) in figures.iter().zip(&*cuts).zip(&mut all) {
+                values[place] = match (figure, cut) {
+                    (Figure::Count | Figure::UpTo(f64::INFINITY), _) => histogram.count,
+                    (Figure::Sum, _) if !histogram.sum.is_nan() => histogram.sum,
+                    (Figure::UpTo(_), Some(cut)) => {
+                        while let Some((_, count)) = buckets.next_if(|(rank, _)| *rank < cut.rank) {
+                            below += count;
+                        }
+                        let within = buckets.peek().filter(|(rank, _)| *rank == cut.rank);
+                        below + within.map_or(0.0, |(_, count)| count * cut.share)
+                    }
+                    (Figure::Sum | Figure::UpTo(_), _) => continue,
+                };
+            }
+        }
+        Ok(all)
+    }
+}
+
+/// Orders the buckets of both signs by their values: the rank of a negative bucket is negated, and the zero bucket has 0.
+fn rank(index: i32) -> i64 {
+    (1 << 32) + i64::from(index)
+}
+
+/// `None` for a bound that a custom layout does not have.
+fn cut(layout: &BucketLayout, figure: Figure) -> Option<Cut> {
+    let Figure::UpTo(bound) = figure else { return None };
+    match layout {
+        BucketLayout::Custom(bounds) => {
+            let index = bounds.partition_point(|other| *other < bound);
+            (bounds.get(index) == Some(&bound)).then_some(Cut { rank: rank(i32::try_from(index).ok()?), share: 1.0 })
+        }
+        BucketLayout::Exponential { .. } if bound.is_infinite() => None,
+        BucketLayout::Exponential { zero_threshold, .. } if bound.abs() <= *zero_threshold => {
+            Some(Cut { rank: 0, share: if bound < 0.0 { 0.0 } else { 1.0 } })
+        }
+        BucketLayout::Exponential { scale, .. } => {
+            let index = exponential_index(bound.abs(), *scale);
+            let (lower, upper) = (layout.bounds(index).0.max(f64::MIN_POSITIVE), exponential_bound(index, *scale));
+            let share = match bound.abs() < upper {
+                true => ((bound.abs().log2() - lower.log2()) / (upper.log2() - lower.log2())).clamp(0.0, 1.0),
+                false => 1.0,
+            };
+            Some(if bound < 0.0 {
+                Cut { rank: -rank(index), share: 1.0 - share }
+            } else {
+                Cut { rank: rank(index), share }
+            })
+        }
+    }
+}
+
+/// Continues a stored series with a computed one. Where both have a value, the stored one is exact.
+pub(super) fn joined(stored: &Samples, computed: &Samples) -> Samples {
+    let mut all = Samples::default();
+    let mut computed = computed.iter().peekable();
+    for sample in stored.iter() {
+        while let Some(earlier) = computed.next_if(|other| other.time_ms < sample.time_ms) {
+            all.push_sample(earlier);
+        }
+        let has_ended = matches!(sample.value, SampleValue::Float(value) if is_stale(value));
+        all.push_sample(
+            computed.next_if(|other| other.time_ms == sample.time_ms).filter(|_| has_ended).unwrap_or(sample),
+        );
+    }
+    computed.for_each(|later| all.push_sample(later));
+    all
+}
