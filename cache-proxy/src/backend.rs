@@ -36,7 +36,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 
-pub(crate) const SEVERAL_SLOTS: &str = "CROSSSLOT the keys of this command lie in several slots of the cluster; send one \
+pub(crate) const SEVERAL_SLOTS: &str = "CROSSSLOT the keys of this command are in several slots of the cluster; send one \
                                         command for each key, or give the keys a common {tag}";
 pub(crate) const NO_SLOT: &str = "CLUSTERDOWN no server of the cluster has the slot of this key";
 pub(crate) const TOO_MANY_REDIRECTS: &str = "the cluster sends this command from server to server; try again later";

@@ -30,7 +30,7 @@ use std::time::Duration;
 
 const MOVED: &[u8] = b"-TRYAGAIN the cluster has just moved this key to another server; try again\r\n";
 const APART: &[u8] =
-    b"-CROSSSLOT the keys of a transaction must lie on one server of the cluster; give them a common {tag}\r\n";
+    b"-CROSSSLOT the keys of a transaction must be on one server of the cluster; give them a common {tag}\r\n";
 const ABORTED: &[u8] = b"-EXECABORT Transaction discarded because of previous errors.\r\n";
 const ONLY_SUBSCRIPTIONS: &[u8] =
     b"-ERR a client that listens to channels may say (P|S)SUBSCRIBE, (P|S)UNSUBSCRIBE, PING \

@@ -67,7 +67,7 @@ pub(crate) fn between(field: &Field, sides: &Sides<'_>, span: Range<usize>) -> R
     match range {
         Some(range) => Ok(Some(Filter::InIpRange { field: field.clone(), range })),
         None => {
-            let message = "no address lies in this range: its start comes after its end";
+            let message = "this range is empty: its start comes after its end";
             let turned = format!("[{} TO {}]", sides.to.text, sides.from.text);
             let is_turned = !sides.from.is_everything() && !sides.to.is_everything();
             let suggestion = if is_turned { turned } else { quote(&sides.from.text) };

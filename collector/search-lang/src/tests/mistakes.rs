@@ -108,9 +108,9 @@ fn lists_have_commas_and_whole_values() {
 fn addresses_are_checked() {
     check("ip:«10.0.0.0/33»", "0 to 32", Some("10.0.0.0/32"));
     check("ip:«2001:db8::/129»", "0 to 128", Some("2001:db8::/128"));
-    check("ip:«[10.0.0.9 TO 10.0.0.1]»", "no address lies in this range", Some("[10.0.0.1 TO 10.0.0.9]"));
+    check("ip:«[10.0.0.9 TO 10.0.0.1]»", "this range is empty", Some("[10.0.0.1 TO 10.0.0.9]"));
     check("ip:«[10.0.0.9 TO ::1]»", "one end of this range is an IPv4 address", None);
-    check("ip:«{255.255.255.255 TO *]»", "no address lies in this range", Some("\"255.255.255.255\""));
+    check("ip:«{255.255.255.255 TO *]»", "this range is empty", Some("\"255.255.255.255\""));
 }
 
 #[test]
