@@ -11,6 +11,7 @@
 //!
 //! Start at [`ClassicView`].
 
+mod behind;
 mod bounds;
 mod values;
 

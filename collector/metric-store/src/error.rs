@@ -4,12 +4,15 @@ use basics::ErrorClass;
 use parts::StoreError;
 use std::path::PathBuf;
 
-/// Why the store could not be opened, sealed, checked or backed up.
+/// Why the store could not be opened, sealed, checked or backed up, or a delete failed.
 #[derive(Debug, thiserror::Error)]
 pub enum MetricStoreError {
     /// Parts or their manifest could not be read or written.
     #[error(transparent)]
     Store(#[from] StoreError),
+    /// The series of a delete could not be found.
+    #[error(transparent)]
+    Search(#[from] model::SeriesError),
     /// The file of newest values is damaged or missing.
     #[error(
         "cannot use {}: {what}; it holds the newest values up to where the write-ahead log begins: restore the data directory from a \
@@ -29,7 +32,10 @@ impl MetricStoreError {
     pub fn class(&self) -> ErrorClass {
         match self {
             MetricStoreError::Store(error) => error.class(),
-            MetricStoreError::Newest { .. } => ErrorClass::Corrupt,
+            MetricStoreError::Search(model::SeriesError::Stopped(_)) => ErrorClass::Overloaded,
+            MetricStoreError::Search(model::SeriesError::Damaged(_)) | MetricStoreError::Newest { .. } => {
+                ErrorClass::Corrupt
+            }
         }
     }
 }

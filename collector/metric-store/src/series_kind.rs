@@ -7,18 +7,20 @@ use crate::limits::{WRITE_BYTES_PER_SAMPLE, WRITE_BYTES_PER_SERIES};
 use crate::newest_file;
 use crate::seal::{SortedSeries, write_slots};
 use crate::store::MetricStoreSettings;
-use basics::{Disk, error_chain};
-use parts::manifest::{ManifestState, PartEntry};
+use basics::{Disk, Timestamp, error_chain};
+use parts::manifest::{ManifestState, PartEntry, TombstoneId};
 use parts::merge_plan::MergePolicy;
 use parts::series::{
     LabelHash, ROW_COUNTS, SAMPLE_BYTES, SERIES_FORMAT, SLICE_COUNTS, SeriesContext, SeriesPart, SeriesSettings,
     merge_series,
 };
 use parts::{
-    FrozenHead, MergeFailure, MergeJob, MergedPart, PartError, PartFiles, PartFormat, PartKind, SealWriter, Store,
-    StoreCheck, StoreError,
+    FrozenHead, MergeFailure, MergeJob, MergeOutcome, MergedPart, PartError, PartFiles, PartFormat, PartKind,
+    SealWriter, SeriesTombstones, Store, StoreCheck, StoreError, orphan_tombstones, prepare_tombstones,
+    tombstone_files,
 };
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// The memory for sorting one series of a head and numbering the texts of its labels.
@@ -37,12 +39,14 @@ pub(crate) struct SeriesKind {
     context: Arc<SeriesContext>,
     /// The sorted series of the previous seal.
     order: Mutex<Vec<SortedSeries>>,
+    /// The newest tombstone whose samples are to be removed without delay.
+    pub(crate) hurried: AtomicU64,
 }
 
 impl SeriesKind {
     pub(crate) fn new(disk: Arc<dyn Disk>, settings: MetricStoreSettings, hash: LabelHash) -> SeriesKind {
         let context = Arc::new(SeriesContext::new(disk, settings.kept_bytes, hash));
-        SeriesKind { settings: settings.parts, context, order: Mutex::default() }
+        SeriesKind { settings: settings.parts, context, order: Mutex::default(), hurried: AtomicU64::new(0) }
     }
 
     /// The memory for writing one row group of a part with this many samples and series.
@@ -79,7 +83,9 @@ impl PartKind for SeriesKind {
     }
 
     fn write_head(store: &Store<Self>, frozen: &FrozenHead<Self>, out: &mut SealWriter<'_>) -> Result<(), StoreError> {
-        let (kind, positions) = (store.kind(), store.sealed()..frozen.next);
+        // A delete also seals when the log has not advanced. Those samples were never logged, and share its last position.
+        let end = frozen.next.max(1);
+        let (kind, positions) = (store.kind(), store.sealed().min(end - 1)..end);
         let mut order = kind.order.lock().unwrap_or_else(PoisonError::into_inner);
         frozen.head.with_slots(|slots| write_slots(slots, &mut order, &positions, kind.settings, out))?;
         let (disk, dir) = out.store_dir();
@@ -103,7 +109,7 @@ impl PartKind for SeriesKind {
     }
 
     fn write_merged(store: &Store<Self>, job: &MergeJob<'_, SeriesPart>) -> Result<MergedPart, MergeFailure> {
-        let inputs: Vec<&SeriesPart> = job.inputs.iter().map(|input| input.part()).collect();
+        let inputs: Vec<_> = job.inputs.iter().map(|input| (input.part(), job.deleted_series.of_part(input))).collect();
         let merged = merge_series(job.disk, job.dir, &inputs, store.kind().settings, job.window, job.is_stopped)?;
         let positions = job.inputs.iter().map(|input| input.sequence_range());
         let positions = positions.reduce(|all, next| all.start.min(next.start)..all.end.max(next.end));
@@ -112,12 +118,13 @@ impl PartKind for SeriesKind {
     }
 
     fn side_files(state: &ManifestState) -> Vec<PathBuf> {
-        (state.sealed() > 0).then(|| newest_file::path_of(Path::new(""), state.sealed())).into_iter().collect()
+        let newest = (state.sealed() > 0).then(|| newest_file::path_of(Path::new(""), state.sealed()));
+        newest.into_iter().chain(tombstone_files(state)).collect()
     }
 
     fn prepare_side_files(disk: &dyn Disk, dir: &Path, state: &ManifestState) -> Result<(), StoreError> {
         newest_file::remove_others(disk, dir, state.sealed());
-        Ok(())
+        prepare_tombstones(disk, dir, state)
     }
 
     fn check_side_files(
@@ -128,7 +135,19 @@ impl PartKind for SeriesKind {
     ) -> Result<(), StoreError> {
         let error = newest_file::read(disk, dir, state.sealed()).err();
         check.damaged_side_files.extend(error.map(|error| error_chain(&error)));
+        check
+            .damaged_side_files
+            .extend(SeriesTombstones::read(disk, dir, state).err().map(|error| error_chain(&error)));
+        check.orphans.extend(orphan_tombstones(disk, dir, state)?);
         Ok(())
+    }
+
+    fn remove_deleted(
+        store: &Store<Self>,
+        now: Timestamp,
+        is_stopped: &dyn Fn() -> bool,
+    ) -> Result<Option<MergeOutcome>, StoreError> {
+        store.remove_deleted_series(now, TombstoneId(store.kind().hurried.load(Ordering::Relaxed)), is_stopped)
     }
 
     fn after_seal(disk: &dyn Disk, dir: &Path, state: &ManifestState) {

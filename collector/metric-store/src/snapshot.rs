@@ -17,9 +17,9 @@ use model::{
     FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection,
     SeriesSource,
 };
-use parts::PartError;
 use parts::manifest::PartEntry;
 use parts::series::{FoundRow, GroupFinder, RowKinds};
+use parts::{PartError, SeriesTombstones};
 use series_table::SeriesTable;
 use std::cmp::Ordering;
 use std::collections::hash_map::{Entry, HashMap};
@@ -32,6 +32,7 @@ pub struct SeriesSnapshot {
     pub(crate) heads: Vec<(Arc<Head>, Moment)>,
     /// In order of arrival.
     pub(crate) parts: Arc<Vec<Arc<LiveSeriesPart>>>,
+    pub(crate) deleted_series: SeriesTombstones,
     pub(crate) quarantined: Vec<Arc<PartEntry>>,
     pub(crate) taken: Mutex<HashMap<(usize, u32), Arc<OpenSamples>>>,
     pub(crate) found: RwLock<Vec<Arc<Sources>>>,
@@ -188,7 +189,7 @@ impl SeriesSnapshot {
     ) -> Result<(), SeriesError> {
         let mut found = Vec::new();
         for (number, part) in self.parts_in(selection)? {
-            let mut finder = match part.part().finder(selection, kinds) {
+            let mut finder = match part.part().finder(selection, kinds, self.deleted_series.of_part(part)) {
                 Ok(finder) => finder,
                 Err(error) => {
                     self.miss_part(part, &error)?;
@@ -265,6 +266,15 @@ impl SeriesSnapshot {
         // The series from parts, which are most, are sorted already.
         series.sort_by(|one, other| compare(&one.labels, &other.labels));
         series
+    }
+
+    /// The labels of the matching series that may have samples or exemplars in the range, in any order.
+    pub(crate) fn stored_series(
+        &self,
+        selection: &SeriesSelection,
+        watch: &dyn QuestionWatch,
+    ) -> Result<Vec<LabelSet>, SeriesError> {
+        Ok(self.collect(selection, RowKinds::ALL, None, watch)?.labels)
     }
 
     /// Like [`SeriesSource::find`], for the series that may have histograms in the range. Reading them returns their floats too.

@@ -48,7 +48,7 @@ impl MetricStoreSettings {
 
 /// All samples of all tenants.
 pub struct MetricStore {
-    store: Store<SeriesKind>,
+    pub(crate) store: Store<SeriesKind>,
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     hash: LabelHash,
@@ -72,7 +72,7 @@ impl MetricStore {
     ) -> Result<MetricStore, MetricStoreError> {
         let hash = LabelHash::default();
         let kind = SeriesKind::new(disk.clone(), settings, hash.clone());
-        let store = Store::open_kind(kind, Head::new(budget), disk.clone(), dir)?.charging(budget);
+        let store = Store::open_kind(kind, Head::new(budget), disk.clone(), dir)?.with_tombstones()?.charging(budget);
         let (refused_series, refused_samples) = (AtomicU64::new(0), AtomicU64::new(0));
         Ok(MetricStore { store, disk, dir: dir.to_path_buf(), hash, refused_series, refused_samples })
     }
@@ -132,10 +132,10 @@ impl MetricStore {
 
     /// The series of a tenant at this moment.
     pub fn snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
-        let TenantView { heads, parts, quarantined, .. } =
+        let TenantView { heads, parts, deleted_series, quarantined, .. } =
             self.store.tenant_view(tenant, |head| (head.clone(), head.moment()));
         let (taken, found) = (Mutex::default(), RwLock::default());
-        SeriesSnapshot { tenant, heads, parts, quarantined, taken, found, damage: None }
+        SeriesSnapshot { tenant, heads, parts, deleted_series, quarantined, taken, found, damage: None }
     }
 
     /// What the store holds in memory.

@@ -1,6 +1,6 @@
 //! The store against a plain map, on disks that fail, lie and lose power.
 
-use crate::{MetricStore, MetricStoreError, MetricStoreSettings, SeriesSnapshot};
+use crate::{MetricStore, MetricStoreError, MetricStoreSettings, SeriesDelete, SeriesSnapshot};
 use basics::{Disk, GIB, MemoryBudget, TenantId, Timestamp};
 use model::{Bucket, BucketLayout, Exemplar, NativeHistogram, ResetHint, Sample, SampleValue};
 use model::{LabelMatcher, LabelSet, LabelTest, QuestionWatch, STALE, SeriesError, SeriesSelection, SeriesSource};
@@ -14,6 +14,7 @@ use testkit::faulty_disk::{FaultyDisk, Unsynced};
 use testkit::random_cases::cases;
 
 mod answers;
+mod deletes;
 mod faults;
 mod histograms;
 mod memory;
@@ -88,6 +89,7 @@ pub(crate) enum Step {
     Write(Request),
     Seal,
     Merge,
+    Delete(usize, SeriesSelection),
     Restart,
 }
 
@@ -143,6 +145,36 @@ pub(crate) fn seal(store: &MetricStore, requests: &[Request]) -> Result<(), Metr
     let next = requests.len() as u64;
     store.freeze(next, || newest(next));
     store.seal().map(drop)
+}
+
+/// The time of every delete.
+pub(crate) const DELETED_AT: Timestamp = Timestamp(0);
+
+/// Deletes from the store. The log stays as it is.
+pub(crate) fn delete(
+    store: &MetricStore,
+    log: &[Request],
+    tenant: usize,
+    selection: &SeriesSelection,
+) -> Result<usize, MetricStoreError> {
+    let SeriesSelection { matchers, first_ms, last_ms } = selection.clone();
+    let (delete, next) =
+        (SeriesDelete { tenant: TENANTS[tenant], selectors: vec![matchers], first_ms, last_ms }, log.len() as u64);
+    store.delete(&delete, DELETED_AT, &|freeze| freeze(next, &|| newest(next)), &Patient).map(|series| series.len())
+}
+
+/// What is left of the requests after a delete.
+pub(crate) fn without(requests: &[Request], tenant: usize, selection: &SeriesSelection) -> Vec<Request> {
+    let is_deleted = |number: usize, time_ms: i64| {
+        let fits = |matcher: &LabelMatcher| matcher.matches(series(number).get(&matcher.name));
+        (selection.first_ms..=selection.last_ms).contains(&time_ms) && selection.matchers.iter().all(fits)
+    };
+    let mut left = requests.to_vec();
+    for request in left.iter_mut().filter(|request| request.tenant == tenant) {
+        request.points.retain(|(number, time_ms, _)| !is_deleted(*number, *time_ms));
+        request.exemplars.retain(|(number, exemplar)| !is_deleted(*number, exemplar.time_ms));
+    }
+    left
 }
 
 pub(crate) type Everything = BTreeMap<LabelSet, Vec<(i64, Point)>>;
@@ -299,6 +331,11 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         2 => Just(Step::Seal),
         1 => Just(Step::Merge),
         1 => Just(Step::Restart),
+        // Whole windows of exemplars: within one, those that a deleted exemplar has displaced do not come back.
+        1 => (0usize..2, selection(), -2i64..2, 1i64..4).prop_map(|(tenant, selection, first, windows)| {
+            let first_ms = DAY_MS + first * 300_000;
+            Step::Delete(tenant, SeriesSelection { first_ms, last_ms: first_ms + windows * 300_000 - 1, ..selection })
+        }),
     ];
     prop::collection::vec(step, 1..40)
 }
@@ -326,12 +363,17 @@ proptest! {
     fn the_store_answers_as_a_plain_map_would(steps in steps(), selections in prop::collection::vec(selection(), 6)) {
         let disk = FaultyDisk::new(7);
         let mut store = open(&disk).unwrap();
-        let mut requests: Vec<Request> = Vec::new();
+        let (mut log, mut requests): (Vec<Request>, Vec<Request>) = (Vec::new(), Vec::new());
         for step in steps {
             match step {
                 Step::Write(request) => {
                     write(&store, &request);
+                    log.push(request.clone());
                     requests.push(request);
+                }
+                Step::Delete(tenant, selection) => {
+                    delete(&store, &log, tenant, &selection).unwrap();
+                    requests = without(&requests, tenant, &selection);
                 }
                 Step::Seal => seal(&store, &requests).unwrap(),
                 Step::Merge => drop(store.lifecycle().merge(LATER, &|| false).unwrap()),
@@ -339,7 +381,7 @@ proptest! {
                     drop(store);
                     disk.cut_power(Unsynced::Lost);
                     store = open(&disk).unwrap();
-                    replay(&store, &requests);
+                    replay(&store, &log);
                 }
             }
         }

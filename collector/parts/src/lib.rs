@@ -44,9 +44,10 @@ pub use part::{
     TableWriter, WrittenPart, write_part,
 };
 pub use store::{
-    DeletedRecords, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport, MergedPart,
-    PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, SealReport, SealWriter, Store, StoreBackup,
-    StoreCheck, StoreError, StoreSnapshot, TenantView,
+    DeletedRecords, DeletedSeries, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport,
+    MergedPart, PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, SealReport, SealWriter,
+    SeriesTombstones, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot, TenantView, orphan_tombstones,
+    prepare_tombstones, tombstone_files,
 };
 
 #[cfg(test)]

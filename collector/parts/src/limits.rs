@@ -45,6 +45,8 @@ pub const HIDDEN_PER_DELETE_MAX: usize = 1 << 20;
 /// Most deleted records that are not removed from their parts yet, over all tenants: 32 MiB in memory until then. At
 /// the ceiling deletes are refused until removals have caught up.
 pub const HIDDEN_RECORDS_MAX: usize = 4 << 20;
+/// With more tombstones of series than this, parts are rewritten without delay: a query tests each row against each.
+pub(crate) const SERIES_TOMBSTONES_WAITING: usize = 64;
 /// Longest unpacked page that our own decoder reads; a longer one is left to the Parquet library. A row group has at
 /// most about 32 MiB of text plus one record, and request limits keep a record below that size too.
 pub const PAGE_BYTES_MAX: usize = 128 << 20;

@@ -12,6 +12,7 @@
 //! Start at [`SeriesWriter`] for writing, at [`SeriesPart`] for reading, at [`merge_series`] for merging.
 
 mod decimal;
+mod deleted;
 mod hash;
 mod histograms;
 mod index;
@@ -26,6 +27,8 @@ mod schema;
 mod write;
 
 pub use decimal::{EXPONENT_MAX, scaled, unscaled};
+pub(crate) use deleted::SeriesTombstone;
+pub use deleted::{PartDeletes, stored_hash};
 pub use hash::LabelHash;
 pub use histograms::{HISTOGRAM_COUNTS, RESET_HINTS, ROW_COUNTS, are_same_bounds, hint_number};
 pub use labels::{LabelTexts, compare_labels};

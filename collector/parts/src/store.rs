@@ -20,6 +20,7 @@
 
 mod backup;
 mod check;
+mod deleted_series;
 mod error;
 mod expire;
 mod kind;
@@ -29,10 +30,12 @@ mod merge;
 mod records;
 mod remove_expired;
 mod seal;
+mod tombstones;
 mod work_memory;
 
 pub use backup::StoreBackup;
 pub use check::StoreCheck;
+pub use deleted_series::{DeletedSeries, SeriesTombstones};
 pub use error::StoreError;
 pub use expire::ExpiryReport;
 pub use kind::{PartFormat, PartKind};
@@ -41,6 +44,7 @@ pub use live_part::LivePart;
 pub use merge::{MergeJob, MergeOutcome, MergeReport, MergedPart};
 pub use records::{DeletedRecords, PartStore, RebuildReport, Records, StoreSnapshot};
 pub use seal::{FrozenHead, SealReport, SealWriter};
+pub use tombstones::{orphan_tombstones, prepare_tombstones, tombstone_files};
 
 use crate::hidden::HiddenSequences;
 use crate::manifest::{Edit, Manifest, ManifestState, PartEntry, PartId};
@@ -81,6 +85,7 @@ struct View<K: PartKind> {
     parts: BTreeMap<TenantId, TenantParts<K>>,
     /// The deleted records of each tenant that has some.
     hidden: BTreeMap<TenantId, Arc<HiddenSequences>>,
+    deleted_series: SeriesTombstones,
     state: Arc<ManifestState>,
 }
 
@@ -108,6 +113,8 @@ pub struct TenantView<K: PartKind, H> {
     pub parts: TenantParts<K>,
     /// The deleted records. Heads and parts may still hold them; answers must not.
     pub hidden: Arc<HiddenSequences>,
+    /// The deleted series of all tenants. Parts may still hold them.
+    pub deleted_series: SeriesTombstones,
     /// The parts in quarantine. An answer about their times must say that it is incomplete.
     pub quarantined: Vec<Arc<PartEntry>>,
 }
@@ -157,8 +164,8 @@ impl<K: PartKind> Store<K> {
     }
 
     fn without_disk(kind: K, head: K::Head) -> Store<K> {
-        let (parts, hidden) = (BTreeMap::new(), BTreeMap::new());
-        let view = RwLock::new(View { active: Arc::new(head), frozen: None, parts, hidden, state: Arc::default() });
+        let (parts, hidden, deleted_series, state) = Default::default();
+        let view = RwLock::new(View { active: Arc::new(head), frozen: None, parts, hidden, deleted_series, state });
         Store {
             kind,
             view,
@@ -202,6 +209,7 @@ impl<K: PartKind> Store<K> {
             heads: view.frozen.iter().map(|frozen| &frozen.head).chain([&view.active]).map(of_head).collect(),
             parts: view.parts_of(tenant),
             hidden: view.hidden_of(tenant),
+            deleted_series: view.deleted_series.clone(),
             quarantined: quarantined.filter(|entry| entry.tenant == tenant).cloned().collect(),
         }
     }

@@ -10,7 +10,7 @@ fn workload() -> Vec<Step> {
         });
         let mut request = Request::floats(tenant, samples);
         // Some parts have only floats.
-        if number == 2 {
+        if number == 2 && time_ms > DAY_MS {
             let value = Value::Histogram(histograms::histogram(ResetHint::Delta, &[1.0, 0.0, 3.0]));
             request.points.push((0, time_ms + 1, Point { start_ms: 7, value }));
             request.exemplars.push((0, histograms::exemplar(time_ms, 0.5, "a")));
@@ -41,7 +41,7 @@ fn run(disk: &FaultyDisk, steps: &[Step]) -> (Option<MetricStore>, Vec<Request>)
                 }
             }
             Step::Merge => drop(store.lifecycle().merge(LATER, &|| false)),
-            Step::Restart => unreachable!("a fault restarts"),
+            Step::Restart | Step::Delete(..) => unreachable!("a fault restarts, and deletes have their own workload"),
         }
         // What has failed or not: all that was written is there.
         if !disk.is_stopped() && disk.faults().iter().all(|(_, fault)| !fault.is_silent()) {

@@ -80,6 +80,8 @@ impl PartEntry {
 }
 
 /// Records that were deleted by a query. Hides only what had been stored before.
+///
+/// In a store of series, the records are series, and the sequences are the ids of the parts that it applies to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tombstone {
     /// Its number.

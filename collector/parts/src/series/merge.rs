@@ -10,7 +10,7 @@ use crate::series::lists::RowKind;
 use crate::series::part::{Contents, SeriesPart};
 use crate::series::reader::RowReader;
 use crate::series::write::{SeriesSettings, SeriesWriter, WrittenSeries};
-use crate::series::{ROW_COUNTS, SeriesColumns, put_in_order, thin_exemplars};
+use crate::series::{PartDeletes, ROW_COUNTS, SeriesColumns, put_in_order, thin_exemplars};
 use basics::{Disk, Timestamp};
 use model::{NAME_LABEL, Samples};
 use std::cmp::Ordering;
@@ -27,7 +27,7 @@ pub struct MergedSeries {
     pub written: Option<WrittenSeries>,
     /// Samples that were replaced by a later one or added to it, and exemplars that were thinned out.
     pub doubled: u64,
-    /// Samples and exemplars outside the window of a split.
+    /// Samples and exemplars that were deleted, or are outside the window of a split.
     pub unwanted: u64,
 }
 
@@ -38,6 +38,8 @@ struct SourceRow {
     facts: RowFacts,
     /// See [`GroupRows::counts`].
     counts: usize,
+    /// Some of it may be deleted. It is counted as unwanted, less what is read of it.
+    has_deleted: bool,
 }
 
 /// A merge in progress.
@@ -72,13 +74,14 @@ struct Input {
 pub fn merge_series(
     disk: &dyn Disk,
     dir: &Path,
-    inputs: &[&SeriesPart],
+    inputs: &[(&SeriesPart, PartDeletes)],
     settings: SeriesSettings,
     window: Option<&ExpiryWindow<'_>>,
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<MergedSeries, MergeFailure> {
-    let open =
-        |(number, part): (usize, &&SeriesPart)| Input::open(part).map_err(|error| MergeFailure::input(number, &error));
+    let open = |(number, (part, deletes)): (usize, &(&SeriesPart, PartDeletes))| {
+        Input::open(part, deletes.clone()).map_err(|error| MergeFailure::input(number, &error))
+    };
     let mut inputs: Vec<Input> = inputs.iter().enumerate().map(open).collect::<Result<_, _>>()?;
     let columns = inputs.iter().filter_map(|input| Some(input.contents.groups.first()?.columns())).max();
     let mut writer = SeriesWriter::create(disk, dir, settings, columns.unwrap_or(SeriesColumns::Basic))
@@ -107,12 +110,11 @@ impl Merging<'_> {
             while !input.is_done() && input.labels == self.labels {
                 let narrow = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
                 let (facts, counts) = (input.rows.rows[input.row], input.rows.counts(input.row));
-                self.rows.push(SourceRow {
-                    input: number,
-                    place: (narrow(input.group), narrow(input.row)),
-                    facts,
-                    counts,
-                });
+                let place = (narrow(input.group), narrow(input.row));
+                let left = input.reader.left_of(place, (i64::MIN, i64::MAX));
+                let has_deleted = left.map_err(|error| MergeFailure::input(number, &error))?.is_some();
+                self.unwanted += if has_deleted { facts.count.into() } else { 0 };
+                self.rows.push(SourceRow { input: number, place, facts, counts, has_deleted });
                 input.row += 1;
                 input.settle(self.writer.texts()).map_err(|error| MergeFailure::input(number, &error))?;
             }
@@ -133,8 +135,10 @@ impl Merging<'_> {
             self.samples.clear();
             let is_in_slice = |row: &&SourceRow| row.facts.first_ms <= last_ms && row.facts.last_ms >= first_ms;
             for row in self.rows.iter().filter(|row| row.facts.kind != RowKind::Exemplars).filter(is_in_slice) {
+                let before = self.samples.times_ms.len();
                 let read = self.inputs[row.input].reader.read(row.place, (first_ms, last_ms), &mut self.samples);
                 read.map_err(|error| MergeFailure::input(row.input, &error))?;
+                self.unwanted -= if row.has_deleted { (self.samples.times_ms.len() - before) as u64 } else { 0 };
             }
             let before = self.samples.times_ms.len();
             put_in_order(&mut self.samples);
@@ -153,8 +157,10 @@ impl Merging<'_> {
     fn merge_exemplars(&mut self) -> Result<(), MergeFailure> {
         let mut exemplars = Vec::new();
         for row in self.rows.iter().filter(|row| row.facts.kind == RowKind::Exemplars) {
+            let before = exemplars.len();
             let read = self.inputs[row.input].reader.read_exemplars(row.place, (i64::MIN, i64::MAX), &mut exemplars);
             read.map_err(|error| MergeFailure::input(row.input, &error))?;
+            self.unwanted -= if row.has_deleted { (exemplars.len() - before) as u64 } else { 0 };
         }
         let before = exemplars.len();
         thin_exemplars(&mut exemplars);
@@ -185,8 +191,8 @@ fn slice_ends(rows: &[SourceRow]) -> Vec<i64> {
 
 impl Input {
     /// The caller settles it before it uses its row.
-    fn open(part: &SeriesPart) -> Result<Input, PartError> {
-        let reader = part.reader()?;
+    fn open(part: &SeriesPart, deletes: PartDeletes) -> Result<Input, PartError> {
+        let reader = part.reader(deletes)?;
         let contents = reader.contents().clone();
         let rows = if contents.groups.is_empty() { Arc::default() } else { reader.group_rows(0)? };
         let texts = vec![None; contents.texts.len()];

@@ -9,7 +9,7 @@ use crate::part::index_file::{IndexReader, Section, check, read_at};
 use crate::part::{PartError, PartFiles};
 use crate::series::index::{GroupFacts, GroupRows, StoredTexts, decode_groups};
 use crate::series::reader::RowReader;
-use crate::series::{LabelHash, RowKinds, SERIES_FILE, SERIES_INDEX_FILE};
+use crate::series::{LabelHash, PartDeletes, RowKinds, SERIES_FILE, SERIES_INDEX_FILE};
 use basics::{Disk, DiskFile, OpenMode};
 use model::{LabelMatcher, LabelSet, LabelTest, NAME_LABEL, SeriesError, SeriesSelection};
 use std::path::{Path, PathBuf};
@@ -71,7 +71,12 @@ impl SeriesPart {
     }
 
     /// Finds the rows of some kinds that a query selects, row group by row group.
-    pub fn finder<'a>(&'a self, selection: &'a SeriesSelection, kinds: RowKinds) -> Result<GroupFinder<'a>, PartError> {
+    pub fn finder<'a>(
+        &'a self,
+        selection: &'a SeriesSelection,
+        kinds: RowKinds,
+        deletes: PartDeletes,
+    ) -> Result<GroupFinder<'a>, PartError> {
         let contents = self.contents()?;
         let known = vec![Vec::new(); selection.matchers.len()];
         Ok(GroupFinder {
@@ -80,15 +85,28 @@ impl SeriesPart {
             contents,
             selection,
             kinds,
+            deletes,
             known,
             listed: Vec::new(),
             shared: Vec::new(),
         })
     }
 
-    /// Reads samples of rows.
-    pub fn reader(&self) -> Result<RowReader, PartError> {
-        Ok(RowReader::new(self.contents()?, self.open()?, self.context.cache.clone()))
+    /// Reads the samples of rows, except for deleted ones.
+    pub fn reader(&self, deletes: PartDeletes) -> Result<RowReader, PartError> {
+        Ok(RowReader::new(self.contents()?, self.open()?, self.context.cache.clone(), deletes))
+    }
+
+    /// Whether a row may have a deleted sample or exemplar.
+    pub(crate) fn holds_deleted(&self, deletes: &PartDeletes) -> Result<bool, PartError> {
+        let contents = self.contents()?;
+        for group in 0..contents.groups.len() {
+            let rows = contents.rows(group, &self.context.cache)?;
+            if (0..rows.rows.len()).any(|row| contents.left_of(&rows, row, (i64::MIN, i64::MAX), deletes).is_some()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Reads every byte of both files and compares every checksum; then counts the samples that its index names.
@@ -190,6 +208,18 @@ impl Contents {
         self.pairs(rows, row).map(|(name, value)| (self.texts.text(name), self.texts.text(value)))
     }
 
+    /// What deletes have left of a row's times within a range. `None` when they have removed none.
+    pub(crate) fn left_of(
+        &self,
+        rows: &GroupRows,
+        row: usize,
+        range: (i64, i64),
+        deletes: &PartDeletes,
+    ) -> Option<Vec<(i64, i64)>> {
+        let facts = &rows.rows[row];
+        deletes.left_of(self.texts_of(rows, row), (range.0.max(facts.first_ms), range.1.min(facts.last_ms)))
+    }
+
     pub(crate) fn hash(&self, rows: &GroupRows, row: usize) -> u64 {
         self.pairs(rows, row)
             .fold(0, |so_far, (name, value)| LabelHash::with(so_far, self.texts.hash(name), self.texts.hash(value)))
@@ -211,6 +241,7 @@ pub struct GroupFinder<'a> {
     contents: Arc<Contents>,
     selection: &'a SeriesSelection,
     kinds: RowKinds,
+    deletes: PartDeletes,
     /// For each matcher what is known of each text.
     known: Vec<Vec<TextVerdict>>,
     /// The rows of the row group that was searched last.
@@ -291,7 +322,9 @@ impl GroupFinder<'_> {
                     continue 'rows;
                 }
             }
-            found.push(FoundRow { group: number, row: u32::try_from(row).unwrap_or(u32::MAX) });
+            if contents.left_of(rows, row, (*first_ms, *last_ms), &self.deletes).is_none_or(|left| !left.is_empty()) {
+                found.push(FoundRow { group: number, row: u32::try_from(row).unwrap_or(u32::MAX) });
+            }
         }
         Ok(Ok(()))
     }

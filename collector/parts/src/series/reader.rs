@@ -11,8 +11,8 @@ use crate::series::index::{GroupRows, RowFacts, ValueForm};
 use crate::series::lists::{BASIC_LISTS, LISTS, List, RowKind};
 use crate::series::pages::ListForm;
 use crate::series::part::Contents;
-use crate::series::unscaled;
 use crate::series::write::ROW_SAMPLES_MAX;
+use crate::series::{PartDeletes, unscaled};
 use basics::DiskFile;
 use model::{Bucket, Exemplar, LabelSet, Samples};
 use std::ops::Range;
@@ -25,6 +25,7 @@ pub struct RowReader {
     cache: Arc<IndexCache>,
     group: Option<(u32, Arc<GroupRows>)>,
     pages: Box<[OpenPage; LISTS]>,
+    deletes: PartDeletes,
 }
 
 /// A page that is unpacked.
@@ -45,8 +46,13 @@ struct OpenPage {
 const EXEMPLAR_BYTES: usize = 64;
 
 impl RowReader {
-    pub(crate) fn new(contents: Arc<Contents>, file: Box<dyn DiskFile>, cache: Arc<IndexCache>) -> RowReader {
-        RowReader { contents, file, cache, group: None, pages: Box::default() }
+    pub(crate) fn new(
+        contents: Arc<Contents>,
+        file: Box<dyn DiskFile>,
+        cache: Arc<IndexCache>,
+        deletes: PartDeletes,
+    ) -> RowReader {
+        RowReader { contents, file, cache, group: None, pages: Box::default(), deletes }
     }
 
     pub(crate) fn contents(&self) -> &Arc<Contents> {
@@ -72,9 +78,42 @@ impl RowReader {
         self.pages.iter().map(|page| page.numbers.len() * size_of::<u64>() + page.texts.len() + page.packed.len()).sum()
     }
 
+    /// What deletes have left of a row's times within a range. `None` when they have removed none.
+    pub(crate) fn left_of(
+        &mut self,
+        (group, row): (u32, u32),
+        range: (i64, i64),
+    ) -> Result<Option<Vec<(i64, i64)>>, PartError> {
+        if self.deletes.0.is_empty() {
+            return Ok(None);
+        }
+        let rows = self.rows(group)?;
+        self.facts(&rows, row as usize)?;
+        Ok(self.contents.left_of(&rows, row as usize, range, &self.deletes))
+    }
+
     /// Appends to `samples` the samples of a row that are in a range, both ends included. After an error the caller
     /// truncates `samples` to their former length.
-    pub fn read(
+    pub fn read(&mut self, row: (u32, u32), range: (i64, i64), samples: &mut Samples) -> Result<(), PartError> {
+        let left = self.left_of(row, range)?;
+        left.as_deref().unwrap_or(&[range]).iter().try_for_each(|range| self.read_range(row, *range, samples))
+    }
+
+    /// Like [`RowReader::read`], for a row of exemplars.
+    pub fn read_exemplars(
+        &mut self,
+        row: (u32, u32),
+        range: (i64, i64),
+        exemplars: &mut Vec<Exemplar>,
+    ) -> Result<(), PartError> {
+        let left = self.left_of(row, range)?;
+        left.as_deref()
+            .unwrap_or(&[range])
+            .iter()
+            .try_for_each(|range| self.read_exemplar_range(row, *range, exemplars))
+    }
+
+    fn read_range(
         &mut self,
         (group, row): (u32, u32),
         range: (i64, i64),
@@ -111,8 +150,7 @@ impl RowReader {
         Ok(())
     }
 
-    /// Appends to `exemplars` those of a row of exemplars that are in a range, both ends included.
-    pub fn read_exemplars(
+    fn read_exemplar_range(
         &mut self,
         (group, row): (u32, u32),
         range: (i64, i64),

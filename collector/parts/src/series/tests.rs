@@ -43,7 +43,10 @@ fn read(disk: &FaultyDisk, dir: &Path, written: &WrittenSeries) -> Everything {
     let part = context.part(dir.to_path_buf(), written.files);
     assert_eq!(part.verify().unwrap(), written.samples);
     let selection = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
-    let (mut finder, mut reader) = (part.finder(&selection, RowKinds::ALL).unwrap(), part.reader().unwrap());
+    let (mut finder, mut reader) = (
+        part.finder(&selection, RowKinds::ALL, PartDeletes::default()).unwrap(),
+        part.reader(PartDeletes::default()).unwrap(),
+    );
     let (mut found, mut all) = (Vec::new(), Everything::new());
     for group in 0..finder.groups() {
         finder.find(group, &mut found, &|_| Ok(())).unwrap().unwrap();
@@ -137,7 +140,7 @@ proptest! {
             part.iter().for_each(|(series, samples)| wanted.entry(series.clone()).or_default().extend(samples.iter().copied()));
         }
         let wanted: Everything = wanted.into_iter().map(|(series, samples)| (series, samples.into_iter().collect())).collect();
-        let inputs: Vec<&SeriesPart> = inputs.iter().collect();
+        let inputs: Vec<_> = inputs.iter().map(|part| (part, PartDeletes::default())).collect();
         let dir = Path::new("/parts/merged");
         let merged = merge_series(&disk, dir, &inputs, SETTINGS, None, &|| false).unwrap();
         let counted = |all: &Everything| all.values().map(|samples| samples.len() as u64).sum::<u64>();
@@ -177,7 +180,9 @@ fn an_index_of_any_bytes_is_read_without_harm() {
             let context = Arc::new(SeriesContext::new(Arc::new(disk.clone()), 1 << 20, LabelHash::default()));
             let part = context.part(dir.to_path_buf(), files);
             let selection = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
-            let (Ok(mut finder), Ok(mut reader)) = (part.finder(&selection, RowKinds::ALL), part.reader()) else {
+            let (Ok(mut finder), Ok(mut reader)) =
+                (part.finder(&selection, RowKinds::ALL, PartDeletes::default()), part.reader(PartDeletes::default()))
+            else {
                 continue;
             };
             let mut found = Vec::new();
@@ -211,6 +216,12 @@ fn a_search_for_series_can_be_stopped_between_two_labels_of_a_row_group() {
     let (mut found, left) = (Vec::new(), std::cell::Cell::new(20_usize));
     let stopped = || model::SeriesError::Stopped("too long".to_owned());
     let worked = |bytes| left.get().checked_sub(bytes).map(|rest| left.set(rest)).ok_or_else(stopped);
-    assert!(part.finder(&selection, RowKinds::ALL).unwrap().find(0, &mut found, &worked).unwrap().is_err());
+    assert!(
+        part.finder(&selection, RowKinds::ALL, PartDeletes::default())
+            .unwrap()
+            .find(0, &mut found, &worked)
+            .unwrap()
+            .is_err()
+    );
     assert_eq!(found.len(), 3);
 }

@@ -95,7 +95,12 @@ impl<P> LivePart<P> {
 
     /// Notes that it holds none of these deleted records.
     pub(super) fn note_free_of(&self, hidden: &HiddenSequences) {
-        self.free_of.fetch_max(hidden.newest(), Ordering::AcqRel);
+        self.note_free_up_to(TombstoneId(hidden.newest()));
+    }
+
+    /// Notes that it holds nothing of this tombstone or an earlier one.
+    pub(super) fn note_free_up_to(&self, tombstone: TombstoneId) {
+        self.free_of.fetch_max(tombstone.0, Ordering::AcqRel);
     }
 
     /// True when it is known to hold no record of this tombstone or an earlier one.

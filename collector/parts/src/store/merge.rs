@@ -4,7 +4,7 @@
 //! A store runs one merge at a time. An input may be quarantined while the output is written; the output is then discarded.
 
 use super::work_memory::WorkMemory;
-use super::{Durable, LivePart, PartKind, Store, StoreDir, StoreError};
+use super::{Durable, LivePart, PartKind, SeriesTombstones, Store, StoreDir, StoreError};
 use crate::hidden::HiddenSequences;
 use crate::manifest::{Edit, PartEntry, PartId};
 use crate::merge_plan::{Merge, MergeCandidate, MergeReason, candidates, plan};
@@ -69,6 +69,8 @@ pub struct MergeJob<'a, P> {
     pub inputs: &'a [Arc<LivePart<P>>],
     /// The deleted records to leave out.
     pub hidden: &'a HiddenSequences,
+    /// The deleted series to leave out.
+    pub deleted_series: &'a SeriesTombstones,
     /// In a split, the records of this output.
     pub window: Option<&'a ExpiryWindow<'a>>,
     /// To be called often; the merge ends when it returns true.
@@ -90,6 +92,7 @@ struct RunningMerge<P> {
     outputs: Vec<PartId>,
     inputs: Vec<Arc<LivePart<P>>>,
     hidden: Arc<HiddenSequences>,
+    deleted_series: SeriesTombstones,
     dir: StoreDir,
     memory: RefCell<WorkMemory>,
 }
@@ -146,7 +149,7 @@ impl<K: PartKind> Store<K> {
             Ok(running) => running,
             Err(outcome) => return Ok(outcome),
         };
-        let RunningMerge { outputs, inputs, hidden, dir, memory, .. } = &running;
+        let RunningMerge { outputs, inputs, hidden, deleted_series, dir, memory, .. } = &running;
         let is_stopped = &|| {
             memory.borrow_mut().top_up();
             is_stopped()
@@ -154,7 +157,15 @@ impl<K: PartKind> Store<K> {
         let written = outputs.iter().zip(windows.iter().copied()).map(|(output, window)| {
             K::write_merged(
                 self,
-                &MergeJob { disk: &*dir.disk, dir: &dir.part_dir(*output), inputs, hidden, window, is_stopped },
+                &MergeJob {
+                    disk: &*dir.disk,
+                    dir: &dir.part_dir(*output),
+                    inputs,
+                    hidden,
+                    deleted_series,
+                    window,
+                    is_stopped,
+                },
             )
         });
         let outcome = self.end_merge(&running, written.collect())?;
@@ -172,9 +183,9 @@ impl<K: PartKind> Store<K> {
         let mut candidates = candidates(durable.manifest.state());
         candidates.retain(|part| !damaged.iter().any(|(id, _)| *id == part.id));
         let mut merge = pick(&candidates).ok_or(MergeOutcome::Idle)?;
-        let (parts, hidden) = {
+        let (parts, hidden, deleted_series) = {
             let view = self.view();
-            (view.parts_of(merge.tenant), view.hidden_of(merge.tenant))
+            (view.parts_of(merge.tenant), view.hidden_of(merge.tenant), view.deleted_series.clone())
         };
         let inputs = merge.parts.iter().map(|id| parts.iter().find(|part| part.id() == *id).cloned());
         let mut inputs: Vec<_> = inputs.collect::<Option<_>>().ok_or(MergeOutcome::Idle)?;
@@ -186,7 +197,7 @@ impl<K: PartKind> Store<K> {
         }
         durable.being_merged.extend(&merge.parts);
         let (outputs, dir) = ((0..outputs).map(|_| durable.new_part_id()).collect(), durable.dir.clone());
-        Ok(RunningMerge { merge, outputs, inputs, hidden, dir, memory: RefCell::new(memory) })
+        Ok(RunningMerge { merge, outputs, inputs, hidden, deleted_series, dir, memory: RefCell::new(memory) })
     }
 
     /// Reserves the memory for a merge. Drops inputs from the end, down to two, while it would need more than its share of the

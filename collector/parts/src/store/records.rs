@@ -228,11 +228,11 @@ impl PartKind for Records {
     }
 
     fn side_files(state: &ManifestState) -> Vec<PathBuf> {
-        state.tombstones().map(|tombstone| hide::path_of(Path::new(""), tombstone.id)).collect()
+        super::tombstone_files(state)
     }
 
     fn prepare_side_files(disk: &dyn Disk, dir: &Path, state: &ManifestState) -> Result<(), StoreError> {
-        hide::prepare_dir(disk, dir, state)
+        super::prepare_tombstones(disk, dir, state)
     }
 
     fn check_side_files(
@@ -241,7 +241,7 @@ impl PartKind for Records {
         state: &ManifestState,
         check: &mut StoreCheck,
     ) -> Result<(), StoreError> {
-        check.orphans.extend(hide::orphans(disk, dir, state)?);
+        check.orphans.extend(super::orphan_tombstones(disk, dir, state)?);
         check.damaged_side_files.extend(hide::read_hidden(disk, dir, state).err().map(|error| error_chain(&error)));
         Ok(())
     }

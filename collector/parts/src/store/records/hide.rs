@@ -5,15 +5,13 @@
 
 use super::tombstone_file;
 use crate::hidden::HiddenSequences;
-use crate::limits::{HIDDEN_PER_DELETE_MAX, HIDDEN_RECORDS_MAX};
-use crate::manifest::{Edit, ManifestState, Tombstone, TombstoneId};
-use crate::store::{PartStore, StoreError, list_where};
-use basics::{Disk, TenantId, Timestamp, carry_on};
+use crate::manifest::{ManifestState, Tombstone, TombstoneId};
+use crate::store::tombstones::{path_of, refuse_too_many};
+use crate::store::{PartStore, StoreError};
+use basics::{Disk, TenantId, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
-
-const TOMBSTONES_DIR: &str = "tombstones";
 
 /// The records of one delete.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,33 +44,25 @@ impl PartStore {
             return Ok(sequences.len() as u64);
         };
         refuse_too_many(sequences.len(), durable.manifest.state())?;
-        // A commit that is in doubt may have used the next id, and its file.
-        durable.manifest.settle()?;
-        let id = TombstoneId(durable.manifest.state().next_tombstone_id());
-        let path = path_of(&durable.dir.path, id);
-        let committed = tombstone_file::write(&*durable.dir.disk, &path, &sequences).and_then(|crc| {
-            let tombstone = Tombstone {
-                id,
-                tenant,
-                time_min: deleted.time_min,
-                time_max: deleted.time_max,
-                sequence_min: first,
-                sequence_max: last,
-                created_at: deleted.now,
-                records: sequences.len() as u64,
-                settled_at: deleted.next,
-                crc,
-            };
-            // This is slow for many records, so it runs before readers are locked out.
-            let hidden = self.hidden_with(tenant, &sequences, id);
-            let edits = [Edit::AddTombstone(tombstone)];
-            self.commit(&mut durable, &edits, &|view| drop(view.hidden.insert(tenant, hidden.clone())))
-        });
-        // If the commit is in doubt, the manifest may name the file after a restart.
-        if committed.is_err() && !durable.manifest.is_in_doubt() {
-            carry_on(durable.dir.disk.remove_file(&path), "the next start deletes what the manifest does not name");
-        }
-        committed.map(|_| sequences.len() as u64)
+        let (id, content) = (durable.next_tombstone_id()?, tombstone_file::content_of(&sequences));
+        let tombstone = Tombstone {
+            id,
+            tenant,
+            time_min: deleted.time_min,
+            time_max: deleted.time_max,
+            sequence_min: first,
+            sequence_max: last,
+            created_at: deleted.now,
+            records: sequences.len() as u64,
+            settled_at: deleted.next,
+            crc: crc32c::crc32c(&content),
+        };
+        // This is slow for many records, so it runs before readers are locked out.
+        let hidden = self.hidden_with(tenant, &sequences, id);
+        self.add_tombstone(&mut durable, tombstone, &content, &|view| {
+            drop(view.hidden.insert(tenant, hidden.clone()))
+        })?;
+        Ok(sequences.len() as u64)
     }
 
     fn hidden_with(&self, tenant: TenantId, sequences: &[u64], id: TombstoneId) -> Arc<HiddenSequences> {
@@ -84,17 +74,6 @@ impl PartStore {
     pub fn hidden_records(&self) -> u64 {
         self.state().hidden_records()
     }
-}
-
-fn refuse_too_many(records: usize, state: &ManifestState) -> Result<(), StoreError> {
-    if records > HIDDEN_PER_DELETE_MAX {
-        return Err(StoreError::TooManyDeleted { records, limit: HIDDEN_PER_DELETE_MAX });
-    }
-    let hidden = state.hidden_records();
-    if hidden.saturating_add(records as u64) > HIDDEN_RECORDS_MAX as u64 {
-        return Err(StoreError::TooManyHidden { hidden, limit: HIDDEN_RECORDS_MAX });
-    }
-    Ok(())
 }
 
 /// Reads the records that the tombstones of a store hide, by tenant.
@@ -122,30 +101,6 @@ pub(super) fn read_hidden_of(
         newest = newest.max(tombstone.id);
     }
     Ok(HiddenSequences::new(sequences, newest))
-}
-
-/// Tombstone files that the manifest does not name: their delete was not committed, or their tombstone was dropped.
-pub(super) fn orphans(disk: &dyn Disk, store_dir: &Path, state: &ManifestState) -> Result<Vec<PathBuf>, StoreError> {
-    let named: BTreeSet<String> = state.tombstones().map(|tombstone| file_name(tombstone.id)).collect();
-    list_where(disk, &store_dir.join(TOMBSTONES_DIR), &|entry| !entry.is_dir && !named.contains(&entry.name))
-}
-
-/// Creates the directory of tombstones and deletes its orphans.
-pub(super) fn prepare_dir(disk: &dyn Disk, store_dir: &Path, state: &ManifestState) -> Result<(), StoreError> {
-    let dir = store_dir.join(TOMBSTONES_DIR);
-    disk.create_dir_all(&dir).map_err(StoreError::disk("create", &dir))?;
-    for path in orphans(disk, store_dir, state)? {
-        disk.remove_file(&path).map_err(StoreError::disk("remove", &path))?;
-    }
-    Ok(())
-}
-
-pub(super) fn path_of(store_dir: &Path, id: TombstoneId) -> PathBuf {
-    store_dir.join(TOMBSTONES_DIR).join(file_name(id))
-}
-
-fn file_name(id: TombstoneId) -> String {
-    format!("{:016x}", id.0)
 }
 
 #[cfg(test)]

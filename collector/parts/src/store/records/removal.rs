@@ -6,20 +6,17 @@
 //! A part in quarantine keeps its records, so the tombstones that may cover them stay too.
 
 use super::Records;
-use super::hide::{path_of, read_hidden_of};
+use super::hide::read_hidden_of;
 use crate::hidden::HiddenSequences;
 use crate::limits::HIDDEN_RECORDS_MAX;
-use crate::manifest::{Edit, PartId, Tombstone, TombstoneId};
+use crate::manifest::{PartId, Tombstone, TombstoneId};
 use crate::merge_plan::{Merge, MergeReason};
 use crate::part::PartError;
+use crate::store::tombstones::REMOVE_AFTER;
 use crate::store::{LivePart, MergeOutcome, PartStore, StoreError, View};
 use basics::{ErrorClass, TenantId, Timestamp, carry_on, error_chain};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
-
-/// A removal waits this long after the delete, unless many records are hidden.
-pub(crate) const REMOVE_AFTER: Duration = Duration::from_secs(60);
 
 impl PartStore {
     /// Rewrites one part that holds deleted records. If there is none, drops the obsolete tombstones and returns `None`.
@@ -51,7 +48,7 @@ impl PartStore {
                 }
             }
         }
-        self.drop_tombstones().map(|()| None)
+        self.drop_obsolete().map(|()| None)
     }
 
     /// The tenants whose deletes are old enough.
@@ -64,7 +61,7 @@ impl PartStore {
         tenants.into_iter().filter_map(|tenant| Some((tenant, view.hidden.get(&tenant)?.clone()))).collect()
     }
 
-    fn drop_tombstones(&self) -> Result<(), StoreError> {
+    fn drop_obsolete(&self) -> Result<(), StoreError> {
         // Usually there are none; then there is no need to wait for a seal.
         if self.state().tombstones().len() == 0 {
             return Ok(());
@@ -75,11 +72,7 @@ impl PartStore {
             let obsolete = view.state.tombstones().filter(|tombstone| view.is_obsolete(tombstone));
             obsolete.map(|tombstone| (tombstone.id, tombstone.tenant)).collect()
         };
-        if obsolete.is_empty() {
-            return Ok(());
-        }
-        let edits: Vec<Edit> = obsolete.iter().map(|(id, _)| Edit::DropTombstone(*id)).collect();
-        self.commit(&mut durable, &edits, &|_| {})?;
+        self.drop_tombstones(&mut durable, &obsolete.iter().map(|(id, _)| *id).collect::<Vec<_>>(), &|_| {})?;
         let (disk, dir) = (&*durable.dir.disk, &durable.dir.path);
         for tenant in obsolete.iter().map(|(_, tenant)| *tenant).collect::<BTreeSet<_>>() {
             let left = read_hidden_of(disk, dir, durable.manifest.state(), tenant);
@@ -91,9 +84,6 @@ impl PartStore {
                 Some(hidden) => drop(self.view_mut().hidden.insert(tenant, Arc::new(hidden))),
                 None => {}
             }
-        }
-        for (id, _) in obsolete {
-            carry_on(disk.remove_file(&path_of(dir, id)), "the next start deletes what the manifest does not name");
         }
         Ok(())
     }

@@ -1,11 +1,13 @@
 //! Deletes, removals, seals, merges and restarts: what was deleted stays so, what was not stays too.
 
 use super::*;
+use crate::limits::HIDDEN_PER_DELETE_MAX;
 use crate::manifest::ManifestError;
 use crate::store::MergeOutcome;
 use crate::store::tests::{
     DAY, DIR, FAULTS, Request, TENANTS, append, first_several, open, part_dirs, replay, sequences,
 };
+use basics::carry_on;
 use proptest::prelude::*;
 use std::cell::RefCell;
 use testkit::faulty_disk::{FaultyDisk, Unsynced};
@@ -122,7 +124,7 @@ fn all_stored(store: &PartStore) -> Vec<Vec<u64>> {
 }
 
 fn tombstone_files(disk: &FaultyDisk) -> usize {
-    disk.list(&Path::new(DIR).join(TOMBSTONES_DIR)).unwrap().len()
+    disk.list(&Path::new(DIR).join("tombstones")).unwrap().len()
 }
 
 fn append_some(times: &[(usize, i64)]) -> Vec<Deed> {
@@ -301,7 +303,7 @@ fn a_damaged_tombstone_stops_the_start_and_is_named() {
         perform_all(&store, &mut Model::default(), &append_some(&[(0, 1), (0, 2)]));
         delete(&store, TENANTS[0], vec![1]).unwrap();
     }
-    let path = Path::new(DIR).join(TOMBSTONES_DIR).join(file_name(TombstoneId(1)));
+    let path = path_of(Path::new(DIR), TombstoneId(1));
     let whole = disk.bytes_of(&path);
     disk.flip(&path, 33, 1);
     let error = open(&disk).unwrap_err();

@@ -3,6 +3,11 @@ use crate::manifest::TombstoneId;
 use basics::{TenantId, Timestamp};
 use testkit::faulty_disk::FaultyDisk;
 
+fn write(disk: &FaultyDisk, path: &Path, sequences: &[u64]) -> Result<u32, basics::StateError> {
+    let content = content_of(sequences);
+    tombstones::FORMAT.write(disk, path, &[&content]).map(|()| crc32c::crc32c(&content))
+}
+
 #[test]
 fn a_tombstone_reads_its_own_file_and_no_damaged_foreign_or_missing_one() {
     let (disk, path) = (FaultyDisk::new(1), Path::new("/t"));

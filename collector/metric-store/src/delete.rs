@@ -1,0 +1,86 @@
+//! Deletes the samples and exemplars of series within a range of time.
+//!
+//! A delete seals the head, and then hides the series in all parts with one tombstone. The write-ahead log is never replayed
+//! from before a seal, so deleted samples cannot come back. The merge thread rewrites the parts later.
+
+use crate::{MetricStore, MetricStoreError};
+use basics::{TenantId, Timestamp};
+use model::{LabelMatcher, LabelSet, QuestionWatch, SeriesError, SeriesSelection};
+use parts::DeletedSeries;
+use parts::series::stored_hash;
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+
+/// What to delete.
+#[derive(Debug, Clone)]
+pub struct SeriesDelete {
+    /// The tenant of the series.
+    pub tenant: TenantId,
+    /// A series must satisfy all matchers of one of them.
+    pub selectors: Vec<Vec<LabelMatcher>>,
+    /// The first time, in milliseconds.
+    pub first_ms: i64,
+    /// The last time, inclusive.
+    pub last_ms: i64,
+}
+
+/// Takes the position of the write-ahead log and a function for the newest values, as [`MetricStore::freeze`] does.
+pub type FreezeNow<'a> = &'a dyn Fn(u64, &dyn Fn() -> Vec<u8>) -> bool;
+
+impl SeriesDelete {
+    /// Each selector with the range.
+    pub fn selections(&self) -> impl Iterator<Item = SeriesSelection> {
+        let SeriesDelete { first_ms, last_ms, .. } = *self;
+        self.selectors.iter().map(move |matchers| SeriesSelection { matchers: matchers.clone(), first_ms, last_ms })
+    }
+}
+
+impl MetricStore {
+    /// The series that a delete would affect. Parts in quarantine are not searched.
+    pub fn matching(
+        &self,
+        delete: &SeriesDelete,
+        watch: &dyn QuestionWatch,
+    ) -> Result<BTreeSet<LabelSet>, SeriesError> {
+        let (mut snapshot, mut series) = (self.snapshot(delete.tenant), BTreeSet::new());
+        snapshot.quarantined.clear();
+        for selection in delete.selections().filter(|selection| selection.first_ms <= selection.last_ms) {
+            series.extend(snapshot.stored_series(&selection, watch)?);
+        }
+        Ok(series)
+    }
+
+    /// Durably deletes everything that matches and was written before the call, and returns the series. After an error nothing
+    /// is deleted, unless the manifest is in doubt.
+    ///
+    /// `between_writes` calls its argument while no thread writes, and returns its result.
+    pub fn delete(
+        &self,
+        delete: &SeriesDelete,
+        now: Timestamp,
+        between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
+        watch: &dyn QuestionWatch,
+    ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
+        let freeze: FreezeNow<'_> =
+            &|next, newest| self.store.freeze_with(next, |head| Some((head.successor(), newest())));
+        // A freeze fails only while an earlier head waits for its seal.
+        while !between_writes(freeze) {
+            watch.worked(0)?;
+            self.seal()?;
+        }
+        self.seal()?;
+        let series = self.matching(delete, watch)?;
+        let [time_min, time_max] =
+            [delete.first_ms, delete.last_ms].map(|time_ms| Timestamp(time_ms.saturating_mul(1_000_000)));
+        let hashes = series.iter().map(stored_hash).collect();
+        self.store.hide_series(DeletedSeries { tenant: delete.tenant, series: hashes, time_min, time_max, now })?;
+        Ok(series)
+    }
+
+    /// Makes the next merges remove a tenant's deleted samples from disk without the usual delay. False when none is left.
+    pub fn hurry_removal(&self, tenant: TenantId) -> bool {
+        let Some(newest) = self.store.newest_series_tombstone(tenant) else { return false };
+        self.store.kind().hurried.fetch_max(newest.0, Ordering::Relaxed);
+        true
+    }
+}
