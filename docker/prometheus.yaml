@@ -8,6 +8,8 @@ scrape_configs:
   - job_name: fleet
     metrics_path: /metrics/fleet
     honor_labels: true
+    # For precise percentiles, from Prometheus 3.8 on:
+    # scrape_native_histograms: true
     authorization: { credentials_file: /run/secrets/token }
     static_configs:
       - targets: ["collector:7070"]

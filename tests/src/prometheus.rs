@@ -37,7 +37,7 @@ pub struct Prometheus {
 pub struct Series {
     /// Its labels by name.
     pub labels: BTreeMap<String, String>,
-    /// Its values, the oldest first.
+    /// Its values, the oldest first. That of a native histogram is its count.
     pub values: Vec<f64>,
 }
 
@@ -51,21 +51,25 @@ impl Prometheus {
     /// what it has not seen grow has no rate. `targets` says where the services of `docker-compose.yml` are; a job whose service
     /// is not named is left out.
     pub fn start(work_dir: &Path, token_file: &Path, targets: &[(&str, SocketAddr)]) -> Prometheus {
-        require_program("prometheus");
         let shipped = fs::read_to_string(repository().join("docker/prometheus.yaml")).expect("the file is there");
-        let config_path = work_dir.join("prometheus.yaml");
         let shipped = shipped.replace("/run/secrets/token", &token_file.display().to_string());
-        let config = config(&shipped, targets);
-        fs::write(&config_path, &config).expect("the work directory can be written");
+        Prometheus::with_config(work_dir, &config(&shipped, targets), "exemplar-storage")
+    }
+
+    /// Starts one with this configuration and these features, and waits until it has scraped each job.
+    pub fn with_config(work_dir: &Path, config: &str, features: &str) -> Prometheus {
+        require_program("prometheus");
+        let config_path = work_dir.join("prometheus.yaml");
+        fs::write(&config_path, config).expect("the work directory can be written");
         let address = free_address().expect("a port is free");
         let mut command = Command::new("prometheus");
         command.arg(format!("--config.file={}", config_path.display()));
         command.arg(format!("--storage.tsdb.path={}", work_dir.join("prometheus").display()));
         command.arg(format!("--web.listen-address={address}"));
-        command.args(["--enable-feature=exemplar-storage", "--log.level=warn"]);
+        command.args([&format!("--enable-feature={features}"), "--log.level=warn"]);
         let guest = Guest::start("prometheus", command, address, work_dir);
         let prometheus = Prometheus { _guest: Some(guest), ..Prometheus::at(address, None) };
-        let (begun, jobs) = (Instant::now(), config.matches("job_name:").count());
+        let (begun, jobs) = (Instant::now(), config.matches("job_name").count());
         // It refuses questions until its store is open.
         let is_ready = || get(address, "/-/ready", NETWORK_DEADLINE).is_ok_and(|answer| answer.status == 200);
         while !is_ready() || prometheus.now("up == 1").len() < jobs {
@@ -102,7 +106,8 @@ impl Prometheus {
         exemplars.filter_map(|exemplar| exemplar["labels"]["trace_id"].as_str().map(str::to_owned)).collect()
     }
 
-    fn ask(&self, question: &str) -> Value {
+    /// The data of the answer to a path below `/api/v1/`.
+    pub fn ask(&self, question: &str) -> Value {
         let path = format!("/api/v1/{question}");
         let mut connection = HttpConnection::connect(self.address, NETWORK_DEADLINE).expect("Prometheus is there");
         let tenant = self.tenant.map(|tenant| ("x-scope-orgid", tenant));
@@ -135,14 +140,17 @@ fn config(shipped: &str, targets: &[(&str, SocketAddr)]) -> String {
 }
 
 fn series(answer: &Value) -> Vec<Series> {
-    let number = |sample: &Value| sample[1].as_str().and_then(|text| text.parse().ok()).unwrap_or(f64::NAN);
+    let number = |sample: &Value| {
+        let text = sample[1].as_str().or(sample[1]["count"].as_str());
+        text.and_then(|text| text.parse().ok()).unwrap_or(f64::NAN)
+    };
     let one = |found: &Value| {
         let labels = found["metric"].as_object().into_iter().flatten();
         let labels =
             labels.map(|(name, value)| (name.clone(), value.as_str().unwrap_or_default().to_owned())).collect();
-        let values = match found["values"].as_array() {
+        let values = match found["values"].as_array().or(found["histograms"].as_array()) {
             Some(values) => values.iter().map(number).collect(),
-            None => vec![number(&found["value"])],
+            None => vec![number(found.get("value").unwrap_or(&found["histogram"]))],
         };
         Series { labels, values }
     };

@@ -1,5 +1,7 @@
 //! The series of all tenants, and their position in the write-ahead log.
 
+mod forget;
+
 use crate::exposition::{Format, Scrape, lock};
 use crate::history::SeriesExemplars;
 use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};

@@ -118,7 +118,8 @@ impl Series {
             self.value = SeriesValue::Native(Box::new(Native { histogram: total.clone(), ..Native::default() }));
             // After a gap without values the total may well continue.
             let is_new = point.start_ms != 0 && before.is_none_or(|before| point.start_ms > before.time_ms);
-            (Some(point.start_ms).filter(|_| is_new), is_new)
+            // A start at the point's own time says that the true one is unknown.
+            (Some(point.start_ms).filter(|_| is_new), is_new && point.start_ms < point.time_ms)
         };
         if has_begun {
             self.born = if times.is_fresh() { times.shown } else { Timestamp::MIN };

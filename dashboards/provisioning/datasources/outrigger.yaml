@@ -59,6 +59,6 @@ datasources:
           - name: Requests a second
             query: sum by (span_name) (rate(traces_spanmetrics_calls_total{$$__tags}[5m]))
           - name: Duration, 95 %
-            query: histogram_quantile(0.95, sum by (le, span_name) (rate(traces_spanmetrics_latency_bucket{$$__tags}[5m])))
+            query: histogram_quantile(0.95, sum by (span_name) (rate(traces_spanmetrics_latency{$$__tags}[5m]))) or histogram_quantile(0.95, sum by (le, span_name) (rate(traces_spanmetrics_latency_bucket{job!="", $$__tags}[5m])))
     secureJsonData:
       httpHeaderValue1: Bearer $__file{/run/secrets/token}

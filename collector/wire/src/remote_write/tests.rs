@@ -143,8 +143,13 @@ fn span(number: u32, offset: i64, length: u64) -> Part {
 /// What is read of a request, a line for each rejection, sample, exemplar and metadata.
 fn lines(body: &[u8]) -> Vec<String> {
     crate::fuzz::remote_write(&[&[1], body].concat());
-    let limits =
-        RecordLimits { record_bytes_max: 1 << 20, oldest: Timestamp(1), newest: Timestamp(i64::MAX), ..LIMITS };
+    let limits = RecordLimits {
+        attributes_max: 16,
+        record_bytes_max: 1 << 20,
+        oldest: Timestamp(1),
+        newest: Timestamp(i64::MAX),
+        ..LIMITS
+    };
     let survey = survey(body, &limits).unwrap();
     let mut lines: Vec<String> = survey.rejected.iter().map(|one| one.reason.name().to_owned()).collect();
     let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
@@ -315,4 +320,28 @@ fn masking_tells_the_uses_of_a_symbol_apart_and_keeps_histograms_and_start_times
     let want =
         ["up/[masked] 1..8 0", "up/[masked] 4..9 Unknown 2 0 1..2:2", "up/[masked] # {\"token\": \"[masked]\"} 0 8"];
     assert_eq!(lines(&mask_request(&body, &job).unwrap().message), want);
+}
+
+/// Prometheus 3.16 scraped `/metrics/fleet` with the features `st-storage` and `metadata-wal-records`, and turned classic
+/// histograms into ones with custom bounds.
+#[test]
+fn requests_of_prometheus_3_are_read() {
+    let mut found = Vec::new();
+    for seed in testkit::fuzz_corpus::seeds("remote_write").iter().filter(|seed| seed.name.starts_with("prometheus_3"))
+    {
+        found.extend(lines(&expanded(&seed.bytes[1..])));
+    }
+    let found = found.join("\n");
+    for want in [
+        "/shop 1798254124960..1798254127015 7\n",
+        "/cumulative/latencies 1798254126220..1798254127015 Unknown 0 0\n",
+        "/delta/latencies 1798254126346..1798254128015 Unknown 100 10.4999",
+        "..1798254127015 Unknown 3 2.1 -inf..0.5:1 0.5..1:2\n",
+        "..-1:2 -0.001..0.001:1 0.55119",
+        "\"trace_id\": \"abababababababababababababababab\"} 0.7 1798254125960\n",
+        "orders_total counter \"Orders so far.\" \"\"\nlatency_seconds histogram \"Time to answer.\" \"seconds\"\n",
+    ] {
+        assert!(found.contains(want), "{want} in\n{found}");
+    }
+    assert_eq!([" Unknown ", " # "].map(|part| found.matches(part).count()), [8, 5], "{found}");
 }

@@ -4494,13 +4494,14 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Prometheus' text format. OpenMetrics, if the Accept header asks for it. */
+                /** @description Prometheus' text format. OpenMetrics, if the Accept header asks for it. Prometheus' protobuf format with native histograms, likewise. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
                         "application/openmetrics-text": string;
+                        "application/vnd.google.protobuf": string;
                         "text/plain": string;
                     };
                 };

@@ -1,0 +1,85 @@
+//! Removes the newest values of series that are being deleted.
+//!
+//! A classic histogram or a summary is one value, so it is removed whole when a selector matches one of its names.
+
+use super::FleetMetrics;
+use crate::history::{Recorded, millis};
+use crate::labels::{pairs, unescaped};
+use crate::series::{Series, SeriesValue};
+use crate::table::Table;
+use basics::{TenantId, Timestamp};
+use model::{LabelMatcher, NAME_LABEL, SeriesSelection};
+
+impl FleetMetrics {
+    /// Removes the values that match and whose time is in the range. A sender's next point begins its series again.
+    pub fn forget(&self, tenant: TenantId, selection: &SeriesSelection, now: Timestamp) {
+        self.change(&self.table(tenant), |table| {
+            table.forget_series(selection);
+            table.forget_descriptions(selection);
+            // During a scrape the values stay ended, and a later sweep removes them.
+            table.sweep(now);
+        });
+    }
+}
+
+impl Table {
+    fn forget_series(&mut self, selection: &SeriesSelection) {
+        for (_, series) in self.series.iter_mut() {
+            let Some(family) = self.families.get(series.family) else { continue };
+            let labels = [self.sources.get(series.source).map_or("", |source| &source.labels), &series.labels];
+            let fits = |suffix: &&str| matches(selection, &format!("{}{suffix}", family.name), labels);
+            if is_in_range(selection, time_of(series)) && suffixes(&series.value).iter().any(fits) {
+                let before = series.bytes();
+                (series.value, series.recorded) = (SeriesValue::Ended, Recorded::default());
+                (series.seen, series.time, series.start) = (Timestamp::MIN, 0, 0);
+                self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
+            }
+        }
+    }
+
+    /// Forgets `target_info`, and the metadata of metrics that are deleted by name alone.
+    fn forget_descriptions(&mut self, selection: &SeriesSelection) {
+        for (_, source) in self.sources.iter_mut() {
+            if is_in_range(selection, source.seen) && matches(selection, "target_info", [&source.labels, &source.info])
+            {
+                source.seen = Timestamp::MIN;
+            }
+        }
+        let is_by_name = selection.matchers.iter().all(|matcher| *matcher.name == *NAME_LABEL);
+        for (name, described) in self.described.iter_mut().filter(|_| is_by_name) {
+            let fits = |suffix| matches(selection, &format!("{name}{suffix}"), ["", ""]);
+            if is_in_range(selection, described.seen) && ["", "_total", "_bucket"].into_iter().any(fits) {
+                described.seen = Timestamp::MIN;
+            }
+        }
+    }
+}
+
+/// What a value adds to the name of its family in the history.
+fn suffixes(value: &SeriesValue) -> &'static [&'static str] {
+    match value {
+        SeriesValue::Number(..) | SeriesValue::Native(_) => &[""],
+        SeriesValue::Histogram(_) => &["_bucket", "_sum", "_count"],
+        SeriesValue::Summary(_) => &["", "_sum", "_count"],
+        SeriesValue::Ended => &["", "_bucket", "_sum", "_count"],
+    }
+}
+
+fn time_of(series: &Series) -> Timestamp {
+    Timestamp::from_unsigned_nanos(series.time).filter(|time| time.0 > 0).unwrap_or(series.seen)
+}
+
+fn is_in_range(selection: &SeriesSelection, time: Timestamp) -> bool {
+    (selection.first_ms..=selection.last_ms).contains(&millis(time))
+}
+
+fn matches(selection: &SeriesSelection, metric: &str, labels: [&str; 2]) -> bool {
+    let fits = |matcher: &LabelMatcher| {
+        if *matcher.name == *NAME_LABEL {
+            return matcher.matches(metric);
+        }
+        let found = labels.into_iter().flat_map(pairs).filter(|(name, _)| **name == *matcher.name).last();
+        matcher.matches(&unescaped(found.map_or("", |(_, value)| value)))
+    };
+    selection.matchers.iter().all(fits)
+}
