@@ -37,7 +37,7 @@ pub(crate) fn rows(
         AggregateOperator::Stddev => fold::rows::<simple::Deviation>(evaluator, aggregate, grid),
         AggregateOperator::Stdvar => fold::rows::<simple::Variance>(evaluator, aggregate, grid),
         AggregateOperator::Quantile => quantile::rows(evaluator, aggregate, grid),
-        AggregateOperator::Topk | AggregateOperator::Bottomk => ranking::rows(evaluator, aggregate, grid),
+        AggregateOperator::Topk | AggregateOperator::Bottomk => ranking::rows(evaluator, aggregate, place, grid),
         AggregateOperator::Limitk => choice::first_rows(evaluator, aggregate, grid),
         AggregateOperator::LimitRatio => choice::share_of_rows(evaluator, aggregate, grid),
         AggregateOperator::CountValues => count_values::rows(evaluator, aggregate, place, grid),

@@ -1,6 +1,7 @@
 //! What a query is answered with.
 
-use model::{LabelSet, Samples};
+use model::{LabelSet, NativeHistogram, Sample, SampleValue, Samples};
+use std::sync::Arc;
 
 /// The answer to a query, and what its reader should know about it.
 #[derive(Debug, Clone)]
@@ -45,8 +46,18 @@ pub struct Point {
     pub labels: LabelSet,
     /// In milliseconds.
     pub time_ms: i64,
-    /// Its value then.
+    /// Its value then; NaN if it is a histogram.
     pub value: f64,
+    /// Its value then, if that is a histogram.
+    pub histogram: Option<Arc<NativeHistogram>>,
+}
+
+impl Point {
+    /// Its time and value.
+    pub fn sample(&self) -> Sample<'_> {
+        let value = self.histogram.as_ref().map_or(SampleValue::Float(self.value), SampleValue::Histogram);
+        Sample { time_ms: self.time_ms, start_ms: 0, value }
+    }
 }
 
 /// A series over time.
@@ -54,6 +65,6 @@ pub struct Point {
 pub struct Series {
     /// Which series.
     pub labels: LabelSet,
-    /// At least one.
+    /// At least one. Floats and histograms may alternate.
     pub samples: Samples,
 }

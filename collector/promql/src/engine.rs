@@ -5,10 +5,12 @@ use crate::evaluate::frame::Frame;
 use crate::evaluate::meter::Size;
 use crate::evaluate::{Evaluator, Outcome};
 use crate::limits::{DURATION_MS_MAX, STEPS_MAX, TIME_MS_MAX};
+use crate::parse::Extent;
 use crate::plan::{Kind, Node, Range, ValueKind};
-use crate::rows::{Grid, Numbers, Row, is_gap, size_of_labels, without_name};
+use crate::ranges::Extended;
+use crate::rows::{Grid, Numbers, Row, Stretch, is_gap, size_of_histograms, size_of_labels, without_name};
 use crate::{PromqlError, Query, Settings, WorkerThreads};
-use model::{LabelSet, QuestionWatch, Samples, SeriesSource};
+use model::{LabelSet, QuestionWatch, Samples, SeriesSource, is_stale};
 
 /// The moments of a range query: from the first on, a step apart, up to the last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,6 +43,7 @@ impl Engine<'_> {
             return Err(PromqlError::Evaluation(format!("the time {time_ms} ms is too far from 1970")));
         }
         let grid = Grid::one(time_ms);
+        let query = &query.for_extent(Extent::default(), self.watch)?;
         let evaluator = Evaluator::new(self, query.plan(), grid, time_ms);
         let value = match &query.plan().kind {
             Kind::Range(range) => Value::Matrix(evaluator.raw_samples(range, grid)?),
@@ -53,9 +56,11 @@ impl Engine<'_> {
                 Outcome::Numbers(numbers) => Value::Scalar { time_ms, value: numbers.at(0) },
                 Outcome::Rows(rows) => {
                     let rows = evaluator.with_final_names(rows)?;
-                    let points =
-                        rows.into_iter().map(|row| Point { labels: row.labels, time_ms, value: row.values[0] });
-                    Value::Vector(points.collect())
+                    let point = |mut row: Row| {
+                        let histogram = row.histograms.pop().flatten();
+                        Point { labels: row.labels, time_ms, value: row.values[0], histogram }
+                    };
+                    Value::Vector(rows.into_iter().map(point).collect())
                 }
             },
         };
@@ -65,6 +70,8 @@ impl Engine<'_> {
     /// The values of a query at each step; always a matrix.
     pub fn range(&self, query: &Query, steps: Steps) -> Result<Answer, PromqlError> {
         let grid = grid_of(steps)?;
+        let extent = Extent { step_ms: steps.step_ms, range_ms: steps.last_ms - steps.first_ms };
+        let query = &query.for_extent(extent, self.watch)?;
         let kind = query.plan().value_kind();
         if matches!(kind, ValueKind::Range | ValueKind::Text) {
             let kind = if kind == ValueKind::Text { "string" } else { "range vector" };
@@ -112,7 +119,7 @@ impl Evaluator<'_> {
         for row in rows.iter_mut().filter(|row| row.loses_name) {
             self.meter.worked(1)?;
             let before = row.size();
-            row.labels = without_name(&row.labels);
+            (row.labels, row.loses_name) = (without_name(&row.labels), false);
             self.meter.release_size(before)?;
             self.meter.hold_size(row.size())?;
         }
@@ -129,7 +136,8 @@ impl Evaluator<'_> {
                     Numbers::Each(values) => values,
                 };
                 self.meter.hold(grid.count * 2)?;
-                vec![Series { labels: LabelSet::default(), samples: samples_of(&values, grid, grid.count) }]
+                let row = Row::new(LabelSet::default(), false, values);
+                vec![Series { samples: samples_of(&row, grid, grid.count), labels: row.labels }]
             }
             Outcome::Rows(rows) => {
                 let rows = self.with_final_names(rows)?;
@@ -139,8 +147,9 @@ impl Evaluator<'_> {
                     // A time and a value each.
                     let count = row.values.iter().filter(|value| !is_gap(**value)).count();
                     self.meter.hold(count * 2)?;
-                    let samples = samples_of(&row.values, grid, count);
-                    self.meter.release(row.values.len())?;
+                    let samples = samples_of(&row, grid, count);
+                    self.meter.release_size(Size { bytes: 0, ..row.size() })?;
+                    self.meter.hold(size_of_histograms(&samples.histograms))?;
                     Ok(Series { samples, labels: row.labels })
                 };
                 rows.into_iter().map(series).collect::<Result<_, PromqlError>>()?
@@ -153,29 +162,35 @@ impl Evaluator<'_> {
     /// The stored samples: the answer to `x[5m]`.
     fn raw_samples(&self, range: &Range, grid: Grid) -> Result<Vec<Series>, PromqlError> {
         let frame = Frame::new(self, range.selector.moment, range.range_ms, grid);
+        let extended = Extended::of(range.selector.edges, frame, self.engine.settings.lookback_ms);
+        let frame = extended.map_or(frame, Extended::reach);
         let times = (frame.first_ms(), frame.last_ms());
-        let pieces =
-            self.each_series(&range.selector, times, &Vec::new, &|series: &mut Vec<Series>, labels, samples| {
-                self.meter.worked(samples.values.len())?;
-                self.meter.hold_size(Size { samples: samples.values.len() * 2, bytes: size_of_labels(labels) })?;
-                let kept = samples.without_stale();
-                let kept = kept.unwrap_or_else(|| Samples {
-                    times_ms: samples.times_ms.to_vec(),
-                    values: samples.values.to_vec(),
-                });
-                if !kept.values.is_empty() {
-                    series.push(Series { labels: labels.clone(), samples: kept });
-                }
-                Ok(())
-            })?;
-        Ok(pieces.into_iter().flatten().collect())
+        self.each_series(&range.selector, times, &Vec::new, &|series: &mut Vec<Series>, labels, samples| {
+            self.meter.worked(samples.values.len())?;
+            self.meter.hold_size(Size { samples: samples.size(), bytes: size_of_labels(labels) })?;
+            let mut kept = samples.filtered(|place| !is_stale(samples.values[place]));
+            if let Some(extended) = extended {
+                kept = extended.samples(Stretch::of(&kept), &self.meter, &mut self.notes.remarks(0, Some(labels)))?;
+            }
+            if !kept.values.is_empty() {
+                series.push(Series { labels: labels.clone(), samples: kept });
+            }
+            Ok(())
+        })
     }
 }
 
 /// The values that are not gaps; `count` is an upper bound for their number.
-pub(crate) fn samples_of(values: &[f64], grid: Grid, count: usize) -> Samples {
-    let mut samples = Samples { times_ms: Vec::with_capacity(count), values: Vec::with_capacity(count) };
-    let filled = values.iter().enumerate().filter(|(_, value)| !is_gap(**value));
-    filled.for_each(|(step, &value)| samples.push(grid.time(step), value));
+pub(crate) fn samples_of(row: &Row, grid: Grid, count: usize) -> Samples {
+    let mut samples = Samples::floats(Vec::with_capacity(count), Vec::with_capacity(count));
+    for (step, &value) in row.values.iter().enumerate().filter(|(_, value)| !is_gap(**value)) {
+        samples.times_ms.push(grid.time(step));
+        samples.values.push(value);
+    }
+    if row.has_histograms() {
+        let filled = row.histograms.iter().zip(&row.values).filter(|(_, value)| !is_gap(**value));
+        samples.histograms.reserve_exact(count);
+        samples.histograms.extend(filled.map(|(histogram, _)| histogram.clone()));
+    }
     samples
 }

@@ -7,6 +7,7 @@
 //! Start at [`Evaluator::value`].
 
 pub(crate) mod binary;
+pub(crate) mod bucketless;
 pub(crate) mod calls;
 pub(crate) mod change;
 pub(crate) mod flow;
@@ -22,6 +23,7 @@ use crate::notes::Notes;
 use crate::plan::{Kind, Node, ValueKind};
 use crate::rows::{Grid, Numbers, Row, is_gap};
 use crate::{Engine, PromqlError};
+use bucketless::Bucketless;
 use meter::Meter;
 use select::SharedSelectors;
 
@@ -34,6 +36,7 @@ pub(crate) struct Evaluator<'a> {
     pub(crate) notes: Notes,
     pub(crate) meter: Meter<'a>,
     pub(crate) shared: SharedSelectors,
+    pub(crate) bucketless: Bucketless<'a>,
 }
 
 /// The result of a node.
@@ -44,9 +47,10 @@ pub(crate) enum Outcome {
 }
 
 impl<'a> Evaluator<'a> {
-    pub(crate) fn new(engine: &'a Engine<'a>, plan: &Node, whole: Grid, end_ms: i64) -> Evaluator<'a> {
+    pub(crate) fn new(engine: &'a Engine<'a>, plan: &'a Node, whole: Grid, end_ms: i64) -> Evaluator<'a> {
         let meter = Meter::new(engine.watch, engine.settings.samples_max);
-        Evaluator { engine, whole, end_ms, notes: Notes::default(), meter, shared: SharedSelectors::of(plan) }
+        let (shared, bucketless) = (SharedSelectors::of(plan), Bucketless::of(plan));
+        Evaluator { engine, whole, end_ms, notes: Notes::default(), meter, shared, bucketless }
     }
 
     pub(crate) fn value(&self, node: &Node, grid: Grid) -> Result<Outcome, PromqlError> {
@@ -83,7 +87,7 @@ impl<'a> Evaluator<'a> {
             return self.repeated(self.rows(node, Grid::one(grid.first_ms))?, grid);
         }
         match &node.kind {
-            Kind::Binary(binary) if binary::is_between_vectors(binary) => binary::rows(self, binary, grid),
+            Kind::Binary(binary) if binary::is_between_vectors(binary) => binary::rows(self, binary, node.place, grid),
             Kind::Aggregate(aggregate) => crate::aggregate::rows(self, aggregate, node.place, grid),
             Kind::Call(function, arguments) if !flow::is_for_each_series(*function, arguments) => {
                 calls::rows(self, *function, arguments, node.place, grid)
@@ -103,8 +107,27 @@ impl<'a> Evaluator<'a> {
         for row in &mut rows {
             let value = row.values[0];
             row.values.resize(grid.count, value);
+            if let Some(histogram) = row.histograms.first().cloned() {
+                self.meter.hold(grid.count - 1)?;
+                row.histograms.resize(grid.count, histogram);
+            }
         }
         Ok(rows)
+    }
+
+    /// Like [`Evaluator::rows`] without the histograms, and whether there were any.
+    pub(crate) fn float_rows(&self, node: &Node, grid: Grid) -> Result<(Vec<Row>, bool), PromqlError> {
+        let mut rows = self.rows(node, grid)?;
+        if !rows.iter().any(Row::has_histograms) {
+            return Ok((rows, false));
+        }
+        self.meter.release_size(Row::size_of_all(&rows))?;
+        rows.retain_mut(|row| {
+            row.take_histograms();
+            !row.is_empty()
+        });
+        self.meter.hold_size(Row::size_of_all(&rows))?;
+        Ok((rows, true))
     }
 
     /// For each step, whether any row has a value there.

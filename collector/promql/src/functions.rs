@@ -7,10 +7,12 @@ pub(crate) mod info;
 pub(crate) mod labels;
 pub(crate) mod math;
 pub(crate) mod order;
+pub(crate) mod statistics;
 
 use crate::ranges::OverRange;
 use dates::DatePart;
 use math::Math;
+use statistics::Statistic;
 
 /// A function of the language.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,6 +29,7 @@ pub(crate) enum Function {
     Vector,
     Time,
     Timestamp,
+    StartTimestamp,
     Pi,
     QueryStart,
     QueryEnd,
@@ -44,8 +47,8 @@ pub(crate) enum Function {
     HistogramQuantile,
     HistogramQuantiles,
     HistogramFraction,
-    /// Looks at native histograms only, of which there are none: it leaves every element out.
-    OfNativeHistograms,
+    /// Makes one number of a native histogram.
+    Statistic(Statistic),
 }
 
 impl Function {
@@ -100,14 +103,14 @@ const TABLE: &[(&str, Function)] = &[
     ("exp", Function::Math(Math::Exp)),
     ("first_over_time", Function::OverRange(OverRange::First)),
     ("floor", Function::Math(Math::Floor)),
-    ("histogram_avg", Function::OfNativeHistograms),
-    ("histogram_count", Function::OfNativeHistograms),
+    ("histogram_avg", Function::Statistic(Statistic::Avg)),
+    ("histogram_count", Function::Statistic(Statistic::Count)),
     ("histogram_fraction", Function::HistogramFraction),
     ("histogram_quantile", Function::HistogramQuantile),
     ("histogram_quantiles", Function::HistogramQuantiles),
-    ("histogram_stddev", Function::OfNativeHistograms),
-    ("histogram_stdvar", Function::OfNativeHistograms),
-    ("histogram_sum", Function::OfNativeHistograms),
+    ("histogram_stddev", Function::Statistic(Statistic::Stddev)),
+    ("histogram_stdvar", Function::Statistic(Statistic::Stdvar)),
+    ("histogram_sum", Function::Statistic(Statistic::Sum)),
     ("hour", Function::Date(DatePart::Hour)),
     ("idelta", Function::OverRange(OverRange::Idelta)),
     ("increase", Function::OverRange(OverRange::Increase)),
@@ -145,6 +148,7 @@ const TABLE: &[(&str, Function)] = &[
     ("sort_desc", Function::SortDesc),
     ("sqrt", Function::Math(Math::Sqrt)),
     ("start", Function::QueryStart),
+    ("start_timestamp", Function::StartTimestamp),
     ("stddev_over_time", Function::OverRange(OverRange::Stddev)),
     ("stdvar_over_time", Function::OverRange(OverRange::Stdvar)),
     ("step", Function::QueryStep),

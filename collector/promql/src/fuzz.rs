@@ -1,15 +1,17 @@
 //! Entry point for fuzzing: no text may panic, hang, or have an answer that no query may have.
 
 use crate::{Alone, Engine, PromqlError, Query, Settings, Steps, Value};
+use model::{Bucket, BucketLayout, NativeHistogram, ResetHint, Sample, SampleValue};
 use model::{FoundSeries, LabelSet, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource, is_stale};
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicIsize, AtomicUsize, Ordering};
 
 /// Reads any bytes as a query and evaluates it over a few series.
 pub fn promql(data: &[u8]) {
     let text = String::from_utf8_lossy(data);
     for are_names_dropped_late in [false, true] {
-        let settings = Settings { is_experimental_on: true, are_names_dropped_late, ..Settings::default() };
+        let settings = Settings { are_names_dropped_late, ..Settings::default() };
         match Query::parse(&text, &settings) {
             Ok(query) => evaluate(&query, &settings),
             Err(PromqlError::Text { place, message }) => {
@@ -50,7 +52,7 @@ fn check(value: &Value) {
     assert_eq!(different.len(), labels.len(), "labels tell series apart");
 }
 
-/// Two counters, a histogram, and the info series of their source.
+/// Two counters, a classic histogram, the info series of their source, and native histograms.
 struct Dataset(Vec<(LabelSet, Samples)>);
 
 impl Dataset {
@@ -73,8 +75,42 @@ impl Dataset {
             }
             (LabelSet::new(labels), samples)
         });
-        Dataset(series.into())
+        let native = ["counter", "delta", "custom", "mixed"].map(|kind| {
+            let pairs = [("__name__", "h"), ("job", "x"), ("kind", kind)];
+            (LabelSet::new(pairs.map(|(name, value)| (name.into(), value.into())).into()), native_samples(kind))
+        });
+        Dataset(series.into_iter().chain(native).collect())
     }
+}
+
+/// Histograms with resets, start times, the lowest and the highest scale, and buckets at the ends of the floats.
+fn native_samples(kind: &str) -> Samples {
+    let mut samples = Samples::default();
+    for sample in 0..20u8 {
+        let (time_ms, count) = (i64::from(sample) * 30_000, f64::from(1 + sample % 11));
+        let exponential = |scale, zero_threshold| BucketLayout::Exponential { scale, zero_threshold };
+        let (layout, indexes, reset_hint) = match (kind, sample % 4) {
+            ("mixed", 0) => {
+                samples.push(time_ms, if sample == 8 { model::STALE } else { count });
+                continue;
+            }
+            ("mixed", 1) => (exponential(-10, 0.0), [-1, 1, 2], ResetHint::Gauge),
+            ("mixed", 2) | ("custom", _) => {
+                (BucketLayout::Custom([-1.0, f64::from(sample / 8)].into()), [0, 1, 2], ResetHint::Unknown)
+            }
+            ("delta", _) => (exponential(20, 0.0), [-1_074 << 20, sample.into(), 1_024 << 20], ResetHint::Delta),
+            _ => (exponential(3 - i8::from(sample > 5), f64::from(sample / 9)), [9, 10, 30], ResetHint::NotReset),
+        };
+        let positive = indexes.map(|index| Bucket { index, count }).to_vec();
+        let (negative, zero_count) =
+            if matches!(layout, BucketLayout::Custom(_)) { (Vec::new(), 0.0) } else { (positive.clone(), count) };
+        let sum = if sample == 13 { f64::NAN } else { count };
+        let count = count * 3.0 + zero_count * 4.0;
+        let histogram = Arc::new(NativeHistogram { reset_hint, layout, count, sum, zero_count, positive, negative });
+        let start_ms = if kind == "delta" { time_ms - 45_000 } else { time_ms / 200_000 * 200_000 };
+        samples.push_sample(Sample { time_ms, start_ms, value: SampleValue::Histogram(&histogram) });
+    }
+    samples
 }
 
 impl SeriesSource for Dataset {

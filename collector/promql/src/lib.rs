@@ -1,6 +1,6 @@
 //! PromQL: text to a plan, and a plan to an answer over any [`model::SeriesSource`].
 //!
-//! The text is read by the crate `promql-parser`; what it means is decided here. A plan is evaluated one series at a
+//! The parser builds the plan directly, and checks types and limits as it reads. A plan is evaluated one series at a
 //! time over all steps, so that a query holds its result and one series of samples for each thread, not all that it
 //! reads.
 //!
@@ -29,6 +29,7 @@ mod ranges;
 #[doc(hidden)]
 pub mod fuzz;
 mod hash;
+mod histograms;
 mod limits;
 mod moments;
 mod notes;
@@ -40,6 +41,7 @@ mod sum;
 pub use answer::{Answer, Point, Series, Value};
 pub use engine::{Engine, Steps};
 pub use error::{Location, PromqlError};
+pub use histograms::{included_bounds, resampled};
 pub use query::{Query, Settings, matchers};
 pub use worker_threads::{Alone, WorkerThreads};
 

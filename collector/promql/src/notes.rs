@@ -1,5 +1,7 @@
 //! Warnings and infos: what the reader of an answer should know, worded as Prometheus does, since clients compare the texts.
 
+pub(crate) mod remarks;
+
 use crate::Location;
 use crate::functions::dates::{DatePart, part};
 use crate::limits::NOTES_MAX;

@@ -6,6 +6,7 @@ mod fixed;
 
 use crate::functions::Function;
 use model::LabelMatcher;
+use std::slice;
 use std::sync::Arc;
 
 #[derive(Debug, Clone)]
@@ -41,6 +42,10 @@ pub(crate) enum ValueKind {
 }
 
 impl Node {
+    pub(crate) fn new(place: usize, kind: Kind) -> Node {
+        Node { place, kind, is_fixed: false }
+    }
+
     pub(crate) fn value_kind(&self) -> ValueKind {
         match &self.kind {
             Kind::Number(_) => ValueKind::Scalar,
@@ -79,6 +84,21 @@ pub(crate) struct Selector {
     /// The matchers as text: equal selectors have equal ones.
     pub(crate) key: String,
     pub(crate) moment: Moment,
+    pub(crate) edges: Edges,
+}
+
+impl Selector {
+    pub(crate) fn new(matchers: Vec<LabelMatcher>) -> Selector {
+        Selector { key: format!("{matchers:?}"), matchers, moment: Moment::default(), edges: Edges::Plain }
+    }
+}
+
+/// How a selector treats the samples just outside of its range.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Edges {
+    Plain,
+    Anchored,
+    Smoothed,
 }
 
 #[derive(Debug, Clone)]
@@ -153,6 +173,7 @@ pub(crate) struct Binary {
 pub(crate) enum BinaryOperator {
     Arithmetic(Arithmetic),
     Comparison(Comparison),
+    Trim(Trim),
     And,
     Or,
     Unless,
@@ -179,6 +200,15 @@ pub(crate) enum Comparison {
     GreaterOrEqual,
 }
 
+/// Which observations are removed from a histogram.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Trim {
+    /// `</`: those above the number.
+    Upper,
+    /// `>/`: those below the number.
+    Lower,
+}
+
 /// Which elements of two vectors belong together.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Matching {
@@ -203,23 +233,24 @@ pub(crate) enum Many {
 }
 
 impl Node {
+    /// The nodes directly inside of this one, in the order of the text.
+    pub(crate) fn children(&self) -> impl Iterator<Item = &Node> {
+        let (first, rest): (Option<&Node>, &[Node]) = match &self.kind {
+            Kind::Number(_) | Kind::Text(_) | Kind::Selector(_) | Kind::Range(_) => (None, &[]),
+            Kind::Subquery(subquery) => (Some(&subquery.inner), &[]),
+            Kind::Call(_, arguments) => (None, arguments),
+            Kind::Aggregate(aggregate) => (aggregate.parameter.as_ref(), slice::from_ref(&aggregate.argument)),
+            Kind::Binary(binary) => (Some(&binary.left), slice::from_ref(&binary.right)),
+            Kind::Negated(inner) => (Some(inner), &[]),
+        };
+        first.into_iter().chain(rest)
+    }
+
     /// Calls `each` for every selector, in the order of the text.
     pub(crate) fn each_selector<'n>(&'n self, each: &mut dyn FnMut(&'n Selector)) {
-        match &self.kind {
-            Kind::Number(_) | Kind::Text(_) => {}
-            Kind::Selector(selector) => each(selector),
-            Kind::Range(range) => each(&range.selector),
-            Kind::Subquery(subquery) => subquery.inner.each_selector(each),
-            Kind::Call(_, arguments) => arguments.iter().for_each(|argument| argument.each_selector(each)),
-            Kind::Aggregate(aggregate) => {
-                aggregate.parameter.iter().for_each(|parameter| parameter.each_selector(each));
-                aggregate.argument.each_selector(each);
-            }
-            Kind::Binary(binary) => {
-                binary.left.each_selector(each);
-                binary.right.each_selector(each);
-            }
-            Kind::Negated(inner) => inner.each_selector(each),
+        if let Kind::Selector(selector) | Kind::Range(Range { selector, .. }) = &self.kind {
+            each(selector);
         }
+        self.children().for_each(|child| child.each_selector(each));
     }
 }

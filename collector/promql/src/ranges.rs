@@ -6,19 +6,28 @@
 mod averages;
 mod changes;
 mod counting;
+mod edges;
 mod extremes;
+mod histogram_rates;
+mod mixed;
 mod quantiles;
 mod rates;
 mod sliding;
 mod smoothing;
 mod spread;
+mod starts;
 mod sums;
+mod totals;
 mod trends;
 
 use crate::PromqlError;
 use crate::evaluate::frame::Frame;
 use crate::evaluate::meter::Meter;
-use crate::rows::{Grid, Numbers, Stretch};
+use crate::notes::remarks::Remarks;
+use crate::rows::{Grid, Numbers, Stretch, Values};
+use std::ops::Range;
+
+pub(crate) use edges::Extended;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OverRange {
@@ -79,13 +88,31 @@ pub(crate) fn evaluate(
     frame: &Frame,
     numbers: &[Numbers],
     meter: &Meter<'_>,
+    remarks: &mut Remarks<'_>,
+) -> Result<Values, PromqlError> {
+    if matches!(function, OverRange::Rate | OverRange::Increase) {
+        starts::warn_of_overlaps(samples, frame, remarks);
+    }
+    if samples.histograms.is_empty() {
+        of_floats(function, samples, frame, numbers, meter).map(Values::from)
+    } else {
+        mixed::evaluate(function, samples, frame, numbers, meter, remarks)
+    }
+}
+
+fn of_floats(
+    function: OverRange,
+    samples: Stretch<'_>,
+    frame: &Frame,
+    numbers: &[Numbers],
+    meter: &Meter<'_>,
 ) -> Result<Vec<f64>, PromqlError> {
     Ok(match function {
         OverRange::Rate | OverRange::Increase | OverRange::Delta => rates::over_range(function, samples, frame),
         OverRange::Irate => rates::between_last_two(samples, frame, true),
         OverRange::Idelta => rates::between_last_two(samples, frame, false),
-        OverRange::Resets => changes::count(samples, frame, |before, value| value < before),
-        OverRange::Changes => changes::count(samples, frame, changes::is_change),
+        OverRange::Resets => changes::count(samples, frame, |place| changes::is_float_reset(samples, place)),
+        OverRange::Changes => changes::count(samples, frame, |place| changes::is_float_change(samples, place)),
         OverRange::Deriv => trends::slope(samples, frame),
         OverRange::PredictLinear => trends::prediction(samples, frame, &numbers[0]),
         OverRange::DoubleExponentialSmoothing => smoothing::smoothed(samples, frame, &numbers[0], &numbers[1], meter)?,
@@ -109,13 +136,19 @@ pub(crate) fn evaluate(
 }
 
 #[expect(clippy::cast_precision_loss, reason = "times are far below 2^53 milliseconds")]
-fn seconds(milliseconds: i64) -> f64 {
+pub(crate) fn seconds(milliseconds: i64) -> f64 {
     milliseconds as f64 / 1e3
 }
 
 #[expect(clippy::cast_precision_loss, reason = "no series has 2^53 samples")]
 fn size(count: usize) -> f64 {
     count as f64
+}
+
+/// The part of an ascending list of places that lies in a range of them.
+fn within(places: &[usize], range: Range<usize>) -> Range<usize> {
+    let start = places.partition_point(|&place| place < range.start);
+    start..places.partition_point(|&place| place < range.end).max(start)
 }
 
 #[cfg(test)]

@@ -1,9 +1,13 @@
 //! Series during evaluation: a value for each step.
 
+mod values;
+
 use crate::evaluate::meter::Size;
 use crate::plan::LabelChoice;
-use model::{LabelSet, NAME_LABEL, STALE, Samples, is_stale};
+use model::{LabelSet, NAME_LABEL, NativeHistogram, STALE, Sample, SampleValue, Samples, is_stale};
 use std::sync::Arc;
+
+pub(crate) use values::{Element, Histograms, Values, size_of_histograms};
 
 /// Marks a step where a series has no value. Stale markers never come out of a selector, and no calculation makes one.
 pub(crate) const GAP: f64 = STALE;
@@ -18,8 +22,10 @@ pub(crate) struct Row {
     pub(crate) labels: LabelSet,
     /// The metric name no longer applies, and is removed at the end.
     pub(crate) loses_name: bool,
-    /// One for each step.
+    /// One for each step; NaN where it is a histogram.
     pub(crate) values: Vec<f64>,
+    /// A gap in `values` hides the histogram of its step, so filters need not know of them.
+    pub(crate) histograms: Histograms,
 }
 
 /// The memory of a series without its values: itself, its entries in lists, and two pointers for each label.
@@ -37,9 +43,54 @@ pub(crate) fn size_of_labels(labels: &LabelSet) -> usize {
 }
 
 impl Row {
+    pub(crate) fn new(labels: LabelSet, loses_name: bool, values: impl Into<Values>) -> Row {
+        let Values { floats, histograms } = values.into();
+        Row { labels, loses_name, values: floats, histograms }
+    }
+
+    pub(crate) fn set_values(&mut self, values: Values) {
+        (self.values, self.histograms) = (values.floats, values.histograms);
+    }
+
+    /// Moves its values into a row with the same labels.
+    pub(crate) fn take(&mut self) -> Row {
+        let (values, histograms) = (std::mem::take(&mut self.values), std::mem::take(&mut self.histograms));
+        Row { labels: self.labels.clone(), loses_name: self.loses_name, values, histograms }
+    }
+
+    /// The value of a step, which may be [`GAP`].
+    pub(crate) fn at(&self, step: usize) -> SampleValue<'_> {
+        match self.histograms.get(step) {
+            Some(Some(histogram)) if !is_gap(self.values[step]) => SampleValue::Histogram(histogram),
+            _ => SampleValue::Float(self.values[step]),
+        }
+    }
+
+    pub(crate) fn has_histograms(&self) -> bool {
+        self.histograms.iter().zip(&self.values).any(|(histogram, value)| histogram.is_some() && !is_gap(*value))
+    }
+
+    /// Takes out the histograms that are not hidden, and leaves gaps.
+    pub(crate) fn take_histograms(&mut self) -> Histograms {
+        let mut histograms = std::mem::take(&mut self.histograms);
+        for (histogram, value) in histograms.iter_mut().zip(&mut self.values) {
+            if is_gap(*value) {
+                *histogram = None;
+            } else if histogram.is_some() {
+                *value = GAP;
+            }
+        }
+        histograms
+    }
+
     /// Its memory.
     pub(crate) fn size(&self) -> Size {
-        Size { samples: self.values.len(), bytes: size_of_labels(&self.labels) }
+        Size { samples: self.values.len() + self.histograms_size(), bytes: size_of_labels(&self.labels) }
+    }
+
+    /// The memory of its histograms, in samples.
+    pub(crate) fn histograms_size(&self) -> usize {
+        size_of_histograms(&self.histograms)
     }
 
     pub(crate) fn size_of_all(rows: &[Row]) -> Size {
@@ -51,23 +102,67 @@ impl Row {
     }
 }
 
-/// Some neighbouring samples of a series.
+/// Some neighbouring samples of a series. The lists are those of [`Samples`]: the last two may be empty.
 #[derive(Clone, Copy)]
 pub(crate) struct Stretch<'s> {
     pub(crate) times_ms: &'s [i64],
     pub(crate) values: &'s [f64],
+    pub(crate) histograms: &'s [Option<Arc<NativeHistogram>>],
+    pub(crate) starts_ms: &'s [i64],
 }
 
 impl<'s> Stretch<'s> {
     pub(crate) fn of(samples: &'s Samples) -> Stretch<'s> {
-        Stretch { times_ms: &samples.times_ms, values: &samples.values }
+        let Samples { times_ms, values, histograms, starts_ms } = samples;
+        Stretch { times_ms, values, histograms, starts_ms }
     }
 
     /// Those from `first_ms` to `last_ms`.
     pub(crate) fn between(self, first_ms: i64, last_ms: i64) -> Stretch<'s> {
         let low = self.times_ms.partition_point(|&time| time < first_ms);
         let high = self.times_ms.partition_point(|&time| time <= last_ms).max(low);
-        Stretch { times_ms: &self.times_ms[low..high], values: &self.values[low..high] }
+        Stretch {
+            times_ms: &self.times_ms[low..high],
+            values: &self.values[low..high],
+            histograms: self.histograms.get(low..high).unwrap_or_default(),
+            starts_ms: self.starts_ms.get(low..high).unwrap_or_default(),
+        }
+    }
+
+    pub(crate) fn get(self, place: usize) -> Sample<'s> {
+        let histogram = self.histograms.get(place).and_then(Option::as_ref);
+        let value = histogram.map_or(SampleValue::Float(self.values[place]), SampleValue::Histogram);
+        Sample { time_ms: self.times_ms[place], start_ms: self.start_ms(place), value }
+    }
+
+    /// `None` where the sample is a float.
+    pub(crate) fn histogram(self, place: usize) -> Option<&'s NativeHistogram> {
+        self.histograms.get(place)?.as_deref()
+    }
+
+    /// 0 where it is not known.
+    pub(crate) fn start_ms(self, place: usize) -> i64 {
+        self.starts_ms.get(place).copied().unwrap_or(0)
+    }
+
+    /// The memory of the samples, in values.
+    pub(crate) fn size(self) -> usize {
+        self.values.len() * 2 + self.starts_ms.len() + size_of_histograms(self.histograms)
+    }
+
+    /// Copies the samples at the places that `keeps` accepts.
+    pub(crate) fn filtered(self, keeps: impl Fn(usize) -> bool) -> Samples {
+        fn kept<T: Clone>(all: &[T], keeps: impl Fn(usize) -> bool) -> Vec<T> {
+            let mut kept = Vec::with_capacity(all.len());
+            kept.extend(all.iter().enumerate().filter(|(place, _)| keeps(*place)).map(|(_, one)| one.clone()));
+            kept
+        }
+        Samples {
+            times_ms: kept(self.times_ms, &keeps),
+            values: kept(self.values, &keeps),
+            histograms: kept(self.histograms, &keeps),
+            starts_ms: kept(self.starts_ms, &keeps),
+        }
     }
 
     /// Looks at every value, which is faster than to stop at the first marker.
@@ -77,13 +172,7 @@ impl<'s> Stretch<'s> {
 
     /// The samples without the marks that end a series, if it has any: ranges do not see them.
     pub(crate) fn without_stale(self) -> Option<Samples> {
-        if !self.has_stale() {
-            return None;
-        }
-        let mut kept = Samples::default();
-        let pairs = self.times_ms.iter().zip(self.values);
-        pairs.filter(|(_, value)| !is_stale(**value)).for_each(|(&time, &value)| kept.push(time, value));
-        Some(kept)
+        self.has_stale().then(|| self.filtered(|place| !is_stale(self.values[place])))
     }
 }
 

@@ -40,3 +40,29 @@ impl Sum {
         self.total.is_infinite()
     }
 }
+
+/// A sum whose rest is compensated in turn, so that numbers of three magnitudes add up exactly in any order.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct FineSum {
+    total: f64,
+    rest: Sum,
+}
+
+impl FineSum {
+    pub(crate) fn of(value: f64) -> FineSum {
+        FineSum { total: value, rest: Sum::default() }
+    }
+
+    pub(crate) fn plus(self, other: FineSum) -> FineSum {
+        let Sum { total, rest } = Sum::of(self.total).plus(Sum::of(other.total));
+        FineSum { total, rest: self.rest.plus(other.rest).plus(Sum::of(rest)) }
+    }
+
+    pub(crate) fn times(self, factor: f64) -> FineSum {
+        FineSum { total: self.total * factor, rest: self.rest.times(factor) }
+    }
+
+    pub(crate) fn value(self) -> f64 {
+        Sum::of(self.total).plus(self.rest).value()
+    }
+}

@@ -3,6 +3,7 @@
 mod conformance;
 mod corpus;
 mod hostile;
+mod loading;
 pub(crate) mod memory;
 mod queries;
 mod script;

@@ -3,7 +3,8 @@
 use crate::alert::{Alert, AlertState, TOLD_AGAIN_MS, millis};
 use crate::rule::{AlertRule, Rule, RuleKind};
 use crate::template::{Context, Template};
-use model::{LabelSet, NAME_LABEL, STALE, SeriesSink};
+use model::limits::HISTOGRAM_BUCKETS_MAX;
+use model::{LabelSet, NAME_LABEL, NativeHistogram, STALE, Sample, SampleValue, SeriesSink};
 use promql::{Answer, Point, PromqlError, Query, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -168,7 +169,9 @@ impl Group {
 fn points_of(answer: Answer, limit: usize) -> Result<Vec<Point>, String> {
     let points = match answer.value {
         Value::Vector(points) => points,
-        Value::Scalar { time_ms, value } => vec![Point { labels: LabelSet::default(), time_ms, value }],
+        Value::Scalar { time_ms, value } => {
+            vec![Point { labels: LabelSet::default(), time_ms, value, histogram: None }]
+        }
         Value::Text { .. } | Value::Matrix(_) => {
             return Err("a rule needs a number or one value for each series".to_owned());
         }
@@ -179,8 +182,22 @@ fn points_of(answer: Answer, limit: usize) -> Result<Vec<Point>, String> {
     Ok(points)
 }
 
-/// What an evaluation writes: labels and values.
-type Samples = Vec<(LabelSet, f64)>;
+/// What an evaluation writes: labels, and a number or a histogram in its place.
+type Samples = Vec<(LabelSet, (f64, Option<Arc<NativeHistogram>>))>;
+
+/// The result of a recording rule in the form that may be stored.
+fn recorded(histogram: &Arc<NativeHistogram>) -> Arc<NativeHistogram> {
+    let mut histogram = promql::resampled(histogram);
+    if histogram.bucket_count() > HISTOGRAM_BUCKETS_MAX {
+        Arc::make_mut(&mut histogram).reduce_buckets(HISTOGRAM_BUCKETS_MAX);
+    }
+    histogram
+}
+
+/// The `$value` of a series; for a histogram, the number of its observations.
+fn number_of(point: &Point) -> f64 {
+    point.histogram.as_ref().map_or(point.value, |histogram| histogram.count)
+}
 
 impl RuleState {
     fn take(&mut self, points: Vec<Point>, now_ms: i64) -> Result<Samples, String> {
@@ -189,7 +206,7 @@ impl RuleState {
                 let mut samples = BTreeMap::new();
                 for point in points {
                     let labels = with(&point, &self.rule.labels, (NAME_LABEL, name))?;
-                    if samples.insert(labels.clone(), point.value).is_some() {
+                    if samples.insert(labels.clone(), (point.value, point.histogram.as_ref().map(recorded))).is_some() {
                         return Err(format!("two series become one: {labels:?}"));
                     }
                 }
@@ -199,10 +216,10 @@ impl RuleState {
                 let mut seen = BTreeMap::new();
                 for point in points {
                     let labels = with(&point, &self.rule.labels, ("alertname", &rule.name))?;
-                    let context = Context { labels: &point.labels, value: point.value };
+                    let context = Context { labels: &point.labels, value: number_of(&point) };
                     let text = |(name, template): &(String, Template)| Ok((name.clone(), template.expand(&context)?));
                     let annotations = rule.annotations.iter().map(text).collect::<Result<Vec<_>, String>>()?;
-                    if seen.insert(labels.clone(), (point.value, annotations)).is_some() {
+                    if seen.insert(labels.clone(), (context.value, annotations)).is_some() {
                         return Err(format!("two series become one alert: {labels:?}"));
                     }
                 }
@@ -240,10 +257,13 @@ impl RuleState {
     fn write(&mut self, samples: Samples, time_ms: i64, sink: &mut LendSink<'_>) {
         sink(&mut |sink| {
             let now: BTreeSet<LabelSet> = samples.iter().map(|(labels, _)| labels.clone()).collect();
-            let ended = self.written.difference(&now).map(|labels| (labels, STALE));
-            for (labels, value) in samples.iter().map(|(labels, value)| (labels, *value)).chain(ended) {
+            let ended = self.written.difference(&now).map(|labels| (labels, SampleValue::Float(STALE)));
+            let values = samples.iter().map(|(labels, (value, histogram))| {
+                (labels, histogram.as_ref().map_or(SampleValue::Float(*value), SampleValue::Histogram))
+            });
+            for (labels, value) in values.chain(ended) {
                 if let Some(series) = sink.series(labels) {
-                    sink.append(series, time_ms, value);
+                    sink.append_sample(series, Sample { time_ms, start_ms: 0, value });
                 }
             }
             self.written = now;
@@ -284,15 +304,16 @@ fn samples_of(alerts: &BTreeMap<LabelSet, Alert>) -> Samples {
                 more.into_iter().chain([(NAME_LABEL, name)]).map(|(name, value)| (Arc::from(name), Arc::from(value)));
             LabelSet::new(alert.labels.iter().cloned().chain(more).collect())
         };
-        samples.push((named(ALERTS, Some(("alertstate", alert.state.name()))), 1.0));
-        samples.push((named(ACTIVE_SINCE, None), Duration::from_millis(alert.active_ms.unsigned_abs()).as_secs_f64()));
+        samples.push((named(ALERTS, Some(("alertstate", alert.state.name()))), (1.0, None)));
+        let since = Duration::from_millis(alert.active_ms.unsigned_abs()).as_secs_f64();
+        samples.push((named(ACTIVE_SINCE, None), (since, None)));
     }
     samples
 }
 
 /// The labels of a series without its name, with those of the rule, and one that no rule can change.
 fn with(point: &Point, added: &[(String, Template)], last: (&str, &str)) -> Result<LabelSet, String> {
-    let context = Context { labels: &point.labels, value: point.value };
+    let context = Context { labels: &point.labels, value: number_of(point) };
     let mut labels: Vec<(Arc<str>, Arc<str>)> =
         point.labels.iter().filter(|(name, _)| **name != *NAME_LABEL).cloned().collect();
     for (name, template) in added {

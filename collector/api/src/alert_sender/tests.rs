@@ -18,7 +18,7 @@ impl Asker for Down {
     fn ask(&self, _: &Query, time_ms: i64, _: Option<Duration>) -> Result<Answer, PromqlError> {
         let point = |job: &&str| {
             let labels = [("job", *job), (NAME_LABEL, "up")].map(|(name, value)| (name.into(), value.into()));
-            Point { labels: LabelSet::new(labels.into()), time_ms, value: f64::NAN }
+            Point { labels: LabelSet::new(labels.into()), time_ms, value: f64::NAN, histogram: None }
         };
         let value = PromqlValue::Vector(self.0.iter().map(point).collect());
         Ok(Answer { value, warnings: Vec::new(), infos: Vec::new(), samples_read: 0 })

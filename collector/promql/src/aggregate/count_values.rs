@@ -4,16 +4,34 @@ use super::parameter;
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::meter::Size;
+use crate::functions::labels::check_value;
+use crate::histograms;
 use crate::limits::LABEL_BYTES_MAX;
 use crate::number;
 use crate::plan::{Aggregate, Kind, LabelChoice};
 use crate::rows::{GAP, Grid, Row, chosen, is_gap, size_of_labels, with_label};
-use model::LabelSet;
+use model::{LabelSet, NativeHistogram, SampleValue};
 use std::collections::HashMap;
 use std::sync::Arc;
 
 /// The memory of a value's entry in a table.
 const PLACE_BYTES: usize = 48;
+
+/// Equal for values that are known to have the same text.
+#[derive(PartialEq, Eq, Hash)]
+enum Identity {
+    Float(u64),
+    Histogram(*const NativeHistogram),
+}
+
+impl Identity {
+    fn of(value: SampleValue<'_>) -> Identity {
+        match value {
+            SampleValue::Float(value) => Identity::Float(value.to_bits()),
+            SampleValue::Histogram(histogram) => Identity::Histogram(Arc::as_ptr(histogram)),
+        }
+    }
+}
 
 pub(super) fn rows(
     evaluator: &Evaluator<'_>,
@@ -35,21 +53,26 @@ pub(super) fn rows(
         evaluator.meter.worked(grid.count)?;
         // Most series have few values, or one at a time.
         let mut held = evaluator.meter.borrow(Size::default())?;
-        let mut known: HashMap<u64, usize> = HashMap::new();
-        for (step, &value) in row.values.iter().enumerate().filter(|(_, value)| !is_gap(**value)) {
-            let place = match known.get(&value.to_bits()) {
+        let mut known: HashMap<Identity, usize> = HashMap::new();
+        for step in (0..grid.count).filter(|&step| !is_gap(row.values[step])) {
+            let place = match known.get(&Identity::of(row.at(step))) {
                 Some(&place) => place,
                 None => {
-                    let labels = labels_with(&row.labels, &label, &number::plain(value), &aggregate.grouping);
+                    let text = match row.at(step) {
+                        SampleValue::Float(value) => number::plain(value),
+                        SampleValue::Histogram(histogram) => histograms::text(histogram),
+                    };
+                    check_value(&label, text.len())?;
+                    let labels = labels_with(&row.labels, &label, &text, &aggregate.grouping);
                     evaluator.meter.worked(size_of_labels(&labels) / 8)?;
                     held.grow(Size::of_bytes(PLACE_BYTES))?;
                     let place = places.get(&labels).copied().unwrap_or(results.len());
                     if place == results.len() {
                         evaluator.meter.hold_size(Size { samples: grid.count, bytes: size_of_labels(&labels) })?;
                         places.insert(labels.clone(), place);
-                        results.push(Row { labels, loses_name: false, values: vec![GAP; grid.count] });
+                        results.push(Row::new(labels, false, vec![GAP; grid.count]));
                     }
-                    known.insert(value.to_bits(), place);
+                    known.insert(Identity::of(row.at(step)), place);
                     place
                 }
             };

@@ -3,9 +3,12 @@
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::flow::Flow;
-use crate::evaluate::meter::Size;
-use crate::plan::{Aggregate, LabelChoice};
-use crate::rows::{Grid, Row, chosen, is_gap, size_of_labels};
+use crate::evaluate::meter::{Meter, Size, Tally};
+use crate::evaluate::select::Piece;
+use crate::histograms::total::Total;
+use crate::notes::remarks::{Operation, Remark};
+use crate::plan::Aggregate;
+use crate::rows::{Element, GAP, Grid, Row, Values, chosen, is_gap, size_of_labels};
 use model::LabelSet;
 use std::collections::HashMap;
 
@@ -13,6 +16,7 @@ use std::collections::HashMap;
 pub(super) trait Cell: Clone + Send {
     /// Before the first value.
     const EMPTY: Self;
+    const HISTOGRAMS: OfHistograms;
 
     fn add(&mut self, value: f64);
 
@@ -23,37 +27,80 @@ pub(super) trait Cell: Clone + Send {
     fn result(&self) -> f64;
 }
 
+/// What an aggregation does with histograms.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum OfHistograms {
+    Sum,
+    Average,
+    /// The same as with floats, whose values do not matter to it.
+    Count,
+    /// The name of the aggregation is for the info.
+    Ignore(&'static str),
+}
+
 struct Group<C> {
     labels: LabelSet,
     loses_name: bool,
     cells: Vec<C>,
+    /// Empty until the first histogram.
+    totals: Vec<Total>,
+    /// The series of that histogram; warnings name its metric.
+    example: Option<LabelSet>,
 }
 
-struct Groups<C> {
+impl<C> Group<C> {
+    fn bytes_of_totals(&self) -> usize {
+        self.totals.iter().map(|total| size_of::<Total>() + total.bytes()).sum()
+    }
+}
+
+struct Groups<'m, C> {
+    meter: &'m Meter<'m>,
     places: HashMap<LabelSet, usize>,
     groups: Vec<Group<C>>,
+    /// Holds the memory of the totals.
+    tally: Tally<'m>,
 }
 
-impl<C: Cell> Groups<C> {
-    fn new() -> Groups<C> {
-        Groups { places: HashMap::new(), groups: Vec::new() }
+impl<'m, C: Cell> Groups<'m, C> {
+    fn new(meter: &'m Meter<'m>) -> Groups<'m, C> {
+        Groups { meter, places: HashMap::new(), groups: Vec::new(), tally: meter.tally() }
     }
 
-    fn add(&mut self, evaluator: &Evaluator<'_>, row: &Row, grouping: &LabelChoice) -> Result<(), PromqlError> {
-        let labels = chosen(&row.labels, grouping);
+    fn add(&mut self, evaluator: &Evaluator<'_>, row: &mut Row, aggregate: &Aggregate) -> Result<(), PromqlError> {
+        let labels = chosen(&row.labels, &aggregate.grouping);
         let size = size_of_labels(&labels);
-        evaluator.meter.worked(size / 8)?;
+        self.meter.worked(size / 8)?;
         let place = match self.places.get(&labels) {
             Some(&place) => place,
             None => {
-                evaluator.meter.hold_size(held::<C>(row.values.len(), size))?;
+                self.meter.hold_size(held::<C>(row.values.len(), size))?;
                 self.places.insert(labels.clone(), self.groups.len());
-                self.groups.push(Group { labels, loses_name: false, cells: vec![C::EMPTY; row.values.len()] });
+                let cells = vec![C::EMPTY; row.values.len()];
+                self.groups.push(Group { labels, loses_name: false, cells, totals: Vec::new(), example: None });
                 self.groups.len() - 1
             }
         };
         let group = &mut self.groups[place];
         group.loses_name |= row.loses_name;
+        match C::HISTOGRAMS {
+            _ if !row.has_histograms() => {}
+            OfHistograms::Count => {}
+            OfHistograms::Ignore(name) => {
+                row.take_histograms();
+                evaluator.notes.remarks(aggregate.argument.place, None).add(Remark::IgnoredInGroup(name));
+            }
+            OfHistograms::Sum | OfHistograms::Average => {
+                if group.totals.is_empty() {
+                    self.tally.resize(0, row.values.len() * size_of::<Total>())?;
+                    group.totals = vec![Total::default(); row.values.len()];
+                    group.example = Some(row.labels.clone());
+                }
+                for (total, histogram) in group.totals.iter_mut().zip(row.take_histograms()) {
+                    histogram.map_or(Ok(()), |histogram| total.add(&histogram, &mut self.tally))?;
+                }
+            }
+        }
         for (cell, &value) in group.cells.iter_mut().zip(&row.values) {
             if !is_gap(value) {
                 cell.add(value);
@@ -61,9 +108,13 @@ impl<C: Cell> Groups<C> {
         }
         Ok(())
     }
+}
 
-    fn join(&mut self, evaluator: &Evaluator<'_>, later: Groups<C>) -> Result<(), PromqlError> {
+impl<C: Cell> Piece for Groups<'_, C> {
+    fn join(&mut self, mut later: Self) -> Result<(), PromqlError> {
         for group in later.groups {
+            later.tally.resize(group.bytes_of_totals(), 0)?;
+            self.tally.resize(0, group.bytes_of_totals())?;
             let Some(&place) = self.places.get(&group.labels) else {
                 self.places.insert(group.labels.clone(), self.groups.len());
                 self.groups.push(group);
@@ -72,7 +123,14 @@ impl<C: Cell> Groups<C> {
             let known = &mut self.groups[place];
             known.loses_name |= group.loses_name;
             known.cells.iter_mut().zip(&group.cells).for_each(|(cell, later)| cell.join(later));
-            evaluator.meter.release_size(held::<C>(group.cells.len(), size_of_labels(&group.labels)))?;
+            self.meter.release_size(held::<C>(group.cells.len(), size_of_labels(&group.labels)))?;
+            if known.totals.is_empty() {
+                (known.totals, known.example) = (group.totals, group.example);
+                continue;
+            }
+            let mut pairs = known.totals.iter_mut().zip(&group.totals);
+            pairs.try_for_each(|(total, later)| total.join(later, &mut self.tally))?;
+            self.tally.resize(group.bytes_of_totals(), 0)?;
         }
         Ok(())
     }
@@ -88,25 +146,42 @@ pub(super) fn rows<C: Cell>(
     aggregate: &Aggregate,
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
+    let meter = &evaluator.meter;
     let flow = Flow::of(evaluator, &aggregate.argument, grid)?;
-    let mut groups = Groups::<C>::new();
-    if flow.may_clash(evaluator) {
-        for row in flow.rows(evaluator)? {
-            groups.add(evaluator, &row, &aggregate.grouping)?;
-            evaluator.meter.release_size(row.size())?;
+    let take = |groups: &mut Groups<'_, C>, row: &mut Row| groups.add(evaluator, row, aggregate);
+    let Groups { groups, mut tally, .. } = flow.each_unique_row(evaluator, &|| Groups::new(meter), &take)?;
+    let mut rows = Vec::with_capacity(groups.len());
+    for group in groups {
+        meter.hold(grid.count)?;
+        meter.release_size(held::<C>(grid.count, 0))?;
+        let values = match group.totals.is_empty() {
+            true => Values::from(group.cells.iter().map(C::result).collect::<Vec<f64>>()),
+            false => with_totals(evaluator, &group, aggregate.argument.place)?,
+        };
+        tally.resize(group.bytes_of_totals(), 0)?;
+        let row = Row::new(group.labels, group.loses_name, values);
+        meter.hold(row.histograms_size())?;
+        // It may have had only histograms that are ignored or cannot be added.
+        if row.is_empty() {
+            meter.release_size(row.size())?;
+        } else {
+            rows.push(row);
         }
-    } else {
-        let take = |groups: &mut Groups<C>, row: &mut Row| groups.add(evaluator, row, &aggregate.grouping);
-        for piece in flow.each_row(evaluator, &Groups::new, &take)? {
-            groups.join(evaluator, piece)?;
-        }
-    }
-    let mut rows = Vec::with_capacity(groups.groups.len());
-    for group in groups.groups {
-        evaluator.meter.hold(grid.count)?;
-        evaluator.meter.release_size(held::<C>(grid.count, 0))?;
-        let values = group.cells.iter().map(C::result).collect();
-        rows.push(Row { labels: group.labels, loses_name: group.loses_name, values });
     }
     Ok(rows)
+}
+
+fn with_totals<C: Cell>(evaluator: &Evaluator<'_>, group: &Group<C>, place: usize) -> Result<Values, PromqlError> {
+    let mut remarks = evaluator.notes.remarks(place, group.example.as_ref());
+    Values::collect(&evaluator.meter, group.cells.len(), |step, _| {
+        Ok(match (group.cells[step].result(), &group.totals[step]) {
+            (value, total) if total.is_empty() => Element::Float(value),
+            (value, _) if !is_gap(value) => {
+                remarks.add(Remark::MixedKindsInGroup);
+                Element::Float(GAP)
+            }
+            (_, total) if C::HISTOGRAMS == OfHistograms::Average => total.average(&mut remarks).into(),
+            (_, total) => total.sum(Operation::Aggregation, &mut remarks).into(),
+        })
+    })
 }

@@ -4,6 +4,7 @@ use super::{grouped, parameter};
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::meter::Size;
+use crate::notes::remarks::Remark;
 use crate::number;
 use crate::plan::Aggregate;
 use crate::quantile::{of_sorted, order};
@@ -13,7 +14,10 @@ pub(super) fn rows(evaluator: &Evaluator<'_>, aggregate: &Aggregate, grid: Grid)
     let parameter = parameter(aggregate)?;
     let shares = evaluator.numbers(parameter, grid)?;
     warn_of_shares(evaluator, &shares, grid, parameter.place);
-    let rows = evaluator.rows(&aggregate.argument, grid)?;
+    let (rows, had_histograms) = evaluator.float_rows(&aggregate.argument, grid)?;
+    if had_histograms {
+        evaluator.notes.remarks(aggregate.argument.place, None).add(Remark::IgnoredInGroup("quantile"));
+    }
     let mut results = Vec::new();
     let mut sorted = Vec::new();
     for (labels, members) in grouped(&evaluator.meter, &rows, &aggregate.grouping)?.groups {
@@ -27,7 +31,7 @@ pub(super) fn rows(evaluator: &Evaluator<'_>, aggregate: &Aggregate, grid: Grid)
             values.push(if sorted.is_empty() { GAP } else { of_sorted(shares.at(step), &sorted) });
         }
         let loses_name = members.iter().any(|&index| rows[index].loses_name);
-        results.push(Row { labels, loses_name, values });
+        results.push(Row::new(labels, loses_name, values));
     }
     evaluator.meter.release_size(Row::size_of_all(&rows))?;
     Ok(results)

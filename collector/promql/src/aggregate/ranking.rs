@@ -3,14 +3,23 @@
 use super::{counts, grouped, whole};
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
+use crate::notes::remarks::Remark;
 use crate::plan::{Aggregate, AggregateOperator};
 use crate::rows::{GAP, Grid, Row, is_gap};
 use std::cmp::Ordering;
 
-pub(super) fn rows(evaluator: &Evaluator<'_>, aggregate: &Aggregate, grid: Grid) -> Result<Vec<Row>, PromqlError> {
+pub(super) fn rows(
+    evaluator: &Evaluator<'_>,
+    aggregate: &Aggregate,
+    place: usize,
+    grid: Grid,
+) -> Result<Vec<Row>, PromqlError> {
     let Some(counts) = counts(evaluator, aggregate, grid)? else { return Ok(Vec::new()) };
     let is_top = aggregate.operator == AggregateOperator::Topk;
-    let mut rows = evaluator.rows(&aggregate.argument, grid)?;
+    let (mut rows, had_histograms) = evaluator.float_rows(&aggregate.argument, grid)?;
+    if had_histograms {
+        evaluator.notes.remarks(place, None).add(Remark::IgnoredInGroup(if is_top { "topk" } else { "bottomk" }));
+    }
     let mut results = Vec::new();
     for (_, mut members) in grouped(&evaluator.meter, &rows, &aggregate.grouping)?.groups {
         for step in 0..grid.count {

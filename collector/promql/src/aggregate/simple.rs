@@ -1,6 +1,6 @@
 //! `sum`, `min`, `max`, `count`, `group`, `stddev` and `stdvar`.
 
-use super::fold::Cell;
+use super::fold::{Cell, OfHistograms};
 use crate::moments::Moments;
 use crate::rows::{GAP, is_gap};
 use crate::sum::Sum;
@@ -10,6 +10,7 @@ pub(super) struct Total(Sum);
 
 impl Cell for Total {
     const EMPTY: Total = Total(Sum::of(GAP));
+    const HISTOGRAMS: OfHistograms = OfHistograms::Sum;
 
     fn add(&mut self, value: f64) {
         self.0 = if is_gap(self.0.total()) { Sum::of(value) } else { self.0.plus(Sum::of(value)) };
@@ -38,6 +39,7 @@ pub(super) struct Least(f64);
 
 impl Cell for Least {
     const EMPTY: Least = Least(GAP);
+    const HISTOGRAMS: OfHistograms = OfHistograms::Ignore("min");
 
     fn add(&mut self, value: f64) {
         self.0 = better(self.0, value, value < self.0);
@@ -59,6 +61,7 @@ pub(super) struct Most(f64);
 
 impl Cell for Most {
     const EMPTY: Most = Most(GAP);
+    const HISTOGRAMS: OfHistograms = OfHistograms::Ignore("max");
 
     fn add(&mut self, value: f64) {
         self.0 = better(self.0, value, value > self.0);
@@ -80,6 +83,7 @@ pub(super) struct Count(u32);
 
 impl Cell for Count {
     const EMPTY: Count = Count(0);
+    const HISTOGRAMS: OfHistograms = OfHistograms::Count;
 
     fn add(&mut self, _value: f64) {
         self.0 += 1;
@@ -100,6 +104,7 @@ pub(super) struct Any(bool);
 
 impl Cell for Any {
     const EMPTY: Any = Any(false);
+    const HISTOGRAMS: OfHistograms = OfHistograms::Count;
 
     fn add(&mut self, _value: f64) {
         self.0 = true;
@@ -119,6 +124,7 @@ pub(super) struct Variance(Option<Moments>);
 
 impl Cell for Variance {
     const EMPTY: Variance = Variance(None);
+    const HISTOGRAMS: OfHistograms = OfHistograms::Ignore("stdvar");
 
     fn add(&mut self, value: f64) {
         self.join(&Variance(Some(Moments::of(value))));
@@ -141,6 +147,7 @@ pub(super) struct Deviation(Variance);
 
 impl Cell for Deviation {
     const EMPTY: Deviation = Deviation(Variance::EMPTY);
+    const HISTOGRAMS: OfHistograms = OfHistograms::Ignore("stddev");
 
     fn add(&mut self, value: f64) {
         self.0.add(value);

@@ -55,7 +55,7 @@ pub(crate) fn rows(
         }
         Function::Absent => absence::rows(evaluator, Flow::of(evaluator, &arguments[0], grid)?, &arguments[0], grid),
         Function::AbsentOverTime => {
-            let present = Flow::over_range(evaluator, OverRange::Present, &arguments[0], Vec::new(), grid)?;
+            let present = Flow::over_range(evaluator, OverRange::Present, arguments, Vec::new(), grid)?;
             absence::rows(evaluator, present, &arguments[0], grid)
         }
         Function::LabelReplace => labels::replace(evaluator, arguments, grid),
@@ -68,7 +68,6 @@ pub(crate) fn rows(
         Function::HistogramQuantile => buckets::quantile(evaluator, arguments, grid),
         Function::HistogramQuantiles => buckets::several_quantiles(evaluator, arguments, grid),
         Function::HistogramFraction => buckets::fraction(evaluator, arguments, grid),
-        Function::OfNativeHistograms => Ok(Vec::new()),
         _ => Err(PromqlError::Evaluation("series are expected here".to_owned())),
     }
 }
@@ -81,13 +80,13 @@ fn seconds(milliseconds: i64) -> f64 {
 fn without_labels(evaluator: &Evaluator<'_>, numbers: &Numbers, grid: Grid) -> Result<Vec<Row>, PromqlError> {
     let labels = LabelSet::default();
     evaluator.meter.hold_size(Size { samples: grid.count, bytes: size_of_labels(&labels) })?;
-    let values = (0..grid.count).map(|step| numbers.at(step)).collect();
-    Ok(vec![Row { labels, loses_name: false, values }])
+    let values: Vec<f64> = (0..grid.count).map(|step| numbers.at(step)).collect();
+    Ok(vec![Row::new(labels, false, values)])
 }
 
-/// The value of the only series; NaN at steps with no series or several.
+/// The value of the only float; NaN at steps with none or several.
 fn only_value(evaluator: &Evaluator<'_>, argument: &Node, grid: Grid) -> Result<Numbers, PromqlError> {
-    let rows = evaluator.rows(argument, grid)?;
+    let (rows, _) = evaluator.float_rows(argument, grid)?;
     evaluator.meter.hold(grid.count)?;
     let mut values = Vec::with_capacity(grid.count);
     for step in 0..grid.count {

@@ -8,18 +8,32 @@ use crate::aggregate::warn_of_shares;
 use crate::engine::samples_of;
 use crate::evaluate::Evaluator;
 use crate::evaluate::binary;
-use crate::evaluate::change::{Change, each, each_step};
-use crate::evaluate::frame::Frame;
-use crate::evaluate::meter::Size;
-use crate::functions::{Function, dates, math};
-use crate::plan::{Kind, Node, Selector, ValueKind};
-use crate::ranges::{self, OverRange};
-use crate::rows::{GAP, Grid, Numbers, Row, Stretch, is_gap, without_name};
-use model::{LabelSet, LabelTest, NAME_LABEL, is_stale};
+use crate::evaluate::bucketless::stripped;
+use crate::evaluate::change::{Change, each, each_step, with_histograms};
+use crate::evaluate::frame::{Frame, Window};
+use crate::evaluate::meter::{Meter, Size};
+use crate::evaluate::select::Piece;
+use crate::functions::{Function, dates, math, statistics};
+use crate::histograms::{resampled, times};
+use crate::plan::{Edges, Kind, Node, Selector, ValueKind};
+use crate::ranges::{self, Extended, OverRange, seconds};
+use crate::rows::{Element, GAP, Grid, Numbers, Row, Stretch, Values, is_gap, size_of_labels, without_name};
+use model::{LabelSet, LabelTest, NAME_LABEL, NativeHistogram, SampleValue, is_stale};
 use std::borrow::Cow;
+use std::sync::Arc;
 
 /// Samples to a value for each step.
-type Sampler<'e> = Box<dyn Fn(&LabelSet, Stretch<'_>) -> Result<Vec<f64>, PromqlError> + Send + Sync + 'e>;
+type Sampler<'e> = Box<dyn Fn(&LabelSet, Stretch<'_>) -> Result<Values, PromqlError> + Send + Sync + 'e>;
+
+/// What is wanted of the newest sample.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Newest {
+    Value,
+    Time,
+    /// NaN for a histogram.
+    TimeOfFloat,
+    StartTime,
+}
 
 pub(crate) struct Flow<'e> {
     source: Source<'e>,
@@ -46,7 +60,8 @@ enum Source<'e> {
 /// Whether a function looks at one series at a time.
 pub(crate) fn is_for_each_series(function: Function, arguments: &[Node]) -> bool {
     match function {
-        Function::Math(_) | Function::OverRange(_) | Function::Timestamp => true,
+        Function::Math(_) | Function::Statistic(_) | Function::OverRange(_) => true,
+        Function::Timestamp | Function::StartTimestamp => true,
         Function::Date(_) => !arguments.is_empty(),
         _ => false,
     }
@@ -59,8 +74,14 @@ impl<'e> Flow<'e> {
             return Ok(from_rows());
         }
         match &node.kind {
-            Kind::Selector(selector) => Ok(Flow::newest(evaluator, selector, grid, false)),
-            Kind::Negated(inner) => Ok(Flow::of(evaluator, inner, grid)?.then(each(|value| -value), true)),
+            Kind::Selector(selector) => Ok(Flow::smoothed(evaluator, selector, node.place, grid)
+                .unwrap_or_else(|| Flow::newest(evaluator, selector, grid, Newest::Value))),
+            Kind::Negated(inner) => {
+                let change = with_histograms(evaluator, each(|value| -value), |histogram, _| {
+                    times(histogram.clone(), -1.0).into()
+                });
+                Ok(Flow::of(evaluator, inner, grid)?.then(change, true))
+            }
             Kind::Call(function, arguments) if is_for_each_series(*function, arguments) => {
                 Flow::of_call(evaluator, *function, arguments, grid)
             }
@@ -69,7 +90,7 @@ impl<'e> Flow<'e> {
                 let (vector, scalar) =
                     if is_left { (&binary.left, &binary.right) } else { (&binary.right, &binary.left) };
                 let numbers = evaluator.numbers(scalar, grid)?;
-                let (change, loses_name) = binary::with_numbers(binary, numbers, is_left);
+                let (change, loses_name) = binary::with_numbers(evaluator, binary, node.place, numbers);
                 Ok(Flow::of(evaluator, vector, grid)?.then(change, loses_name))
             }
             _ => Ok(from_rows()),
@@ -106,6 +127,9 @@ impl<'e> Flow<'e> {
                 let change = math::change(function, numbers(arguments)?);
                 Ok(Flow::of(evaluator, &arguments[0], grid)?.then(change, true))
             }
+            Function::Statistic(statistic) => {
+                Ok(Flow::of(evaluator, &arguments[0], grid)?.then(statistics::change(evaluator, statistic), true))
+            }
             Function::Date(part) => {
                 Ok(Flow::of(evaluator, &arguments[0], grid)?.then(each(move |value| dates::part(part, value)), true))
             }
@@ -115,49 +139,70 @@ impl<'e> Flow<'e> {
                 if function == OverRange::Quantile {
                     warn_of_shares(evaluator, &numbers[0], grid, arguments[0].place);
                 }
-                let argument = arguments.iter().find(|argument| argument.value_kind() == ValueKind::Range);
-                let argument =
-                    argument.ok_or_else(|| PromqlError::Evaluation("a range is expected here".to_owned()))?;
-                Flow::over_range(evaluator, function, argument, numbers, grid)
+                Flow::over_range(evaluator, function, arguments, numbers, grid)
             }
+            Function::StartTimestamp => match &arguments[0].kind {
+                Kind::Selector(selector) => Ok(Flow::newest(evaluator, selector, grid, Newest::StartTime)),
+                // A calculated value has no start time.
+                _ => Ok(Flow::of(evaluator, &arguments[0], grid)?.then(each(|_| GAP), true)),
+            },
             _ => match &arguments[0].kind {
-                Kind::Selector(selector) => Ok(Flow::newest(evaluator, selector, grid, true)),
+                Kind::Selector(selector) => Ok(Flow::newest(evaluator, selector, grid, Newest::Time)),
                 _ => {
-                    #[expect(clippy::cast_precision_loss, reason = "times are far below 2^53 milliseconds")]
-                    let time = move |_: f64, step: usize| grid.time(step) as f64 / 1e3;
-                    Ok(Flow::of(evaluator, &arguments[0], grid)?.then(each_step(time), true))
+                    let time = move |step: usize| seconds(grid.time(step));
+                    let of_floats = each_step(move |_, step| time(step));
+                    let change = with_histograms(evaluator, of_floats, move |_, step| Element::Float(time(step)));
+                    Ok(Flow::of(evaluator, &arguments[0], grid)?.then(change, true))
                 }
             },
         }
     }
 
-    /// The newest sample before each step, or its time.
-    pub(crate) fn newest(
-        evaluator: &'e Evaluator<'_>,
-        selector: &'e Selector,
-        grid: Grid,
-        wants_time: bool,
-    ) -> Flow<'e> {
+    /// `x smoothed`: the value between the samples around each step. `None` for other selectors.
+    fn smoothed(evaluator: &'e Evaluator<'_>, selector: &'e Selector, place: usize, grid: Grid) -> Option<Flow<'e>> {
+        let frame = Frame::new(evaluator, selector.moment, 0, grid);
+        let extended = Extended::of(selector.edges, frame, evaluator.engine.settings.lookback_ms);
+        let extended = extended.filter(|_| selector.edges == Edges::Smoothed)?;
+        let sampler: Sampler<'e> = Box::new(move |labels, samples| {
+            let copied = if samples.has_stale() { samples.size() } else { 0 };
+            let _held = evaluator.meter.borrow(Size { samples: copied, bytes: 0 })?;
+            let (cleaned, mut remarks) = (samples.without_stale(), evaluator.notes.remarks(place, Some(labels)));
+            extended.interpolate(cleaned.as_ref().map_or(samples, Stretch::of), &evaluator.meter, &mut remarks)
+        });
+        Some(Flow::from(Source::Series { selector, frame: extended.reach(), sampler }, grid))
+    }
+
+    /// The newest sample before each step.
+    pub(crate) fn newest(evaluator: &'e Evaluator<'_>, selector: &'e Selector, grid: Grid, wanted: Newest) -> Flow<'e> {
         let frame = Frame::new(evaluator, selector.moment, evaluator.engine.settings.lookback_ms, grid);
-        let sampler: Sampler<'e> = Box::new(move |_, samples| Ok(newest_samples(samples, &frame, wants_time)));
-        Flow { loses_name: wants_time, ..Flow::from(Source::Series { selector, frame, sampler }, grid) }
+        let sampler: Sampler<'e> =
+            Box::new(move |_, samples| newest_samples(samples, &frame, wanted, &evaluator.meter));
+        Flow { loses_name: wanted != Newest::Value, ..Flow::from(Source::Series { selector, frame, sampler }, grid) }
     }
 
     pub(crate) fn over_range(
         evaluator: &'e Evaluator<'_>,
         function: OverRange,
-        argument: &'e Node,
+        arguments: &'e [Node],
         numbers: Vec<Numbers>,
         grid: Grid,
     ) -> Result<Flow<'e>, PromqlError> {
+        let argument = arguments.iter().find(|argument| argument.value_kind() == ValueKind::Range);
+        let argument = argument.ok_or_else(|| PromqlError::Evaluation("a range is expected here".to_owned()))?;
         let loses_name = !matches!(function, OverRange::First | OverRange::Last);
-        let evaluate = move |labels: &LabelSet, samples: Stretch<'_>, frame: &Frame| {
-            let copied = if samples.has_stale() { 2 } else { 0 };
-            let size = samples.values.len() * (copied + function.summary_size());
+        let evaluate = move |labels: &LabelSet, samples: Stretch<'_>, frame: &Frame, extended: Option<Extended>| {
+            // A copy shares the histograms.
+            let all = samples.values.len() * 2 + samples.starts_ms.len() + samples.histograms.len();
+            let copied = if samples.has_stale() { all } else { 0 };
+            let size = copied + samples.values.len() * function.summary_size();
             let _held = evaluator.meter.borrow(Size { samples: size, bytes: 0 })?;
             let cleaned = samples.without_stale();
             let samples = cleaned.as_ref().map_or(samples, Stretch::of);
-            let values = ranges::evaluate(function, samples, frame, &numbers, &evaluator.meter)?;
+            let mut remarks = evaluator.notes.remarks(arguments[0].place, Some(labels));
+            let values = match extended {
+                Some(extended) => extended.evaluate(function, samples, &evaluator.meter, &mut remarks)?,
+                None => ranges::evaluate(function, samples, frame, &numbers, &evaluator.meter, &mut remarks)?,
+            };
             if matches!(function, OverRange::Rate | OverRange::Increase) {
                 hint_at_counters(evaluator, labels, &values, argument.place);
             }
@@ -166,7 +211,9 @@ impl<'e> Flow<'e> {
         match &argument.kind {
             Kind::Range(range) => {
                 let frame = Frame::new(evaluator, range.selector.moment, range.range_ms, grid);
-                let sampler: Sampler<'e> = Box::new(move |labels, samples| evaluate(labels, samples, &frame));
+                let extended = Extended::of(range.selector.edges, frame, evaluator.engine.settings.lookback_ms);
+                let sampler: Sampler<'e> = Box::new(move |labels, samples| evaluate(labels, samples, &frame, extended));
+                let frame = extended.map_or(frame, Extended::reach);
                 let source = Source::Series { selector: &range.selector, frame, sampler };
                 Ok(Flow { loses_name, ..Flow::from(source, grid) })
             }
@@ -183,13 +230,15 @@ impl<'e> Flow<'e> {
                 flow.steps_max = flow.steps_max.max(grid.count);
                 let has_name = evaluator.engine.settings.are_names_dropped_late || !flow.loses_name;
                 let change: Change<'e> = Box::new(move |row| {
+                    resample(row, &evaluator.meter)?;
                     // A time and a value each, and the results.
-                    let size = Size { samples: row.values.len() * 2 + frame.grid.count, bytes: 0 };
-                    let _held = evaluator.meter.borrow(size)?;
-                    let samples = samples_of(&row.values, inner_grid, row.values.len());
+                    let size = row.values.len() * 2 + row.histograms_size() + frame.grid.count;
+                    let _held = evaluator.meter.borrow(Size { samples: size, bytes: 0 })?;
+                    let samples = samples_of(row, inner_grid, row.values.len());
                     let labels =
                         if has_name { Cow::Borrowed(&row.labels) } else { Cow::Owned(without_name(&row.labels)) };
-                    row.values = evaluate(&labels, Stretch::of(&samples), &frame)?;
+                    let values = evaluate(&labels, Stretch::of(&samples), &frame, None)?;
+                    row.set_values(values);
                     Ok(())
                 });
                 Ok(flow.then(change, loses_name))
@@ -198,65 +247,92 @@ impl<'e> Flow<'e> {
         }
     }
 
-    /// Passes each row that has a value to `take`; the results of the pieces are in the order of the series. `take` may
-    /// keep the values.
-    pub(crate) fn each_row<T: Send>(
+    /// Passes each row that has a value to `take`; the results of the pieces are merged in the order of the series.
+    /// `take` may keep the values.
+    pub(crate) fn each_row<T: Piece>(
         self,
         evaluator: &Evaluator<'_>,
         start: &(dyn Fn() -> T + Sync),
         take: &(dyn Fn(&mut T, &mut Row) -> Result<(), PromqlError> + Sync),
-    ) -> Result<Vec<T>, PromqlError> {
+    ) -> Result<T, PromqlError> {
         let is_late = evaluator.engine.settings.are_names_dropped_late;
         let finish = |result: &mut T, mut row: Row| {
-            self.changes.iter().try_for_each(|change| change(&mut row))?;
+            let hold_histograms = |row: &Row| evaluator.meter.borrow(Size { samples: row.histograms_size(), bytes: 0 });
+            for change in &self.changes {
+                let _held = hold_histograms(&row)?;
+                change(&mut row)?;
+            }
             if row.is_empty() {
                 return Ok(());
             }
+            let _held = hold_histograms(&row)?;
             if self.loses_name {
                 row.loses_name = is_late;
                 row.labels = if is_late { row.labels } else { without_name(&row.labels) };
             }
             take(result, &mut row)
         };
-        let pieces = match &self.source {
-            Source::Nothing => Vec::new(),
+        match &self.source {
+            Source::Nothing => Ok(start()),
             Source::Rows { node, grid } => {
                 let mut result = start();
                 for row in evaluator.rows(node, *grid)? {
-                    let size = row.size();
                     evaluator.meter.worked(self.steps_max)?;
+                    // Its histograms are charged anew for each change.
+                    evaluator.meter.release(row.histograms_size())?;
+                    let size = Size { samples: row.values.len(), bytes: size_of_labels(&row.labels) };
                     // It may become longer on the way.
                     let _held = evaluator.meter.borrow(Size { samples: self.steps_max, bytes: 0 })?;
                     finish(&mut result, row)?;
                     evaluator.meter.release_size(size)?;
                 }
-                vec![result]
+                Ok(result)
             }
             Source::Series { selector, frame, sampler } => {
                 let times = (frame.first_ms(), frame.last_ms());
+                let is_bucketless = evaluator.bucketless.contains(selector);
                 evaluator.each_series(selector, times, start, &|result, labels, samples| {
                     evaluator.meter.worked(samples.values.len() + self.steps_max)?;
-                    // The samples, a time and a value each, and the row: one for each thread.
-                    let size = samples.values.len() * 2 + self.steps_max;
-                    let _held = evaluator.meter.borrow(Size { samples: size, bytes: 0 })?;
-                    let values = sampler(labels, samples)?;
-                    finish(result, Row { labels: labels.clone(), loses_name: false, values })
-                })?
+                    // The samples and the row: one for each thread.
+                    let _held = evaluator.meter.borrow(Size { samples: samples.size() + self.steps_max, bytes: 0 })?;
+                    let mut tally = evaluator.meter.tally();
+                    let is_stripped = is_bucketless && !samples.histograms.is_empty();
+                    let stripped = is_stripped.then(|| stripped(samples, &mut tally)).transpose()?;
+                    let histograms = stripped.as_deref().unwrap_or(samples.histograms);
+                    let values = sampler(labels, Stretch { histograms, ..samples })?;
+                    finish(result, Row::new(labels.clone(), false, values))
+                })
             }
-        };
-        Ok(pieces)
+        }
+    }
+
+    /// Like [`Flow::each_row`], but passes each set of labels once.
+    pub(crate) fn each_unique_row<T: Piece>(
+        self,
+        evaluator: &Evaluator<'_>,
+        start: &(dyn Fn() -> T + Sync),
+        take: &(dyn Fn(&mut T, &mut Row) -> Result<(), PromqlError> + Sync),
+    ) -> Result<T, PromqlError> {
+        if !self.may_clash(evaluator) {
+            return self.each_row(evaluator, start, take);
+        }
+        let mut result = start();
+        for mut row in self.rows(evaluator)? {
+            let size = row.size();
+            take(&mut result, &mut row)?;
+            evaluator.meter.release_size(size)?;
+        }
+        Ok(result)
     }
 
     /// All rows, each set of labels once.
     pub(crate) fn rows(self, evaluator: &Evaluator<'_>) -> Result<Vec<Row>, PromqlError> {
         let may_clash = self.may_clash(evaluator);
-        let pieces = self.each_row(evaluator, &Vec::new, &|rows: &mut Vec<Row>, row| {
+        let rows = self.each_row(evaluator, &Vec::new, &|rows: &mut Vec<Row>, row| {
             evaluator.meter.hold_size(row.size())?;
-            let values = std::mem::take(&mut row.values);
-            rows.push(Row { labels: row.labels.clone(), loses_name: row.loses_name, values });
+            rows.push(row.take());
             Ok(())
         })?;
-        let rows = pieces.into_iter().flatten().collect();
         if may_clash { evaluator.unique(rows) } else { Ok(rows) }
     }
 
@@ -273,28 +349,62 @@ impl<'e> Flow<'e> {
     }
 }
 
-fn newest_samples(samples: Stretch<'_>, frame: &Frame, wants_time: bool) -> Vec<f64> {
-    let mut values = Vec::with_capacity(frame.grid.count);
-    frame.each_window(samples, |window| {
+fn newest_samples(
+    samples: Stretch<'_>,
+    frame: &Frame,
+    wanted: Newest,
+    meter: &Meter<'_>,
+) -> Result<Values, PromqlError> {
+    let newest = |window: Window| {
         let newest = window.high.checked_sub(1).filter(|&newest| newest >= window.low);
-        let newest = newest.filter(|&newest| !is_stale(samples.values[newest]));
-        #[expect(clippy::cast_precision_loss, reason = "times are far below 2^53 milliseconds")]
-        values.push(match newest {
-            None => GAP,
-            Some(newest) if wants_time => samples.times_ms[newest] as f64 / 1e3,
-            Some(newest) => samples.values[newest],
-        });
+        newest.filter(|&newest| !is_stale(samples.values[newest]))
+    };
+    let mut floats = Vec::with_capacity(frame.grid.count);
+    frame.each_window(samples, |window| {
+        floats.push(newest(window).map_or(GAP, |newest| match wanted {
+            Newest::Value => samples.values[newest],
+            Newest::TimeOfFloat if samples.histogram(newest).is_some() => f64::NAN,
+            Newest::Time | Newest::TimeOfFloat => seconds(samples.times_ms[newest]),
+            Newest::StartTime => seconds(samples.start_ms(newest)),
+        }));
     });
-    values
+    let mut histograms = Vec::new();
+    if wanted == Newest::Value && !samples.histograms.is_empty() {
+        // They are shared with the samples.
+        let _held = meter.borrow(Size { samples: frame.grid.count, bytes: 0 })?;
+        histograms.reserve_exact(frame.grid.count);
+        frame.each_window(samples, |window| {
+            histograms.push(newest(window).and_then(|newest| samples.histograms[newest].clone()));
+        });
+    }
+    Ok(Values { floats, histograms })
+}
+
+/// Turns the histograms at the steps of a subquery into samples.
+fn resample(row: &mut Row, meter: &Meter<'_>) -> Result<(), PromqlError> {
+    if row.histograms.is_empty() {
+        return Ok(());
+    }
+    // Many steps may repeat one sample, which is then copied once.
+    let mut last: Option<(&Arc<NativeHistogram>, Arc<NativeHistogram>)> = None;
+    let values = Values::collect(meter, row.values.len(), |step, _| {
+        let SampleValue::Histogram(histogram) = row.at(step) else { return Ok(Element::Float(row.values[step])) };
+        last.take_if(|(known, _)| !Arc::ptr_eq(known, histogram));
+        Ok(Element::Histogram(last.get_or_insert_with(|| (histogram, resampled(histogram))).1.clone()))
+    })?;
+    row.set_values(values);
+    Ok(())
 }
 
 /// Names of counters end in one of these.
 const COUNTER_ENDINGS: [&str; 4] = ["_total", "_sum", "_count", "_bucket"];
 
-fn hint_at_counters(evaluator: &Evaluator<'_>, labels: &LabelSet, values: &[f64], place: usize) {
+fn hint_at_counters(evaluator: &Evaluator<'_>, labels: &LabelSet, values: &Values, place: usize) {
     let name = labels.get(NAME_LABEL);
     let is_counter = name.is_empty() || COUNTER_ENDINGS.iter().any(|ending| name.ends_with(ending));
-    if !is_counter && values.iter().any(|value| !is_gap(*value)) {
+    let is_float =
+        |step: usize| !is_gap(values.floats[step]) && values.histograms.get(step).is_none_or(Option::is_none);
+    if !is_counter && (0..values.floats.len()).any(is_float) {
         let text = "metric might not be a counter, name does not end in _total/_sum/_count/_bucket";
         evaluator.notes.inform(place, format!("{text}: {name:?}"));
     }

@@ -43,6 +43,11 @@ impl Frame {
         Frame { grid, range_ms, first_end_ms: grid.first_ms, advance_ms: grid.step_ms }
     }
 
+    /// Each window begins earlier and ends later.
+    pub(crate) fn widened(self, before_ms: i64, after_ms: i64) -> Frame {
+        Frame { range_ms: self.range_ms + before_ms + after_ms, first_end_ms: self.first_end_ms + after_ms, ..self }
+    }
+
     pub(crate) fn end_ms(&self, step: usize) -> i64 {
         self.first_end_ms + self.advance_ms * i64::try_from(step).expect("steps are counted in i64")
     }

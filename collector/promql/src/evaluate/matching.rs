@@ -6,9 +6,11 @@
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::meter::{Borrowed, Meter, Size};
+use crate::evaluate::operators::{of_any, of_floats, work_of};
+use crate::notes::remarks::Remarks;
 use crate::plan::{Binary, BinaryOperator, Many, Matching};
-use crate::rows::{GAP, Grid, Row, chosen, is_gap, keep, size_of_labels, with_labels, without_name};
-use model::LabelSet;
+use crate::rows::{Element, GAP, Grid, Row, Values, chosen, is_gap, keep, size_of_labels, with_labels, without_name};
+use model::{LabelSet, SampleValue};
 use std::collections::HashMap;
 use std::fmt::Write;
 use std::sync::Arc;
@@ -43,15 +45,14 @@ struct Join<'j> {
     fill_one: Option<f64>,
 }
 
-/// Combines matching elements, and charges the result; `combine` gets the value of the left side first and may return a
-/// gap.
+/// Combines matching elements, and charges the result.
 pub(crate) fn join(
     evaluator: &Evaluator<'_>,
     binary: &Binary,
+    place: usize,
     left: Vec<Row>,
     right: Vec<Row>,
     grid: Grid,
-    combine: &dyn Fn(f64, f64) -> f64,
 ) -> Result<Vec<Row>, PromqlError> {
     let matching = &binary.matching;
     let is_left_many = matching.many != Many::Right;
@@ -67,9 +68,10 @@ pub(crate) fn join(
     join.check_results(&pairs)?;
     let late = evaluator.engine.settings.are_names_dropped_late;
     let mut rows = Vec::new();
+    let mut remarks = evaluator.notes.remarks(place, None);
     for pair in &pairs {
         meter.worked(grid.count)?;
-        let row = join.row(pair, is_left_many, late, combine);
+        let row = join.row(pair, join.values(pair, is_left_many, &mut remarks)?, late);
         // Series that replaced each other on the one side make many pairs that never meet.
         if !row.is_empty() {
             meter.hold_size(row.size())?;
@@ -243,24 +245,35 @@ impl Join<'_> {
         Ok(())
     }
 
-    fn row(&self, pair: &Pair, is_left_many: bool, late: bool, combine: &dyn Fn(f64, f64) -> f64) -> Row {
-        let value_of = |rows: &[Row], index: Option<usize>, fill: Option<f64>, step: usize| match index {
-            Some(index) => rows[index].values[step],
-            None => fill.unwrap_or(GAP),
-        };
+    fn values(&self, pair: &Pair, is_left_many: bool, remarks: &mut Remarks<'_>) -> Result<Values, PromqlError> {
+        let many = (pair.many.map(|index| &self.many[index]), self.fill_many.unwrap_or(GAP));
+        let one = (pair.one.map(|index| &self.one[index]), self.fill_one.unwrap_or(GAP));
+        let sides = if is_left_many { [many, one] } else { [one, many] };
         let is_filled = pair.many.is_none() || pair.one.is_none();
-        let values = (0..self.grid.count).map(|step| {
-            let many = value_of(&self.many, pair.many, self.fill_many, step);
-            let one = value_of(&self.one, pair.one, self.fill_one, step);
-            if is_gap(many) || is_gap(one) || is_filled && !self.meets(pair, step) {
-                return GAP;
+        let floats_at = |step: usize| {
+            let [left, right] = sides.map(|(row, fill)| row.map_or(fill, |row| row.values[step]));
+            let is_missing = is_gap(left) || is_gap(right) || is_filled && !self.meets(pair, step);
+            (!is_missing).then_some((left, right))
+        };
+        let has_histograms = sides.iter().any(|(row, _)| row.is_some_and(|row| !row.histograms.is_empty()));
+        if !has_histograms && !matches!(self.binary.operator, BinaryOperator::Trim(_)) {
+            let value = |step| floats_at(step).map_or(GAP, |(left, right)| of_floats(self.binary, left, right));
+            return Ok((0..self.grid.count).map(value).collect::<Vec<f64>>().into());
+        }
+        Values::collect(self.meter, self.grid.count, |step, tally| {
+            if floats_at(step).is_none() {
+                return Ok(Element::Float(GAP));
             }
-            if is_left_many { combine(many, one) } else { combine(one, many) }
-        });
-        let values = values.collect();
+            let [left, right] = sides.map(|(row, fill)| row.map_or(SampleValue::Float(fill), |row| row.at(step)));
+            tally.worked(work_of(left) + work_of(right))?;
+            Ok(of_any(self.binary, left, right, remarks))
+        })
+    }
+
+    fn row(&self, pair: &Pair, values: Values, late: bool) -> Row {
         let loses_name = self.binary.is_bool || pair.many.is_some_and(|many| self.many[many].loses_name);
         let labels = if loses_name && !late { without_name(&pair.labels) } else { pair.labels.clone() };
-        Row { labels, loses_name: loses_name && late, values }
+        Row::new(labels, loses_name && late, values)
     }
 }
 

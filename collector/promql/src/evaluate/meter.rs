@@ -10,6 +10,9 @@ use std::sync::atomic::{AtomicIsize, AtomicU64, Ordering};
 /// The size of one value of a series.
 const BYTES_PER_SAMPLE: isize = 8;
 
+/// The memory and the work that a [`Tally`] reports at once, in samples.
+const TALLY_BATCH: usize = 2_048;
+
 pub(crate) struct Meter<'a> {
     watch: &'a dyn QuestionWatch,
     held: AtomicIsize,
@@ -71,6 +74,38 @@ impl Drop for Borrowed<'_> {
     }
 }
 
+/// Memory and work that change often and in small amounts, as they do with histograms. It reports to the meter in
+/// batches, memory in advance, and releases the memory when it is dropped.
+pub(crate) struct Tally<'m> {
+    held: Borrowed<'m>,
+    used_bytes: usize,
+    unreported_work: usize,
+}
+
+impl Tally<'_> {
+    /// Notes that something has changed its size in bytes.
+    pub(crate) fn resize(&mut self, before: usize, after: usize) -> Result<(), PromqlError> {
+        debug_assert!(self.used_bytes >= before, "{before} bytes are given back of {}", self.used_bytes);
+        self.used_bytes = (self.used_bytes + after).saturating_sub(before);
+        let (used, held) = (self.used_bytes.div_ceil(size_of::<f64>()), self.held.size.samples);
+        if used > held {
+            self.held.grow(Size { samples: used + TALLY_BATCH - held, bytes: 0 })?;
+        } else if held > used + 2 * TALLY_BATCH {
+            self.held.size.samples = used + TALLY_BATCH;
+            self.held.meter.release(held - self.held.size.samples)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn worked(&mut self, samples: usize) -> Result<(), PromqlError> {
+        self.unreported_work += samples;
+        if self.unreported_work < TALLY_BATCH {
+            return Ok(());
+        }
+        self.held.meter.worked(std::mem::take(&mut self.unreported_work))
+    }
+}
+
 impl<'a> Meter<'a> {
     pub(crate) fn new(watch: &'a dyn QuestionWatch, held_max: usize) -> Meter<'a> {
         Meter { watch, held: AtomicIsize::new(0), held_max, read: AtomicU64::new(0) }
@@ -83,6 +118,10 @@ impl<'a> Meter<'a> {
 
     /// Like `hold`, for values with labels.
     pub(crate) fn hold_size(&self, size: Size) -> Result<(), PromqlError> {
+        // Most series have no histograms to charge, and the watch takes a lock.
+        if size == Size::default() {
+            return Ok(());
+        }
         let samples = signed(size.samples);
         let held = self.held.fetch_add(samples, Ordering::Relaxed).saturating_add(samples);
         if held > signed(self.held_max) {
@@ -106,6 +145,10 @@ impl<'a> Meter<'a> {
         Ok(Borrowed { meter: self, size })
     }
 
+    pub(crate) fn tally(&self) -> Tally<'_> {
+        Tally { held: Borrowed { meter: self, size: Size::default() }, used_bytes: 0, unreported_work: 0 }
+    }
+
     /// Releases values.
     pub(crate) fn release(&self, samples: usize) -> Result<(), PromqlError> {
         self.release_size(Size { samples, bytes: 0 })
@@ -113,6 +156,9 @@ impl<'a> Meter<'a> {
 
     /// Like `release`, for values with labels.
     pub(crate) fn release_size(&self, size: Size) -> Result<(), PromqlError> {
+        if size == Size::default() {
+            return Ok(());
+        }
         let samples = signed(size.samples);
         let before = self.held.fetch_sub(samples, Ordering::Relaxed);
         debug_assert!(before >= samples, "{samples} samples are given back of {before}");

@@ -13,6 +13,40 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// What is done with each series.
 pub(crate) type EachSeries<'e, T> = &'e (dyn Fn(&mut T, &LabelSet, Stretch<'_>) -> Result<(), PromqlError> + Sync);
 
+/// The result of some of the series of a selector.
+pub(crate) trait Piece: Send + Sized {
+    /// Merges the result of the series that follow.
+    fn join(&mut self, later: Self) -> Result<(), PromqlError>;
+}
+
+impl<T: Send> Piece for Vec<T> {
+    fn join(&mut self, mut later: Vec<T>) -> Result<(), PromqlError> {
+        self.append(&mut later);
+        Ok(())
+    }
+}
+
+/// Merges pieces in their order as soon as they are done, so that only a few are held at once.
+struct Joined<T> {
+    whole: Result<Option<T>, PromqlError>,
+    next: usize,
+    waiting: HashMap<usize, Result<T, PromqlError>>,
+}
+
+impl<T: Piece> Joined<T> {
+    fn add(&mut self, index: usize, result: Result<T, PromqlError>) {
+        self.waiting.insert(index, result);
+        while let Some(later) = self.waiting.remove(&self.next) {
+            self.next += 1;
+            self.whole = match std::mem::replace(&mut self.whole, Ok(None)) {
+                Ok(Some(mut whole)) => later.and_then(|later| whole.join(later)).map(|()| Some(whole)),
+                Ok(None) => later.map(Some),
+                failed @ Err(_) => failed,
+            };
+        }
+    }
+}
+
 /// Selectors that a query has more than once, and their series from the first use to the last.
 pub(crate) struct SharedSelectors(HashMap<String, Mutex<SharedSelector>>);
 
@@ -30,7 +64,8 @@ struct Kept {
     first_ms: i64,
     last_ms: i64,
     series: Arc<Vec<(LabelSet, Samples)>>,
-    sample_count: usize,
+    /// Their memory, in values.
+    size: usize,
 }
 
 impl SharedSelectors {
@@ -71,15 +106,15 @@ fn count_uses(node: &Node, found: &mut HashMap<String, SharedSelector>) {
 
 impl Evaluator<'_> {
     /// Passes each series with its samples from `first_ms` to `last_ms` to `each`. Series are split into pieces in the
-    /// same way on any number of threads; each piece begins with `start`, and the results are returned in the order of
+    /// same way on any number of threads; each piece begins with `start`, and the results are merged in the order of
     /// the series.
-    pub(crate) fn each_series<T: Send>(
+    pub(crate) fn each_series<T: Piece>(
         &self,
         selector: &Selector,
         (first_ms, last_ms): (i64, i64),
         start: &(dyn Fn() -> T + Sync),
         each: EachSeries<'_, T>,
-    ) -> Result<Vec<T>, PromqlError> {
+    ) -> Result<T, PromqlError> {
         if let Some(kept) = self.kept_series(selector, first_ms, last_ms)? {
             let results = self.in_pieces(&kept.series, &|piece| {
                 let mut result = start();
@@ -89,15 +124,16 @@ impl Evaluator<'_> {
                 Ok(result)
             });
             self.give_back(selector)?;
-            return results;
+            return Ok(results?.unwrap_or_else(start));
         }
         let selection = SeriesSelection { matchers: selector.matchers.clone(), first_ms, last_ms };
         let found = self.engine.source.find(&selection, self.engine.watch)?;
-        self.in_pieces(&found, &|piece| {
+        let results = self.in_pieces(&found, &|piece| {
             let mut result = start();
             self.read(&selection, piece, &mut |labels, samples| each(&mut result, labels, Stretch::of(samples)))?;
             Ok(result)
-        })
+        });
+        Ok(results?.unwrap_or_else(start))
     }
 
     fn read(
@@ -120,14 +156,15 @@ impl Evaluator<'_> {
         }
     }
 
-    fn in_pieces<I: Sync, T: Send>(
+    /// `None` if there are no items.
+    fn in_pieces<I: Sync, T: Piece>(
         &self,
         items: &[I],
         work: &(dyn Fn(&[I]) -> Result<T, PromqlError> + Sync),
-    ) -> Result<Vec<T>, PromqlError> {
+    ) -> Result<Option<T>, PromqlError> {
         let length = SERIES_PER_PIECE.max(items.len().div_ceil(PIECES_MAX));
         let pieces: Vec<&[I]> = items.chunks(length).collect();
-        let results: Vec<Mutex<Option<Result<T, PromqlError>>>> = pieces.iter().map(|_| Mutex::new(None)).collect();
+        let joined = Mutex::new(Joined { whole: Ok(None), next: 0, waiting: HashMap::new() });
         let (next, has_failed) = (AtomicUsize::new(0), AtomicBool::new(false));
         let take_pieces = || {
             while !has_failed.load(Ordering::Relaxed) {
@@ -135,15 +172,17 @@ impl Evaluator<'_> {
                 let Some(piece) = pieces.get(index) else { return };
                 let result = work(piece);
                 has_failed.fetch_or(result.is_err(), Ordering::Relaxed);
-                *results[index].lock().unwrap_or_else(PoisonError::into_inner) = Some(result);
+                let mut joined = joined.lock().unwrap_or_else(PoisonError::into_inner);
+                joined.add(index, result);
+                has_failed.fetch_or(joined.whole.is_err(), Ordering::Relaxed);
             }
         };
         if pieces.len() > 1 {
             self.engine.workers.together(pieces.len(), &take_pieces);
         }
         take_pieces();
-        // After a failure some pieces have no result: then the failure is what is collected.
-        results.into_iter().filter_map(|result| result.into_inner().unwrap_or_else(PoisonError::into_inner)).collect()
+        // Every piece before a failed one was begun, so the failure is reached.
+        joined.into_inner().unwrap_or_else(PoisonError::into_inner).whole
     }
 
     /// The series of a selector that the query has more than once: read by its first use, with what the others need around it.
@@ -154,8 +193,8 @@ impl Evaluator<'_> {
         if let Some(kept) = &shared.kept {
             let kept = Some(kept.clone()).filter(|kept| kept.first_ms <= first_ms && kept.last_ms >= last_ms);
             if kept.is_none() && shared.uses_left == 0 {
-                let unused = shared.kept.take().map_or(0, |kept| kept.sample_count);
-                self.meter.release(unused * 2)?;
+                let unused = shared.kept.take().map_or(0, |kept| kept.size);
+                self.meter.release(unused)?;
             }
             return Ok(kept);
         }
@@ -180,7 +219,8 @@ impl Evaluator<'_> {
     /// Reads series into the cache; `None` when they are too large. The size is estimated from a few of them, so that
     /// little is read in vain.
     fn keep(&self, selection: &SeriesSelection) -> Result<Option<Kept>, PromqlError> {
-        let most = SHARED_SAMPLES_MAX.min(self.engine.settings.samples_max / 4);
+        // A time and a value each.
+        let most = 2 * SHARED_SAMPLES_MAX.min(self.engine.settings.samples_max / 4);
         let found = self.engine.source.find(selection, self.engine.watch)?;
         let (first, rest) = found.split_at(found.len().min(8));
         let (total, is_too_much) = (AtomicUsize::new(0), AtomicBool::new(false));
@@ -188,12 +228,12 @@ impl Evaluator<'_> {
             let mut series = Vec::with_capacity(piece.len());
             for some in piece.chunks(8).take_while(|_| !is_too_much.load(Ordering::Relaxed)) {
                 self.read(selection, some, &mut |labels, samples| {
-                    // A time and a value each.
-                    if self.meter.hold(samples.values.len() * 2).is_err() {
+                    let size = Stretch::of(samples).size();
+                    if self.meter.hold(size).is_err() {
                         is_too_much.store(true, Ordering::Relaxed);
                         return Ok(());
                     }
-                    total.fetch_add(samples.values.len(), Ordering::Relaxed);
+                    total.fetch_add(size, Ordering::Relaxed);
                     series.push((labels.clone(), samples.clone()));
                     Ok(())
                 })?;
@@ -204,14 +244,14 @@ impl Evaluator<'_> {
         let mut series = read(first)?;
         let expected = total.load(Ordering::Relaxed) / first.len().max(1) * found.len();
         is_too_much.fetch_or(expected > most, Ordering::Relaxed);
-        series.extend(self.in_pieces(rest, &read)?.into_iter().flatten());
-        let sample_count = total.into_inner();
+        series.extend(self.in_pieces(rest, &read)?.unwrap_or_default());
+        let size = total.into_inner();
         if is_too_much.into_inner() {
-            self.meter.release(sample_count * 2)?;
+            self.meter.release(size)?;
             return Ok(None);
         }
         let (first_ms, last_ms) = (selection.first_ms, selection.last_ms);
-        Ok(Some(Kept { first_ms, last_ms, series: Arc::new(series), sample_count }))
+        Ok(Some(Kept { first_ms, last_ms, series: Arc::new(series), size }))
     }
 
     /// The last use releases the cached series.
@@ -221,7 +261,7 @@ impl Evaluator<'_> {
         if shared.uses_left > 0 {
             return Ok(());
         }
-        let kept = shared.kept.take().map_or(0, |kept| kept.sample_count);
-        self.meter.release(kept * 2)
+        let kept = shared.kept.take().map_or(0, |kept| kept.size);
+        self.meter.release(kept)
     }
 }

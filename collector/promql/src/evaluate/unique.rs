@@ -31,8 +31,11 @@ impl Evaluator<'_> {
                     joined.push(row);
                 }
                 Entry::Occupied(place) => {
+                    let known = &mut joined[*place.get()];
                     self.meter.release_size(row.size())?;
-                    join(&mut joined[*place.get()], &row)?;
+                    self.meter.release(known.histograms_size())?;
+                    join(known, &row)?;
+                    self.meter.hold(known.histograms_size())?;
                 }
             }
         }
@@ -49,6 +52,12 @@ fn join(row: &mut Row, other: &Row) -> Result<(), PromqlError> {
             return Err(PromqlError::Evaluation(SAME_LABELS.to_owned()));
         }
         *value = more;
+    }
+    if !row.histograms.is_empty() || !other.histograms.is_empty() {
+        row.histograms.resize(row.values.len(), None);
+        for step in (0..row.values.len()).filter(|&step| !is_gap(other.values[step])) {
+            row.histograms[step] = other.histograms.get(step).cloned().flatten();
+        }
     }
     Ok(())
 }

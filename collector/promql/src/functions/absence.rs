@@ -4,11 +4,22 @@ use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::flow::Flow;
 use crate::evaluate::meter::Size;
+use crate::evaluate::select::Piece;
 use crate::limits::PIECES_MAX;
 use crate::plan::{Kind, Node};
 use crate::rows::{GAP, Grid, Row, is_gap};
 use model::{LabelMatcher, LabelSet, LabelTest, NAME_LABEL};
 use std::sync::Arc;
+
+/// For each step, whether any series has a value.
+struct Filled(Vec<bool>);
+
+impl Piece for Filled {
+    fn join(&mut self, later: Filled) -> Result<(), PromqlError> {
+        self.0.iter_mut().zip(later.0).for_each(|(filled, later)| *filled |= later);
+        Ok(())
+    }
+}
 
 /// `flow` has the series whose absence matters, `argument` is what was asked for.
 pub(crate) fn rows(
@@ -18,13 +29,12 @@ pub(crate) fn rows(
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
     let _held = evaluator.meter.borrow(Size::of_bytes(grid.count * (PIECES_MAX + 8)))?;
-    let pieces = flow.each_row(evaluator, &|| vec![false; grid.count], &|filled: &mut Vec<bool>, row| {
-        filled.iter_mut().zip(&row.values).for_each(|(filled, value)| *filled |= !is_gap(*value));
+    let filled = flow.each_row(evaluator, &|| Filled(vec![false; grid.count]), &|filled: &mut Filled, row| {
+        filled.0.iter_mut().zip(&row.values).for_each(|(filled, value)| *filled |= !is_gap(*value));
         Ok(())
     })?;
-    let is_filled = |step: usize| pieces.iter().any(|filled| filled[step]);
-    let values: Vec<f64> = (0..grid.count).map(|step| if is_filled(step) { GAP } else { 1.0 }).collect();
-    let row = Row { labels: labels_of(argument), loses_name: false, values };
+    let values: Vec<f64> = filled.0.iter().map(|&is_filled| if is_filled { GAP } else { 1.0 }).collect();
+    let row = Row::new(labels_of(argument), false, values);
     if row.is_empty() {
         return Ok(Vec::new());
     }

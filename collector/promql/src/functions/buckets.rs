@@ -1,17 +1,24 @@
-//! `histogram_quantile` and `histogram_fraction` over classic histograms: series that count how many observations were at most `le`.
+//! `histogram_quantile` and `histogram_fraction`, over native histograms and over classic ones: series that count how
+//! many observations were at most `le`.
+//!
+//! A native histogram is answered as soon as its series is read, so its buckets are not held. Classic buckets are
+//! gathered first.
 
 mod shares;
 
 use crate::PromqlError;
 use crate::aggregate::warn_of_shares;
 use crate::evaluate::Evaluator;
+use crate::evaluate::flow::Flow;
 use crate::evaluate::meter::{Borrowed, Size};
 use crate::functions::labels::label_name;
+use crate::histograms::{shares as native, work};
 use crate::notes::Mended;
+use crate::notes::remarks::Remarks;
 use crate::number;
 use crate::plan::{Node, ValueKind};
 use crate::rows::{GAP, Grid, Numbers, Row, is_gap, keep, size_of_labels, with_label, without_name};
-use model::{LabelSet, NAME_LABEL};
+use model::{LabelSet, NAME_LABEL, NativeHistogram};
 use shares::Bucket;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -19,19 +26,37 @@ use std::sync::Arc;
 /// The label that holds the upper bound of a bucket.
 const BOUND_LABEL: &str = "le";
 
+/// One result that is wanted of each histogram.
+enum Asked {
+    /// The share, and the label that names it in the result.
+    Quantile(Numbers, Option<Arc<str>>),
+    Fraction(Numbers, Numbers),
+}
+
+/// A series of the argument.
+struct Input {
+    /// Its floats.
+    row: Row,
+    /// For each thing that is asked, the result at each step with a native histogram. Empty if it has none.
+    answers: Vec<Vec<f64>>,
+}
+
 /// The series of one histogram.
+#[derive(Default)]
 struct Histogram {
-    /// Without the bound.
+    /// Without the bound of a classic bucket.
     labels: LabelSet,
-    /// Indexes of its series, ascending by bound.
+    /// Indexes of its classic series, ascending by bound.
     buckets: Vec<(f64, usize)>,
+    /// The index of its native series.
+    native: Option<usize>,
 }
 
 /// `histogram_quantile(0.9, x)`.
 pub(crate) fn quantile(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) -> Result<Vec<Row>, PromqlError> {
     let share = evaluator.numbers(&arguments[0], grid)?;
     warn_of_shares(evaluator, &share, grid, arguments[0].place);
-    quantiles(evaluator, &arguments[1], grid, &[(share, None)])
+    Call { evaluator, argument: &arguments[1], grid, asked: &[Asked::Quantile(share, None)] }.rows()
 }
 
 /// `histogram_quantiles(x, "quantile", 0.5, 0.9)`: each with a label that names it.
@@ -41,82 +66,161 @@ pub(crate) fn several_quantiles(
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
     let label: Arc<str> = label_name(arguments, 1, "quantile", "histogram_quantiles")?.into();
-    let mut shares = Vec::new();
+    let mut asked = Vec::new();
     for argument in arguments.iter().filter(|argument| argument.value_kind() == ValueKind::Scalar) {
         let share = evaluator.numbers(argument, grid)?;
         warn_of_shares(evaluator, &share, grid, argument.place);
-        shares.push((share, Some(label.clone())));
+        asked.push(Asked::Quantile(share, Some(label.clone())));
     }
-    quantiles(evaluator, &arguments[0], grid, &shares)
-}
-
-fn quantiles(
-    evaluator: &Evaluator<'_>,
-    argument: &Node,
-    grid: Grid,
-    shares: &[(Numbers, Option<Arc<str>>)],
-) -> Result<Vec<Row>, PromqlError> {
-    let mended_text = |labels: &LabelSet| {
-        let page = "https://prometheus.io/docs/prometheus/latest/querying/functions/#histogram_quantile";
-        let name = for_name(evaluator, labels);
-        format!("input to histogram_quantile needed to be fixed for monotonicity (see {page}){name}")
-    };
-    over_histograms(evaluator, argument, grid, &|histogram, step, buckets, results| {
-        let mended = shares::make_whole(buckets);
-        if let Some(shares::Repair { bounds, difference_max }) = mended {
-            let time = grid.time(step);
-            let mended = Mended { bounds, difference_max, times_ms: (time, time), count: 1 };
-            evaluator.notes.mended(argument.place, mended_text(&histogram.labels), mended);
-        }
-        for (share, label) in shares {
-            let share = share.at(step);
-            results.push((label.as_ref().map(|label| (label, share)), shares::quantile(share, buckets)));
-        }
-    })
+    Call { evaluator, argument: &arguments[0], grid, asked: &asked }.rows()
 }
 
 /// `histogram_fraction(0, 0.2, x)`.
 pub(crate) fn fraction(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) -> Result<Vec<Row>, PromqlError> {
-    let lower = evaluator.numbers(&arguments[0], grid)?;
-    let upper = evaluator.numbers(&arguments[1], grid)?;
-    over_histograms(evaluator, &arguments[2], grid, &|_, step, buckets, results| {
-        results.push((None, shares::fraction(lower.at(step), upper.at(step), buckets)));
-    })
+    let asked = Asked::Fraction(evaluator.numbers(&arguments[0], grid)?, evaluator.numbers(&arguments[1], grid)?);
+    Call { evaluator, argument: &arguments[2], grid, asked: &[asked] }.rows()
 }
 
-/// A result, and the label and number that tell it from others of the same histogram.
-type Results<'l> = Vec<(Option<(&'l Arc<str>, f64)>, f64)>;
+impl Asked {
+    fn of_native(&self, step: usize, histogram: &NativeHistogram, remarks: &mut Remarks<'_>) -> f64 {
+        match self {
+            Asked::Quantile(share, _) => native::quantile(share.at(step), histogram, remarks),
+            Asked::Fraction(lower, upper) => native::fraction(lower.at(step), upper.at(step), histogram, remarks),
+        }
+    }
 
-/// What is asked of the buckets of a histogram at one step.
-type OfBuckets<'e, 'l> = &'e dyn Fn(&Histogram, usize, &mut Vec<Bucket>, &mut Results<'l>);
+    fn of_classic(&self, step: usize, buckets: &mut Vec<Bucket>) -> f64 {
+        match self {
+            Asked::Quantile(share, _) => shares::quantile(share.at(step), buckets),
+            Asked::Fraction(lower, upper) => shares::fraction(lower.at(step), upper.at(step), buckets),
+        }
+    }
 
-fn over_histograms(
-    evaluator: &Evaluator<'_>,
-    argument: &Node,
+    /// The label and number that tell its result from the others of the same histogram.
+    fn label(&self, step: usize) -> Option<(&Arc<str>, f64)> {
+        match self {
+            Asked::Quantile(share, label) => label.as_ref().map(|label| (label, share.at(step))),
+            Asked::Fraction(_, _) => None,
+        }
+    }
+}
+
+impl Input {
+    fn size(&self) -> Size {
+        self.row.size() + Size { samples: self.answers.len() * self.row.values.len(), bytes: 0 }
+    }
+}
+
+struct Call<'c> {
+    evaluator: &'c Evaluator<'c>,
+    argument: &'c Node,
     grid: Grid,
-    wanted: OfBuckets<'_, '_>,
-) -> Result<Vec<Row>, PromqlError> {
-    let rows = evaluator.rows(argument, grid)?;
-    let late = evaluator.engine.settings.are_names_dropped_late;
-    let mut results: Vec<Row> = Vec::new();
-    let (mut buckets, mut answers) = (Vec::new(), Vec::new());
-    let mut held = evaluator.meter.borrow(Size::default())?;
-    for histogram in histograms(evaluator, &mut held, &rows, argument.place)? {
+    asked: &'c [Asked],
+}
+
+impl Call<'_> {
+    fn rows(&self) -> Result<Vec<Row>, PromqlError> {
+        let evaluator = self.evaluator;
+        let take = |inputs: &mut Vec<Input>, row: &mut Row| self.input(row).map(|input| inputs.push(input));
+        let inputs = Flow::of(evaluator, self.argument, self.grid)?.each_unique_row(evaluator, &Vec::new, &take)?;
+        let mut held = evaluator.meter.borrow(Size::default())?;
+        let mut results = Vec::new();
+        for histogram in self.histograms(&mut held, &inputs)? {
+            self.answer(&histogram, &inputs, &mut results)?;
+        }
+        evaluator.meter.release_size(inputs.iter().map(Input::size).sum())?;
+        if self.is_late() { Ok(results) } else { evaluator.unique(results) }
+    }
+
+    fn is_late(&self) -> bool {
+        self.evaluator.engine.settings.are_names_dropped_late
+    }
+
+    /// Answers the native histograms of a row, and keeps its floats.
+    fn input(&self, row: &mut Row) -> Result<Input, PromqlError> {
+        let meter = &self.evaluator.meter;
+        let asked = if row.has_histograms() { self.asked } else { &[] };
+        let histograms = row.take_histograms();
+        meter.hold_size(row.size() + Size { samples: asked.len() * row.values.len(), bytes: 0 })?;
+        let mut remarks =
+            self.evaluator.notes.remarks(self.argument.place, Some(&row.labels).filter(|_| self.is_late()));
+        let mut tally = meter.tally();
+        let mut answers = Vec::with_capacity(asked.len());
+        for asked in asked {
+            let answer = |(step, histogram): (usize, &Option<Arc<NativeHistogram>>)| match histogram {
+                Some(histogram) => {
+                    tally.worked(work(histogram)).map(|()| asked.of_native(step, histogram, &mut remarks))
+                }
+                None => Ok(GAP),
+            };
+            answers.push(histograms.iter().enumerate().map(answer).collect::<Result<_, _>>()?);
+        }
+        Ok(Input { row: row.take(), answers })
+    }
+
+    fn histograms(&self, held: &mut Borrowed<'_>, inputs: &[Input]) -> Result<Vec<Histogram>, PromqlError> {
+        let mut places = HashMap::new();
+        let mut histograms: Vec<Histogram> = Vec::new();
+        let mut place_of = |labels: LabelSet, histograms: &mut Vec<Histogram>| {
+            let size = size_of_labels(&labels);
+            self.evaluator.meter.worked(size / 8)?;
+            held.grow(Size::of_bytes(size))?;
+            Ok::<usize, PromqlError>(*places.entry(labels.clone()).or_insert_with(|| {
+                histograms.push(Histogram { labels, ..Histogram::default() });
+                histograms.len() - 1
+            }))
+        };
+        for (index, Input { row, answers }) in inputs.iter().enumerate() {
+            if !answers.is_empty() {
+                let place = place_of(row.labels.clone(), &mut histograms)?;
+                // Two rows have the same labels if only one of them loses its name at the end.
+                if let Some(other) = histograms[place].native.replace(index) {
+                    histograms.push(Histogram { labels: row.labels.clone(), buckets: Vec::new(), native: Some(other) });
+                }
+            }
+            if row.is_empty() {
+                continue;
+            }
+            let bound = row.labels.get(BOUND_LABEL);
+            let Ok(number) = bound.parse::<f64>() else {
+                let name = self.for_name(&row.labels);
+                let text = format!("bucket label \"le\" is missing or has a malformed value of {bound:?}{name}");
+                self.evaluator.notes.warn(self.argument.place, text);
+                continue;
+            };
+            let place = place_of(keep(&row.labels, |name| name != BOUND_LABEL), &mut histograms)?;
+            histograms[place].buckets.push((number, index));
+        }
+        for histogram in &mut histograms {
+            histogram.buckets.sort_by(|one, other| one.0.total_cmp(&other.0));
+        }
+        Ok(histograms)
+    }
+
+    /// Adds the rows of one histogram to `results`.
+    fn answer(&self, histogram: &Histogram, inputs: &[Input], results: &mut Vec<Row>) -> Result<(), PromqlError> {
+        let (meter, steps, late) = (&self.evaluator.meter, self.grid.count, self.is_late());
         let labels = if late { histogram.labels.clone() } else { without_name(&histogram.labels) };
         // Quantiles may differ from step to step, and so may their labels.
         let mut places: Vec<(Option<u64>, usize)> = Vec::new();
-        for step in 0..grid.count {
-            evaluator.meter.worked(histogram.buckets.len() + places.len())?;
+        let (mut buckets, mut is_mixed) = (Vec::with_capacity(histogram.buckets.len()), false);
+        for step in 0..steps {
+            meter.worked(1 + histogram.buckets.len() + places.len())?;
             buckets.clear();
-            let there =
-                histogram.buckets.iter().map(|&(bound, index)| Bucket { bound, count: rows[index].values[step] });
+            let there = histogram.buckets.iter();
+            let there = there.map(|&(bound, index)| Bucket { bound, count: inputs[index].row.values[step] });
             buckets.extend(there.filter(|bucket| !is_gap(bucket.count)));
-            if buckets.is_empty() {
+            let native = histogram.native.map(|index| &inputs[index].answers);
+            let native = native.filter(|answers| !is_gap(answers[0][step]));
+            if native.is_some() != buckets.is_empty() {
+                is_mixed |= native.is_some();
                 continue;
             }
-            answers.clear();
-            wanted(&histogram, step, &mut buckets, &mut answers);
-            for &(label, value) in &answers {
+            if native.is_none() && matches!(self.asked.first(), Some(Asked::Quantile(_, _))) {
+                self.mend(&histogram.labels, step, &mut buckets);
+            }
+            for (index, asked) in self.asked.iter().enumerate() {
+                let label = asked.label(step);
                 let key = label.map(|(_, number)| number.to_bits());
                 let known = places.iter().find(|(known, _)| *known == key).map(|(_, place)| *place);
                 let place = known.unwrap_or(results.len());
@@ -126,55 +230,36 @@ fn over_histograms(
                         Some((label, number)) => with_label(&labels, label, &number::open_metrics(number)),
                         None => labels.clone(),
                     };
-                    evaluator.meter.hold_size(Size { samples: grid.count, bytes: size_of_labels(&labels) })?;
-                    results.push(Row { labels, loses_name: late, values: vec![GAP; grid.count] });
+                    meter.hold_size(Size { samples: steps, bytes: size_of_labels(&labels) })?;
+                    results.push(Row::new(labels, late, vec![GAP; steps]));
                 }
-                results[place].values[step] = value;
+                results[place].values[step] =
+                    native.map_or_else(|| asked.of_classic(step, &mut buckets), |answers| answers[index][step]);
             }
         }
-    }
-    evaluator.meter.release_size(Row::size_of_all(&rows))?;
-    if late { Ok(results) } else { evaluator.unique(results) }
-}
-
-fn histograms(
-    evaluator: &Evaluator<'_>,
-    held: &mut Borrowed<'_>,
-    rows: &[Row],
-    place: usize,
-) -> Result<Vec<Histogram>, PromqlError> {
-    let mut places = HashMap::new();
-    let mut histograms: Vec<Histogram> = Vec::new();
-    for (index, row) in rows.iter().enumerate() {
-        let bound = row.labels.get(BOUND_LABEL);
-        let Ok(number) = bound.parse::<f64>() else {
-            let name = for_name(evaluator, &row.labels);
-            let text = format!("bucket label \"le\" is missing or has a malformed value of {bound:?}{name}");
-            evaluator.notes.warn(place, text);
-            continue;
-        };
-        let labels = keep(&row.labels, |name| name != BOUND_LABEL);
-        let size = size_of_labels(&labels);
-        evaluator.meter.worked(size / 8)?;
-        held.grow(Size::of_bytes(size))?;
-        let histogram = *places.entry(labels.clone()).or_insert_with(|| {
-            histograms.push(Histogram { labels, buckets: Vec::new() });
-            histograms.len() - 1
-        });
-        histograms[histogram].buckets.push((number, index));
-    }
-    for histogram in &mut histograms {
-        histogram.buckets.sort_by(|one, other| one.0.total_cmp(&other.0));
-    }
-    Ok(histograms)
-}
-
-/// Prometheus names the metric in its notes only where names are dropped late.
-fn for_name(evaluator: &Evaluator<'_>, labels: &LabelSet) -> String {
-    match labels.get(NAME_LABEL) {
-        name if !name.is_empty() && evaluator.engine.settings.are_names_dropped_late => {
-            format!(" for metric name {name:?}")
+        if is_mixed {
+            let name = self.for_name(&histogram.labels);
+            let text = format!("vector contains a mix of classic and native histograms{name}");
+            self.evaluator.notes.warn(self.argument.place, text);
         }
-        _ => String::new(),
+        Ok(())
+    }
+
+    /// Makes the counts of classic buckets ascend, with an info if they did not.
+    fn mend(&self, labels: &LabelSet, step: usize, buckets: &mut Vec<Bucket>) {
+        let Some(shares::Repair { bounds, difference_max }) = shares::make_whole(buckets) else { return };
+        let page = "https://prometheus.io/docs/prometheus/latest/querying/functions/#histogram_quantile";
+        let (name, time) = (self.for_name(labels), self.grid.time(step));
+        let text = format!("input to histogram_quantile needed to be fixed for monotonicity (see {page}){name}");
+        let mended = Mended { bounds, difference_max, times_ms: (time, time), count: 1 };
+        self.evaluator.notes.mended(self.argument.place, text, mended);
+    }
+
+    /// Prometheus names the metric in its notes only where names are dropped late.
+    fn for_name(&self, labels: &LabelSet) -> String {
+        match labels.get(NAME_LABEL) {
+            name if !name.is_empty() && self.is_late() => format!(" for metric name {name:?}"),
+            _ => String::new(),
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::evaluate::flow::Flow;
+use crate::evaluate::flow::{Flow, Newest};
 use crate::evaluate::meter::Size;
 use crate::limits::PATTERN_BYTES_MAX;
 use crate::parse::compile_pattern;
@@ -33,9 +33,9 @@ pub(crate) fn rows(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) ->
     let is_info = |row: &Row| names.iter().all(|matcher| matcher.matches(row.labels.get(NAME_LABEL)));
     let moment = moment_of(&arguments[0]).unwrap_or_default();
     let matchers = names.iter().chain(&wanted).cloned().collect();
-    let selector = Selector { matchers, key: String::new(), moment };
+    let selector = Selector { key: String::new(), moment, ..Selector::new(matchers) };
     // Their values do not matter, but the newest one counts: so these are times.
-    let infos = Flow::newest(evaluator, &selector, grid, true).with_names().rows(evaluator)?;
+    let infos = Flow::newest(evaluator, &selector, grid, Newest::TimeOfFloat).with_names().rows(evaluator)?;
     let sources = by_source(&infos);
     let mut results = Vec::new();
     for row in rows {
@@ -123,9 +123,10 @@ fn add_labels(
                 let place = (!newest.is_empty() || !has_to_exist).then_some(results.len());
                 if place.is_some() {
                     let labels = joined(&row.labels, &newest, wanted)?;
-                    let size = Size { samples: row.values.len(), bytes: size_of_labels(&labels) };
+                    let size = Size { bytes: size_of_labels(&labels), ..row.size() };
                     evaluator.meter.hold_size(size)?;
-                    results.push(Row { labels, loses_name: row.loses_name, values: vec![GAP; row.values.len()] });
+                    let (values, histograms) = (vec![GAP; row.values.len()], row.histograms.clone());
+                    results.push(Row { labels, loses_name: row.loses_name, values, histograms });
                 }
                 places.push((key, place));
                 place
@@ -143,6 +144,9 @@ fn newest<'r>(rows: &[&'r Row], step: usize) -> Result<Option<&'r Row>, PromqlEr
     let mut newest: Option<&Row> = None;
     for row in rows.iter().copied().filter(|row| !is_gap(row.values[step])) {
         match newest {
+            _ if row.values[step].is_nan() => {
+                return Err(PromqlError::Evaluation(format!("info sample should be float: {:?}", row.labels)));
+            }
             Some(known) if known.values[step] > row.values[step] => {}
             Some(known) if known.values[step] == row.values[step] => {
                 let message =

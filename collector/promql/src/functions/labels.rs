@@ -72,7 +72,7 @@ fn changed(
 }
 
 /// Refuses a label value that is too long.
-fn check_value(target: &str, length: usize) -> Result<(), PromqlError> {
+pub(crate) fn check_value(target: &str, length: usize) -> Result<(), PromqlError> {
     if length <= LABEL_BYTES_MAX {
         return Ok(());
     }

@@ -7,7 +7,7 @@ use crate::plan::Node;
 use crate::rows::{Grid, Row};
 use std::cmp::Ordering;
 
-/// By value; NaN comes last in both directions.
+/// By value; NaN comes last in both directions, and histograms are left out.
 pub(crate) fn by_value(
     evaluator: &Evaluator<'_>,
     arguments: &[Node],
@@ -15,14 +15,15 @@ pub(crate) fn by_value(
     grid: Grid,
     is_descending: bool,
 ) -> Result<Vec<Row>, PromqlError> {
-    sorted(evaluator, arguments, place, grid, |one, other| {
+    let (rows, _) = evaluator.float_rows(&arguments[0], grid)?;
+    Ok(sorted(evaluator, rows, place, |one, other| {
         let (one, other) = (one.values[0], other.values[0]);
         match (one.is_nan(), other.is_nan()) {
             (false, false) if is_descending => other.partial_cmp(&one).unwrap_or(Ordering::Equal),
             (false, false) => one.partial_cmp(&other).unwrap_or(Ordering::Equal),
             (one, other) => one.cmp(&other),
         }
-    })
+    }))
 }
 
 /// By the labels that are named, then by all of them; `node9` comes before `node10`.
@@ -34,28 +35,26 @@ pub(crate) fn by_label(
     is_descending: bool,
 ) -> Result<Vec<Row>, PromqlError> {
     let names: Vec<&str> = (1..arguments.len()).map(|index| text(arguments, index)).collect::<Result<_, _>>()?;
-    sorted(evaluator, arguments, place, grid, |one, other| {
+    Ok(sorted(evaluator, evaluator.rows(&arguments[0], grid)?, place, |one, other| {
         let (one, other) = if is_descending { (other, one) } else { (one, other) };
         let by_names = names.iter().map(|name| natural(one.labels.get(name), other.labels.get(name)));
         by_names.fold(Ordering::Equal, Ordering::then).then_with(|| one.labels.cmp(&other.labels))
-    })
+    }))
 }
 
 fn sorted(
     evaluator: &Evaluator<'_>,
-    arguments: &[Node],
+    mut rows: Vec<Row>,
     place: usize,
-    grid: Grid,
     order: impl Fn(&Row, &Row) -> Ordering,
-) -> Result<Vec<Row>, PromqlError> {
-    let mut rows = evaluator.rows(&arguments[0], grid)?;
+) -> Vec<Row> {
     if evaluator.whole.count == 1 {
         rows.sort_by(order);
     } else {
         let text = "sort is ineffective for range queries since results are always ordered by labels";
         evaluator.notes.warn(place, text);
     }
-    Ok(rows)
+    rows
 }
 
 /// Numbers inside of texts count as numbers.

@@ -1,21 +1,75 @@
-//! `changes` and `resets`.
+//! `changes` and `resets`. Each test here compares the sample at a place with the one before it.
 
-use super::size;
+use super::starts::is_restart;
+use super::{OverRange, size};
+use crate::PromqlError;
 use crate::evaluate::frame::Frame;
+use crate::evaluate::meter::Meter;
+use crate::histograms::{self, is_same, work};
 use crate::rows::{GAP, Stretch};
 
 /// NaN after NaN is not a change.
-pub(super) fn is_change(before: f64, value: f64) -> bool {
+#[inline]
+pub(super) fn is_float_change(samples: Stretch<'_>, place: usize) -> bool {
+    let (before, value) = (samples.values[place - 1], samples.values[place]);
     value != before && !(value.is_nan() && before.is_nan())
 }
 
-/// Counts the samples of each range for which `is_counted` holds with their predecessor.
-pub(super) fn count(samples: Stretch<'_>, frame: &Frame, is_counted: impl Fn(f64, f64) -> bool) -> Vec<f64> {
+#[inline]
+pub(super) fn is_float_reset(samples: Stretch<'_>, place: usize) -> bool {
+    samples.values[place] < samples.values[place - 1] || !samples.starts_ms.is_empty() && is_restart(samples, place)
+}
+
+/// A switch between floats and histograms is a change.
+pub(super) fn is_change(samples: Stretch<'_>, place: usize) -> bool {
+    match (samples.histogram(place - 1), samples.histogram(place)) {
+        (None, None) => is_float_change(samples, place),
+        (Some(before), Some(later)) => !is_same(before, later),
+        _ => true,
+    }
+}
+
+/// A switch between floats and histograms is a reset.
+pub(super) fn is_reset(samples: Stretch<'_>, place: usize) -> bool {
+    match (samples.histogram(place - 1), samples.histogram(place)) {
+        (None, None) => is_float_reset(samples, place),
+        (Some(before), Some(later)) => is_restart(samples, place) || histograms::is_reset(before, later),
+        _ => true,
+    }
+}
+
+/// The places in a series with histograms where a test holds.
+pub(super) fn places(
+    samples: Stretch<'_>,
+    meter: &Meter<'_>,
+    holds: fn(Stretch<'_>, usize) -> bool,
+) -> Result<Vec<usize>, PromqlError> {
+    let (mut places, mut tally) = (Vec::new(), meter.tally());
+    for place in 1..samples.values.len() {
+        tally.worked(samples.histogram(place).map_or(1, work))?;
+        places.extend(holds(samples, place).then_some(place));
+    }
+    Ok(places)
+}
+
+/// `changes` or `resets` of a series with histograms.
+pub(super) fn of_any(
+    function: OverRange,
+    samples: Stretch<'_>,
+    frame: &Frame,
+    meter: &Meter<'_>,
+) -> Result<Vec<f64>, PromqlError> {
+    let places = places(samples, meter, if function == OverRange::Resets { is_reset } else { is_change })?;
+    Ok(count(samples, frame, |place| places.binary_search(&place).is_ok()))
+}
+
+/// Counts the samples of each range, except its first, for whose place `is_counted` holds.
+pub(super) fn count(samples: Stretch<'_>, frame: &Frame, is_counted: impl Fn(usize) -> bool) -> Vec<f64> {
     let mut counted = 0;
     let mut until = Vec::with_capacity(samples.values.len());
     until.extend(samples.values.first().map(|_| 0));
-    for pair in samples.values.windows(2) {
-        counted += usize::from(is_counted(pair[0], pair[1]));
+    for place in 1..samples.values.len() {
+        counted += usize::from(is_counted(place));
         until.push(counted);
     }
     let mut values = Vec::with_capacity(frame.grid.count);

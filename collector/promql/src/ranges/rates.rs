@@ -1,8 +1,10 @@
 //! `rate`, `increase` and `delta`, and `irate` and `idelta`, which look at the last two samples only.
 //!
 //! Samples seldom lie on the ends of a range. So what happened between the first and the last is extended to the ends, if they are near
-//! enough: as Prometheus does, and with its limits.
+//! enough: as Prometheus does, and with its limits. A counter whose start time is in the range counts from zero at that
+//! time instead.
 
+use super::changes::is_float_reset;
 use super::sliding::Sliding;
 use super::{OverRange, seconds, size};
 use crate::evaluate::frame::{Frame, Window};
@@ -12,10 +14,15 @@ use crate::sum::Sum;
 pub(super) fn over_range(function: OverRange, samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
     let is_counter = function != OverRange::Delta;
     let per = if function == OverRange::Rate { seconds(frame.range_ms) } else { 1.0 };
-    let mut resets = Resets::of(if is_counter { samples.values } else { &[] });
+    let has_starts = is_counter && !samples.starts_ms.is_empty();
+    let mut resets = Resets::at(if is_counter { reset_places(samples) } else { Vec::new() }, samples.values);
     let mut reach = Reach::default();
     let mut values = Vec::with_capacity(frame.grid.count);
     frame.each_window(samples, |window| {
+        if has_starts && let Some(factor) = reach.since_start(samples, window, frame.range_ms, per) {
+            values.push((samples.values[window.high - 1] + resets.lost_in(window)) * factor);
+            return;
+        }
         if window.high - window.low < 2 {
             values.push(GAP);
             return;
@@ -30,7 +37,7 @@ pub(super) fn over_range(function: OverRange, samples: Stretch<'_>, frame: &Fram
 
 /// How far a range is extrapolated beyond its samples.
 #[derive(Default)]
-struct Reach {
+pub(super) struct Reach {
     /// What everything below depends on: the distance of the samples from both ends of the range, and their number. Where samples are
     /// regular it is the same at every step.
     gaps_ms: (i64, i64),
@@ -41,12 +48,12 @@ struct Reach {
     before: f64,
     after: f64,
     /// The extrapolated time divided by the covered time, and by the unit of the result.
-    factor: f64,
+    pub(super) factor: f64,
 }
 
 impl Reach {
     #[inline]
-    fn measure(&mut self, samples: Stretch<'_>, window: Window, range_ms: i64, per: f64) {
+    pub(super) fn measure(&mut self, samples: Stretch<'_>, window: Window, range_ms: i64, per: f64) {
         let (first_ms, last_ms) = (samples.times_ms[window.low], samples.times_ms[window.high - 1]);
         let gaps_ms = (first_ms - (window.end_ms - range_ms), window.end_ms - last_ms);
         let count = window.high - window.low;
@@ -62,9 +69,25 @@ impl Reach {
         *self = Reach { gaps_ms, count, covered, before, after, factor: (covered + before + after) / covered / per };
     }
 
+    /// The factor for the increase since zero, if the first sample's start time is in the range.
+    pub(super) fn since_start(&mut self, samples: Stretch<'_>, window: Window, range_ms: i64, per: f64) -> Option<f64> {
+        let start_ms = samples.start_ms(window.low);
+        let is_inside = start_ms != 0 && start_ms > window.end_ms - range_ms;
+        if window.low == window.high || !is_inside || start_ms >= samples.times_ms[window.low] {
+            return None;
+        }
+        // One sample has no interval to extrapolate by.
+        if window.high - window.low == 1 {
+            return Some(1.0 / per);
+        }
+        self.measure(samples, window, range_ms, per);
+        let covered = seconds(samples.times_ms[window.high - 1] - start_ms);
+        Some((covered + self.after) / covered / per)
+    }
+
     /// A counter was never below 0, so it is not extended to before it was 0.
     #[inline]
-    fn of_counter(&self, first: f64, change: f64, per: f64) -> f64 {
+    pub(super) fn of_counter(&self, first: f64, change: f64, per: f64) -> f64 {
         // Without a division it is nearly always clear that this was long before.
         if !(change > 0.0 && first >= 0.0) || self.covered * first > self.before * change * 1.000_001 {
             return self.factor;
@@ -83,24 +106,21 @@ struct Resets {
     sums: Sliding<Sum>,
 }
 
+/// The places of the samples after a reset.
+fn reset_places(samples: Stretch<'_>) -> Vec<usize> {
+    let values = samples.values;
+    // Most series never fall, and that is seen fastest without stopping at the first fall.
+    let pairs = values.iter().zip(values.get(1..).unwrap_or_default());
+    if !pairs.fold(false, |known, (before, value)| known | (value < before)) && samples.starts_ms.is_empty() {
+        return Vec::new();
+    }
+    (1..values.len()).filter(|&place| is_float_reset(samples, place)).collect()
+}
+
 impl Resets {
-    fn of(values: &[f64]) -> Resets {
-        let mut resets = Resets { places: Vec::new(), lost: Vec::new(), low: 0, high: 0, sums: Sliding::new() };
-        // Most series never fall, and that is seen fastest without stopping at the first fall.
-        let falls = values
-            .iter()
-            .zip(values.get(1..).unwrap_or_default())
-            .fold(false, |known, (before, value)| known | (value < before));
-        if !falls {
-            return resets;
-        }
-        for (index, pair) in values.windows(2).enumerate() {
-            if pair[1] < pair[0] {
-                resets.places.push(index + 1);
-                resets.lost.push(pair[0]);
-            }
-        }
-        resets
+    fn at(places: Vec<usize>, values: &[f64]) -> Resets {
+        let lost = places.iter().map(|place| values[place - 1]).collect();
+        Resets { places, lost, low: 0, high: 0, sums: Sliding::new() }
     }
 
     fn lost_in(&mut self, window: Window) -> f64 {
@@ -114,7 +134,7 @@ impl Resets {
     }
 }
 
-/// `irate` per second, where a fall is a counter reset, and `idelta`.
+/// `irate` per second, which counts from zero after a reset, and `idelta`.
 pub(super) fn between_last_two(samples: Stretch<'_>, frame: &Frame, is_rate: bool) -> Vec<f64> {
     let mut values = Vec::with_capacity(frame.grid.count);
     frame.each_window(samples, |window| {
@@ -123,7 +143,7 @@ pub(super) fn between_last_two(samples: Stretch<'_>, frame: &Frame, is_rate: boo
             return;
         }
         let (before, last) = (samples.values[window.high - 2], samples.values[window.high - 1]);
-        let change = if is_rate && last < before { last } else { last - before };
+        let change = if is_rate && is_float_reset(samples, window.high - 1) { last } else { last - before };
         let elapsed = seconds(samples.times_ms[window.high - 1] - samples.times_ms[window.high - 2]);
         values.push(if is_rate { change / elapsed } else { change });
     });

@@ -1,6 +1,6 @@
 //! Each function over sliding ranges gives what it gives for one range at a time, calculated in the plainest way.
 
-use super::{OverRange, evaluate};
+use super::{OverRange, of_floats};
 use crate::evaluate::frame::Frame;
 use crate::evaluate::meter::Meter;
 use crate::quantile::{of_sorted, order};
@@ -186,7 +186,7 @@ proptest! {
         let frame = Frame::behind(Grid { first_ms, step_ms, count }, range_ms);
         let meter = Meter::new(&Patient, usize::MAX);
         for function in FUNCTIONS {
-            let got = evaluate(function, Stretch::of(&samples), &frame, &[Numbers::Same(NUMBER)], &meter).unwrap();
+            let got = of_floats(function, Stretch::of(&samples), &frame, &[Numbers::Same(NUMBER)], &meter).unwrap();
             prop_assert_eq!(got.len(), count);
             for (step, got) in got.into_iter().enumerate() {
                 let end_ms = first_ms + step_ms * i64::try_from(step).unwrap();

@@ -1,32 +1,16 @@
 //! Runs the test scripts of Prometheus and counts what passes, by file, in docs/promql.md.
 //!
-//! The scripts are no part of this project. Where they are not at hand nothing is run.
+//! The scripts are no part of this project. Where they are not at hand, only our own in `test_data` is run.
 
+use super::loading::load;
 use super::memory::Memory;
-use super::script::{self, Command, Eval, Item, Load};
+use super::script::{self, Command, Eval, Item};
 use crate::plan::{At, Kind, Moment, Node};
 use crate::{Answer, PromqlError, Query, Settings, Steps, Value};
-use model::{LabelSet, NAME_LABEL, Samples, is_stale};
+use model::{Bucket, LabelSet, NativeHistogram, Sample, SampleValue, is_stale};
 use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-
-/// Every case of these files passes, but for what the parser refuses and what needs native histograms.
-const WHOLE_FILES: [&str; 12] = [
-    "aggregators",
-    "at_modifier",
-    "collision",
-    "functions",
-    "histograms",
-    "literals",
-    "operators",
-    "range_queries",
-    "selectors",
-    "staleness",
-    "subquery",
-    "trig_functions",
-];
 
 /// Around the table in the documentation.
 const TABLE_BEGIN: &str = "<!-- counts of the test scripts -->\n";
@@ -37,25 +21,7 @@ fn root() -> PathBuf {
 }
 
 fn settings() -> Settings {
-    Settings { is_experimental_on: true, are_names_dropped_late: true, ..Settings::default() }
-}
-
-#[derive(Default)]
-struct Counts {
-    passed: usize,
-    refused: usize,
-    histograms: usize,
-    others: usize,
-}
-
-#[derive(Debug, PartialEq)]
-enum Verdict {
-    Passed,
-    /// The parser does not know the syntax.
-    Refused(String),
-    /// Native histograms are not there.
-    Histograms(String),
-    Failed(String),
+    Settings { are_names_dropped_late: true, ..Settings::default() }
 }
 
 #[test]
@@ -68,37 +34,30 @@ fn the_scripts_of_prometheus_pass_as_documented() {
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
     paths.retain(|path| path.extension().is_some_and(|ending| ending == "test"));
     paths.sort();
-    let mut table = String::from("| file | pass | not parsed | native histograms | other |\n|---|---|---|---|---|\n");
-    let mut missed = Vec::new();
+    let mut table = String::from("| file | cases | pass |\n|---|---|---|\n");
+    let (mut case_count, mut failures) = (0, Vec::new());
     for path in paths {
         let name = path.file_stem().unwrap().to_str().unwrap().to_owned();
-        let mut counts = Counts::default();
-        for (line, verdict) in run(&fs::read_to_string(&path).unwrap()) {
-            match verdict {
-                Verdict::Passed => counts.passed += 1,
-                Verdict::Refused(reason) => {
-                    counts.refused += 1;
-                    println!("{name}:{line} refused: {reason}");
-                }
-                Verdict::Histograms(reason) => {
-                    counts.histograms += 1;
-                    println!("{name}:{line} needs histograms: {reason}");
-                }
-                Verdict::Failed(reason) => {
-                    counts.others += 1;
-                    println!("{name}:{line} failed: {reason}");
-                    if WHOLE_FILES.contains(&name.as_str()) {
-                        missed.push(format!("{name}:{line}"));
-                    }
-                }
-            }
-        }
-        let Counts { passed, refused, histograms, others } = counts;
-        writeln!(table, "| {name} | {passed} | {refused} | {histograms} | {others} |").unwrap();
+        let (cases, failed) = run(&fs::read_to_string(&path).unwrap());
+        writeln!(table, "| {name} | {cases} | {} |", cases - failed.len()).unwrap();
+        case_count += cases;
+        failures.extend(failed.iter().map(|failure| format!("{name}:{failure}")));
     }
-    println!("{table}");
-    assert!(missed.is_empty(), "these cases have to pass: {missed:?}");
+    writeln!(table, "| **all** | {case_count} | {} |", case_count - failures.len()).unwrap();
+    assert!(failures.is_empty(), "{}\n{table}", failures.join("\n"));
     compare_with_docs(&table);
+}
+
+#[test]
+fn deltas_fine_scales_and_mixed_series_are_evaluated_as_documented() {
+    let (cases, failures) = run(include_str!("../../test_data/histograms.txt"));
+    assert!(cases > 0 && failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[test]
+fn anchored_and_smoothed_ranges_are_evaluated_as_documented() {
+    let (cases, failures) = run(include_str!("../../test_data/edges.txt"));
+    assert!(cases > 0 && failures.is_empty(), "{}", failures.join("\n"));
 }
 
 fn compare_with_docs(table: &str) {
@@ -113,77 +72,36 @@ fn compare_with_docs(table: &str) {
     assert_eq!(documented, table, "docs/promql.md tells other counts; UPDATE_EXPECT=1 writes these");
 }
 
-/// The verdict on each evaluation of a script, with its line.
-fn run(script: &str) -> Vec<(usize, Verdict)> {
+/// The number of evaluations in a script, and the line and reason of each that fails.
+fn run(script: &str) -> (usize, Vec<String>) {
     let mut store = Store::default();
-    let mut verdicts = Vec::new();
+    let (mut cases, mut failures) = (0, Vec::new());
     for command in script::read(script) {
         match command {
             Command::Clear => store = Store::default(),
-            Command::Load(load) => store.load(&load),
-            Command::Eval(eval) => verdicts.push((eval.line, store.judge(&eval))),
+            Command::Load(series) => load(&mut store.memory, &series),
+            Command::Eval(eval) => {
+                cases += 1;
+                failures
+                    .extend(store.judge(&eval).err().map(|reason| format!("{}: {}: {reason}", eval.line, eval.query)));
+            }
         }
     }
-    verdicts
+    (cases, failures)
 }
 
 #[derive(Default)]
 struct Store {
     memory: Memory,
-    /// Series that have a native histogram somewhere.
-    histograms: Vec<LabelSet>,
 }
 
 impl Store {
-    fn load(&mut self, load: &Load) {
-        for (labels, items) in &load.series {
-            let mut samples = Samples::default();
-            for (index, item) in items.iter().enumerate() {
-                if let Item::Value(value) = item {
-                    samples.push(load.interval_ms * i64::try_from(index).unwrap(), *value);
-                }
-            }
-            if items.contains(&Item::Histogram) {
-                self.histograms.push(labels.clone());
-            }
-            if load.converts_histograms && labels.value("le").is_some() {
-                let pairs = labels.iter().filter(|(name, _)| &**name != "le").map(|(name, value)| {
-                    let is_name = &**name == NAME_LABEL;
-                    (
-                        name.clone(),
-                        if is_name { Arc::from(value.strip_suffix("_bucket").unwrap_or(value)) } else { value.clone() },
-                    )
-                });
-                self.histograms.push(LabelSet::new(pairs.collect()));
-            }
-            match self.memory.series.iter_mut().find(|(known, _)| known == labels) {
-                Some((_, known)) => add_samples(known, samples),
-                None => self.memory.series.push((labels.clone(), samples)),
-            }
-        }
-        self.memory.series.sort_by(|one, other| one.0.cmp(&other.0));
-    }
-
-    fn judge(&self, eval: &Eval) -> Verdict {
+    fn judge(&self, eval: &Eval) -> Result<(), String> {
         let settings = settings();
-        let is_about_histograms = eval.series.iter().any(|(_, items)| items.contains(&Item::Histogram));
-        let query = match Query::parse(&eval.query, &settings) {
-            Ok(query) => query,
-            Err(error) if eval.fails.as_ref().is_some_and(|wanted| wanted.fits(&message(&error))) => {
-                return Verdict::Passed;
-            }
-            Err(error) => return Verdict::Refused(format!("{error}: {}", eval.query)),
-        };
-        let reads_histograms = query.selectors().into_iter().any(|matchers| {
-            let fits = |labels: &LabelSet| matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name)));
-            self.histograms.iter().any(fits)
-        });
-        match self.check(eval, &query, &settings) {
-            Ok(()) => Verdict::Passed,
-            Err(reason) if reads_histograms || is_about_histograms => {
-                Verdict::Histograms(format!("{reason}: {}", eval.query))
-            }
-            Err(reason) => Verdict::Failed(format!("{reason}: {}", eval.query)),
+        match Query::parse(&eval.query, &settings) {
+            Ok(query) => self.check(eval, &query, &settings),
+            Err(error) if eval.fails.as_ref().is_some_and(|wanted| wanted.fits(&message(&error))) => Ok(()),
+            Err(error) => Err(format!("it is refused: {error}")),
         }
     }
 
@@ -241,14 +159,6 @@ impl Store {
     }
 }
 
-/// A later load may add to a series.
-fn add_samples(known: &mut Samples, samples: Samples) {
-    let mut all: std::collections::BTreeMap<i64, f64> =
-        known.times_ms.iter().copied().zip(known.values.iter().copied()).collect();
-    all.extend(samples.times_ms.into_iter().zip(samples.values));
-    *known = Samples { times_ms: all.keys().copied().collect(), values: all.values().copied().collect() };
-}
-
 fn message(error: &PromqlError) -> String {
     match error {
         PromqlError::Text { message, .. } => message.clone(),
@@ -277,13 +187,13 @@ fn check_answer(answer: &Answer, eval: &Eval) -> Result<(), String> {
         Value::Text { text, .. } if eval.text.as_ref() == Some(text) => Ok(()),
         Value::Text { text, .. } => Err(format!("{text:?} instead of {:?}", eval.text)),
         Value::Vector(points) => {
-            let got = points.iter().map(|point| (point.labels.clone(), vec![(eval.first_ms, point.value)])).collect();
+            let pair = |sample: Sample<'_>| (eval.first_ms, item(sample));
+            let got = points.iter().map(|point| (point.labels.clone(), vec![pair(point.sample())])).collect();
             compare(got, wanted(eval, (eval.first_ms, 1)), eval.is_ordered)
         }
         Value::Matrix(series) => {
-            let pairs =
-                |samples: &Samples| samples.times_ms.iter().copied().zip(samples.values.iter().copied()).collect();
-            let got = series.iter().map(|series| (series.labels.clone(), pairs(&series.samples))).collect();
+            let pair = |sample: Sample<'_>| (sample.time_ms, item(sample));
+            let got = series.iter().map(|one| (one.labels.clone(), one.samples.iter().map(pair).collect())).collect();
             let begin = eval.raw.unwrap_or((eval.first_ms, eval.range.map_or(1, |(_, step)| step)));
             if eval.range.is_some() && !series.is_sorted_by(|one, other| one.labels < other.labels) {
                 return Err("the series are not sorted by labels".to_owned());
@@ -298,36 +208,59 @@ fn check_middle(answer: Answer, eval: &Eval, time_ms: i64) -> Result<(), String>
     let Value::Matrix(series) = answer.value else { return Err("no matrix".to_owned()) };
     let mut got = Vec::new();
     for series in series {
-        let samples = series.samples;
-        let place = samples.times_ms.iter().position(|&time| time == time_ms);
-        got.extend(place.map(|place| (series.labels, vec![(eval.first_ms, samples.values[place])])));
+        let middle = series.samples.iter().find(|sample| sample.time_ms == time_ms);
+        got.extend(middle.map(|sample| (series.labels.clone(), vec![(eval.first_ms, item(sample))])));
     }
     let mut wanted = wanted(eval, (eval.first_ms, 1));
-    wanted.extend(eval.scalar.map(|value| (LabelSet::default(), vec![(eval.first_ms, value)])));
+    wanted.extend(eval.scalar.map(|value| (LabelSet::default(), vec![(eval.first_ms, Item::Value(value))])));
     compare(got, wanted, false)
 }
 
-type OneSeries = (LabelSet, Vec<(i64, f64)>);
+pub(super) fn item(sample: Sample<'_>) -> Item {
+    match sample.value {
+        SampleValue::Float(value) => Item::Value(value),
+        SampleValue::Histogram(histogram) => Item::Histogram(histogram.clone(), true),
+    }
+}
+
+type OneSeries = (LabelSet, Vec<(i64, Item)>);
 type Written = Vec<OneSeries>;
 
 fn is_same(one: &OneSeries, other: &OneSeries) -> bool {
     let mut pairs = one.1.iter().zip(&other.1);
-    let are_near = pairs.all(|(one, other)| one.0 == other.0 && is_near(one.1, other.1));
+    let are_near = pairs.all(|(one, other)| one.0 == other.0 && are_items_near(&one.1, &other.1));
     one.0 == other.0 && one.1.len() == other.1.len() && are_near
+}
+
+/// Reset hints are compared only where the script writes one.
+pub(super) fn are_items_near(one: &Item, other: &Item) -> bool {
+    match (one, other) {
+        (Item::Value(one), Item::Value(other)) => is_near(*one, *other),
+        (Item::Histogram(one, has_hint), Item::Histogram(other, other_has_hint)) => {
+            (!(*has_hint && *other_has_hint) || one.reset_hint == other.reset_hint) && are_histograms_near(one, other)
+        }
+        _ => false,
+    }
+}
+
+fn are_histograms_near(one: &NativeHistogram, other: &NativeHistogram) -> bool {
+    let are_near = |one: &[Bucket], other: &[Bucket]| {
+        let mut pairs = one.iter().zip(other);
+        one.len() == other.len()
+            && pairs.all(|(one, other)| one.index == other.index && is_near(one.count, other.count))
+    };
+    one.layout == other.layout
+        && is_near(one.count, other.count)
+        && is_near(one.sum, other.sum)
+        && is_near(one.zero_count, other.zero_count)
+        && are_near(&one.positive, &other.positive)
+        && are_near(&one.negative, &other.negative)
 }
 
 fn wanted(eval: &Eval, (first_ms, step_ms): (i64, i64)) -> Written {
     let samples = |items: &[Item]| {
-        let pairs =
-            items.iter().enumerate().map(|(index, item)| (first_ms + step_ms * i64::try_from(index).unwrap(), *item));
-        // A histogram is never equal to anything here.
-        pairs
-            .filter_map(|(time, item)| match item {
-                Item::Gap => None,
-                Item::Value(value) => Some((time, value)),
-                Item::Histogram => Some((time, f64::from_bits(u64::MAX))),
-            })
-            .collect()
+        let times = (0..).map(|index| first_ms + step_ms * index);
+        times.zip(items.iter().cloned()).filter(|(_, item)| *item != Item::Gap).collect()
     };
     eval.series.iter().map(|(labels, items)| (labels.clone(), samples(items))).collect()
 }
@@ -345,7 +278,7 @@ fn compare(mut got: Written, mut wanted: Written, is_ordered: bool) -> Result<()
 }
 
 fn is_near(one: f64, other: f64) -> bool {
-    if one.to_bits() == u64::MAX || other.to_bits() == u64::MAX || is_stale(one) != is_stale(other) {
+    if is_stale(one) != is_stale(other) {
         return false;
     }
     if one.is_nan() || other.is_nan() {

@@ -1,8 +1,8 @@
 //! Valid queries that want too much: nested, repeated, enlarged. Each is answered or refused within its memory, and lets others work.
 
-use super::memory::Memory;
+use super::memory::{Memory, histogram};
 use crate::{Alone, Engine, PromqlError, Query, Settings, Steps};
-use model::{NAME_LABEL, QuestionWatch, SeriesError};
+use model::{BucketLayout, NAME_LABEL, NativeHistogram, QuestionWatch, ResetHint, SeriesError};
 use std::sync::atomic::{AtomicIsize, Ordering};
 use std::time::{Duration, Instant};
 use testkit::allocation::{Counting, measure};
@@ -60,7 +60,7 @@ fn dataset() -> Memory {
         let values = (0..60).map(|sample| f64::from(number * 7 + sample)).collect::<Vec<f64>>();
         let times_ms = (0..60).map(|sample| sample * 10_000).collect();
         let labels = super::memory::labels(&[(NAME_LABEL, name), ("pod", &pod), ("job", &job), ("zone", "a")]);
-        memory.series.push((labels, model::Samples { times_ms, values }));
+        memory.series.push((labels, model::Samples::floats(times_ms, values)));
     }
     memory.series.sort_by(|one, other| one.0.cmp(&other.0));
     memory
@@ -74,7 +74,7 @@ fn ask(memory: &Memory, text: &str) -> Result<(), PromqlError> {
 
 #[track_caller]
 fn ask_within(memory: &Memory, text: &str, deadline: Duration) -> Result<(), PromqlError> {
-    let settings = Settings { is_experimental_on: true, ..Settings::default() };
+    let settings = Settings::default();
     let (watch, before) = (Budget::new(deadline), processor_time());
     let (outcome, taken) = measure(|| {
         let query = Query::parse_under(text, &settings, &watch)?;
@@ -133,6 +133,7 @@ fn every_function_keeps_to_its_memory_however_it_is_nested() {
         "histogram_quantile(0.9, label_replace(#, \"le\", \"$1\", \"pod\", \".*-(.*?)-.*\"))",
         "histogram_quantiles(label_replace(#, \"le\", \"$1\", \"pod\", \"service-(.*?)-.*\"), \"q\", time(), 0.2)",
         "sum_over_time((#)[1m:100ms])",
+        "(#) + rate(a_total[step() * 600] smoothed)",
         "quantile_over_time(0.5, (#)[5m:1s])",
         "mad_over_time((#)[2m:1s])",
         "absent_over_time((#)[1h:1ms])",
@@ -153,6 +154,70 @@ fn every_function_keeps_to_its_memory_however_it_is_nested() {
             let other = around[(place * step + step) % around.len()];
             drop(ask(&memory, &other.replace('#', &one.replace('#', "a_total"))));
         }
+    }
+}
+
+/// Histograms of the largest size at the highest scale. No two of `apart` and `deltas` have a bucket in common.
+fn histogram_dataset() -> Memory {
+    let mut memory = Memory::default();
+    let wide = |first: i32, hint, count: f64| histogram(20, hint, (0..4_096).map(|index| (first + index * 3, count)));
+    for number in 0..40 {
+        let pod = number.to_string();
+        let apart = (0..3).map(|sample| wide(number * 20_000, ResetHint::Unknown, f64::from(1 + sample)));
+        memory.add_histograms(&[(NAME_LABEL, "apart"), ("pod", &pod)], 200_000, apart);
+        // Few buckets between many bounds, of which each pair of series shares nearly all.
+        let layout = BucketLayout::Custom((0..4_000).filter(|bound| *bound != number).map(f64::from).collect());
+        let custom = NativeHistogram { layout, ..histogram(0, ResetHint::Unknown, [(7, 1.0)].into_iter()) };
+        memory.add_histograms(&[(NAME_LABEL, "custom"), ("pod", &pod)], 200_000, std::iter::repeat_n(custom, 3));
+    }
+    memory.add_histograms(
+        &[(NAME_LABEL, "deltas")],
+        10_000,
+        (0..60).map(|at| wide(at * 20_000, ResetHint::Delta, 1.0)),
+    );
+    let steady = (0..60).map(|sample| wide(0, ResetHint::NotReset, f64::from(1 + sample)));
+    memory.add_histograms(&[(NAME_LABEL, "steady")], 10_000, steady);
+    memory
+}
+
+#[test]
+fn histograms_are_charged_by_their_buckets_and_bounds() {
+    let memory = histogram_dataset();
+    let too_large = [
+        "sum(apart)",
+        "avg by (pod) (apart)",
+        "rate(steady[1m])",
+        "-steady",
+        "steady * 2",
+        "steady + steady",
+        "steady </ 1.005",
+        "increase(deltas[10m])",
+        "sum_over_time(deltas[10m])",
+        "histogram_quantile(0.9, sum(rate(apart[10m])))",
+        "last_over_time((steady * 2)[1h:100ms])",
+        "custom + on () group_left () custom{pod=\"0\"}",
+    ];
+    for text in too_large {
+        assert_eq!(ask_within(&memory, text, PATIENCE).unwrap_err().to_string(), "memory", "{text}");
+    }
+    let too_long = [
+        "histogram_stddev(apart)",
+        "histogram_fraction(0, 2, apart)",
+        "histogram_quantiles(apart, \"q\", 0.4, 0.5)",
+        "apart == bool apart",
+        "apart - apart",
+        "changes(steady[10m:10ms])",
+        "resets(steady[10m:10ms])",
+        "sum_over_time(steady[10m:10ms] @ 600)",
+        "sum(custom)",
+        "count_values(\"v\", apart)",
+    ];
+    for text in too_long {
+        drop(ask(&memory, text));
+    }
+    // Steps that repeat a sample share it, and a count needs no buckets.
+    for text in ["apart", "last_over_time(steady[1m:1s])", "histogram_count(sum(rate(apart[10m])))"] {
+        ask_within(&memory, text, PATIENCE).unwrap();
     }
 }
 

@@ -1,6 +1,7 @@
 //! Series in memory, for tests.
 
 use crate::{Alone, Answer, Engine, PromqlError, Query, Settings, Steps};
+use model::{Bucket, BucketLayout, NativeHistogram, ResetHint, Sample, SampleValue};
 use model::{FoundSeries, LabelSet, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -29,11 +30,42 @@ pub(super) fn labels(pairs: &[(&str, &str)]) -> LabelSet {
     LabelSet::new(pairs.iter().map(|&(name, value)| (Arc::from(name), Arc::from(value))).collect())
 }
 
+/// An exponential histogram with these indexes and counts.
+pub(super) fn histogram(
+    scale: i8,
+    reset_hint: ResetHint,
+    buckets: impl Iterator<Item = (i32, f64)>,
+) -> NativeHistogram {
+    let positive: Vec<Bucket> = buckets.map(|(index, count)| Bucket { index, count }).collect();
+    let count = positive.iter().map(|bucket| bucket.count).sum();
+    let layout = BucketLayout::Exponential { scale, zero_threshold: 0.0 };
+    NativeHistogram { reset_hint, layout, count, sum: count * 1.5, positive, ..NativeHistogram::default() }
+}
+
 impl Memory {
+    /// Like `add`, for histograms.
+    pub(super) fn add_histograms(
+        &mut self,
+        pairs: &[(&str, &str)],
+        interval_ms: i64,
+        histograms: impl Iterator<Item = NativeHistogram>,
+    ) {
+        let mut samples = Samples::default();
+        for (index, histogram) in (0..).zip(histograms.map(Arc::new)) {
+            samples.push_sample(Sample {
+                time_ms: index * interval_ms,
+                start_ms: 0,
+                value: SampleValue::Histogram(&histogram),
+            });
+        }
+        self.series.push((labels(pairs), samples));
+        self.series.sort_by(|one, other| one.0.cmp(&other.0));
+    }
+
     /// One series with a value each `interval_ms` from 0 on.
     pub(super) fn add(&mut self, pairs: &[(&str, &str)], interval_ms: i64, values: &[f64]) {
         let times_ms = (0..).map(|index| index * interval_ms).take(values.len()).collect();
-        self.series.push((labels(pairs), Samples { times_ms, values: values.to_vec() }));
+        self.series.push((labels(pairs), Samples::floats(times_ms, values.to_vec())));
         self.series.sort_by(|one, other| one.0.cmp(&other.0));
     }
 
@@ -69,11 +101,8 @@ impl SeriesSource for Memory {
             self.reads.fetch_add(1, Ordering::Relaxed);
             let (_, all) = &self.series[usize::try_from(found.place).unwrap()];
             let mut samples = Samples::default();
-            for (&time, &value) in all.times_ms.iter().zip(&all.values) {
-                if (selection.first_ms..=selection.last_ms).contains(&time) {
-                    samples.push(time, value);
-                }
-            }
+            let wanted = all.iter().filter(|sample| (selection.first_ms..=selection.last_ms).contains(&sample.time_ms));
+            wanted.for_each(|sample| samples.push_sample(sample));
             each(index, &samples)?;
         }
         Ok(())

@@ -101,10 +101,9 @@ fn names_that_no_longer_fit_are_gone_at_once_by_default() {
 fn series_that_take_turns_are_one_series() {
     let mut memory = Memory::default();
     memory.add(&[(NAME_LABEL, "old")], MINUTE, &[1.0, STALE]);
-    memory.series.push((
-        super::memory::labels(&[(NAME_LABEL, "young")]),
-        model::Samples { times_ms: vec![MINUTE], values: vec![2.0] },
-    ));
+    memory
+        .series
+        .push((super::memory::labels(&[(NAME_LABEL, "young")]), model::Samples::floats(vec![MINUTE], vec![2.0])));
     let steps = Steps { first_ms: 0, last_ms: MINUTE, step_ms: MINUTE };
     let answer = memory.range("-{__name__=~\"old|young\"}", steps, &Settings::default()).unwrap();
     assert_eq!(written(&answer), " -1@0 -2@60");

@@ -3,7 +3,11 @@
 //! A script loads series and evaluates queries over them. A blank line ends a command, and a comment counts as one.
 
 use super::memory::labels;
-use model::{LabelSet, NAME_LABEL, STALE};
+use crate::histograms::joined_hint;
+use crate::plan::Kind;
+use crate::{Query, Settings};
+use model::{Bucket, BucketLayout, LabelSet, NAME_LABEL, NativeHistogram, ResetHint, STALE};
+use std::sync::{Arc, OnceLock};
 
 #[derive(Debug)]
 pub(super) enum Command {
@@ -16,16 +20,18 @@ pub(super) enum Command {
 pub(super) struct Load {
     pub(super) interval_ms: i64,
     pub(super) series: Vec<(LabelSet, Vec<Item>)>,
+    /// For some series, how long after each sample it starts, in milliseconds.
+    pub(super) starts: Vec<(LabelSet, Vec<Option<i64>>)>,
     /// Classic histograms are there as native ones too.
     pub(super) converts_histograms: bool,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(super) enum Item {
     Gap,
     Value(f64),
-    /// A native histogram.
-    Histogram,
+    /// A native histogram, and whether its reset hint was written.
+    Histogram(Arc<NativeHistogram>, bool),
 }
 
 #[derive(Debug, Default)]
@@ -86,11 +92,8 @@ pub(super) fn read(script: &str) -> Vec<Command> {
         commands.push(match lines[begin].split_once(' ') {
             Some((word, interval)) if word.starts_with("load") => Command::Load(Load {
                 interval_ms: duration(interval.trim()),
-                series: body
-                    .iter()
-                    .filter(|line| !line.contains("}@st ") && !line.contains("@st "))
-                    .map(|line| series(line))
-                    .collect(),
+                series: body.iter().filter(|line| !line.contains("@st ")).map(|line| series(line)).collect(),
+                starts: body.iter().filter_map(|line| line.split_once("@st ")).map(starts).collect(),
                 converts_histograms: word == "load_with_nhcb",
             }),
             Some((word, rest)) if word.starts_with("eval") => Command::Eval(eval(begin + 1, word, rest, body)),
@@ -144,7 +147,7 @@ fn expect(eval: &mut Eval, expectation: &str) {
         "no_warn" => eval.has_no_warning = true,
         "no_info" => eval.has_no_info = true,
         "ordered" => eval.is_ordered = true,
-        "string" => eval.text = Some(promql_parser::util::unquote_string(rest).unwrap()),
+        "string" => eval.text = Some(unquoted(rest)),
         // range vector from 0 to 5m step 1m
         "range" => {
             let words: Vec<&str> = rest.split_whitespace().collect();
@@ -159,14 +162,38 @@ pub(super) fn duration(text: &str) -> i64 {
     if let Some(later) = text.strip_prefix('-') {
         return -duration(later);
     }
-    if let Ok(seconds) = text.parse::<i64>() {
-        return seconds * 1_000;
+    let units = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000), ("", 1_000)];
+    let (mut rest, mut total) = (text.trim_start_matches('+'), 0);
+    while !rest.is_empty() {
+        let (digits, after) = rest.split_at(rest.find(|next: char| !next.is_ascii_digit()).unwrap_or(rest.len()));
+        let (unit, unit_ms) = units.into_iter().find(|(unit, _)| after.starts_with(unit)).unwrap();
+        total += digits.parse::<i64>().unwrap() * unit_ms;
+        rest = &after[unit.len()..];
     }
-    // The parser refuses them, since no range may be empty.
-    if matches!(text, "0s" | "0m" | "0ms" | "0h") {
-        return 0;
+    total
+}
+
+fn unquoted(literal: &str) -> String {
+    match &Query::parse(literal, &Settings::default()).unwrap().plan().kind {
+        Kind::Text(text) => text.clone(),
+        other => panic!("no text: {other:?}"),
     }
-    i64::try_from(promql_parser::util::parse_duration(text).unwrap().as_millis()).unwrap()
+}
+
+/// The two sides of `metric{a="b"}@st _ -1mx2 -30s-1mx2`.
+fn starts((metric, words): (&str, &str)) -> (LabelSet, Vec<Option<i64>>) {
+    let mut offsets = Vec::new();
+    for word in words.split_whitespace() {
+        let (first, count) = word.split_once('x').map_or((word, None), |(first, count)| (first, count.parse().ok()));
+        if first == "_" {
+            offsets.extend((0..count.unwrap_or(1)).map(|_| None));
+            continue;
+        }
+        let step = first.rfind(['+', '-']).filter(|&place| place > 0);
+        let (first, step) = step.map_or((first, "0"), |place| first.split_at(place));
+        offsets.extend((0..=count.unwrap_or(0)).map(|index: i64| Some(duration(first) + index * duration(step))));
+    }
+    (series(metric).0, offsets)
 }
 
 /// `metric{a="b"} 1 2+1x5 _`.
@@ -215,7 +242,7 @@ fn quoted(text: &str) -> Option<(String, &str)> {
     for (offset, next) in text.char_indices().skip(1) {
         if next == quote && !is_escaped {
             let end = offset + 1;
-            return Some((promql_parser::util::unquote_string(&text[..end]).unwrap(), &text[end..]));
+            return Some((unquoted(&text[..end]), &text[end..]));
         }
         is_escaped = next == '\\' && !is_escaped;
     }
@@ -227,15 +254,7 @@ fn items(text: &str) -> Vec<Item> {
     let mut rest = text.trim_start();
     while !rest.is_empty() {
         if rest.starts_with("{{") {
-            // {{..}}, {{..}}x4, {{..}}+{{..}}x4
-            let mut end = rest.find("}}").unwrap() + 2;
-            if rest[end..].starts_with("+{{") || rest[end..].starts_with("-{{") {
-                end += rest[end..].find("}}").unwrap() + 2;
-            }
-            let word_end = rest[end..].find(char::is_whitespace).map_or(rest.len(), |length| end + length);
-            let count = rest[end..word_end].strip_prefix('x').map_or(0, |count| count.parse().unwrap());
-            items.extend(std::iter::repeat_n(Item::Histogram, count + 1));
-            rest = rest[word_end..].trim_start();
+            rest = histograms(rest, &mut items).trim_start();
             continue;
         }
         let end = rest.find(char::is_whitespace).unwrap_or(rest.len());
@@ -243,6 +262,66 @@ fn items(text: &str) -> Vec<Item> {
         rest = rest[end..].trim_start();
     }
     items
+}
+
+/// Reads `{{..}}`, `{{..}}x4` or `{{..}}+{{..}}x4`, and returns the text after it.
+fn histograms<'t>(text: &'t str, items: &mut Vec<Item>) -> &'t str {
+    let (first, mut rest) = text[2..].split_once("}}").unwrap();
+    let (mut value, mut step) = (histogram(first), None);
+    let is_falling = rest.starts_with('-');
+    if rest.starts_with("+{{") || rest.starts_with("-{{") {
+        let (second, after) = rest[3..].split_once("}}").unwrap();
+        (step, rest) = (Some(histogram(second)), after);
+    }
+    let has_hint = text[..text.len() - rest.len()].contains("counter_reset_hint");
+    let (repeats, rest) = rest.split_at(rest.find(char::is_whitespace).unwrap_or(rest.len()));
+    for _ in 0..=repeats.strip_prefix('x').map_or(0, |count| count.parse().unwrap()) {
+        items.push(Item::Histogram(Arc::new(value.clone()), has_hint));
+        if let Some(step) = &step {
+            if is_falling { value.subtract(step) } else { value.add(step) }.unwrap();
+            value.reset_hint = joined_hint(value.reset_hint, step.reset_hint);
+        }
+    }
+    rest
+}
+
+/// `schema:0 sum:5 count:4 buckets:[1 2 1]`.
+fn histogram(text: &str) -> NativeHistogram {
+    let pattern = || regex::Regex::new(r"(\w+):\s*(?:\[(.*?)\]|(\S+))").unwrap();
+    static FIELD: OnceLock<regex::Regex> = OnceLock::new();
+    let fields: Vec<[&str; 2]> =
+        FIELD.get_or_init(pattern).captures_iter(text).map(|found| found.extract().1).collect();
+    let field = |key: &str| fields.iter().find(|[name, _]| *name == key).map(|[_, value]| *value);
+    let list = |key: &str| field(key).unwrap_or("").split_whitespace().map(|word| number(word).unwrap());
+    let figure = |key: &str| list(key).next().unwrap_or(0.0);
+    let buckets = |key: &str, offset: &str| {
+        let indexes = field(offset).map_or(0, |offset| offset.parse().unwrap())..;
+        indexes
+            .zip(list(key))
+            .map(|(index, count)| Bucket { index, count })
+            .filter(|bucket| bucket.count != 0.0)
+            .collect()
+    };
+    NativeHistogram {
+        reset_hint: match field("counter_reset_hint") {
+            None | Some("unknown") => ResetHint::Unknown,
+            Some("reset") => ResetHint::Reset,
+            Some("not_reset") => ResetHint::NotReset,
+            Some("gauge") => ResetHint::Gauge,
+            // Only our own scripts have it.
+            Some("delta") => ResetHint::Delta,
+            Some(other) => panic!("unknown hint {other:?}"),
+        },
+        layout: match field("schema").map_or(0, |schema| schema.parse().unwrap()) {
+            -53 => BucketLayout::Custom(list("custom_values").collect()),
+            scale => BucketLayout::Exponential { scale, zero_threshold: figure("z_bucket_w") },
+        },
+        count: figure("count"),
+        sum: figure("sum"),
+        zero_count: figure("z_bucket"),
+        positive: buckets("buckets", "offset"),
+        negative: buckets("n_buckets", "n_offset"),
+    }
 }
 
 fn sequence(word: &str, items: &mut Vec<Item>) {

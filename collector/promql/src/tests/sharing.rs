@@ -1,9 +1,9 @@
 //! What many threads and equal selectors share, and what a query gives back.
 
-use super::memory::{Memory, Patient};
-use crate::rows::size_of_labels;
+use super::memory::{Memory, Patient, histogram};
+use crate::rows::{size_of_histograms, size_of_labels};
 use crate::{Alone, Engine, PromqlError, Query, Settings, Steps, Value, WorkerThreads};
-use model::{NAME_LABEL, QuestionWatch, SeriesError};
+use model::{NAME_LABEL, QuestionWatch, ResetHint, SeriesError};
 use std::sync::atomic::{AtomicIsize, AtomicUsize, Ordering};
 use std::thread;
 
@@ -21,6 +21,22 @@ fn many_series(count: u32) -> Memory {
     memory
 }
 
+/// Counters `h` and deltas `d`, of two scales and with fractions in their counts, and a reset in each counter.
+fn many_histograms(count: i32) -> Memory {
+    let mut memory = Memory::default();
+    for number in 0..count {
+        let (job, instance) = (format!("job-{}", number % 3), number.to_string());
+        for (name, hint) in [("h", ResetHint::Unknown), ("d", ResetHint::Delta)] {
+            let samples = (0..20).map(|sample| {
+                let grown = f64::from(1 + sample % 13) * (0.1 + 1e9 / f64::from(number + 1));
+                histogram(if number % 50 == 49 { 2 } else { 3 }, hint, (0..4).map(|index| (number % 7 + index, grown)))
+            });
+            memory.add_histograms(&[(NAME_LABEL, name), ("job", &job), ("instance", &instance)], 30_000, samples);
+        }
+    }
+    memory
+}
+
 struct Several(usize);
 
 impl WorkerThreads for Several {
@@ -31,13 +47,19 @@ impl WorkerThreads for Several {
 
 #[test]
 fn an_answer_does_not_depend_on_the_number_of_threads() {
-    let memory = many_series(500);
+    let (floats, histograms) = (many_series(500), many_histograms(200));
     let settings = Settings::default();
-    for text in ["sum by (job) (rate(x_total[1m]))", "avg(x_total)", "stddev by (job) (x_total)", "topk(3, x_total)"] {
+    let of_floats =
+        ["sum by (job) (rate(x_total[1m]))", "avg(x_total)", "stddev by (job) (x_total)", "topk(3, x_total)"];
+    let of_histograms = ["histogram_quantile(0.9, sum by (job) (rate(h[2m])))", "avg(increase(d[2m]))"];
+    let queries =
+        of_floats.map(|text| (text, &floats)).into_iter().chain(of_histograms.map(|text| (text, &histograms)));
+    for (text, memory) in queries {
         let query = Query::parse(text, &settings).unwrap();
         let answers = [&Alone as &dyn WorkerThreads, &Several(2), &Several(7)].map(|workers| {
-            let engine = Engine { source: &memory, watch: &Patient, workers, settings: &settings };
-            engine.range(&query, STEPS).unwrap().value
+            let engine = Engine { source: memory, watch: &Patient, workers, settings: &settings };
+            // As text, because the NaN in place of a histogram is not equal to itself.
+            format!("{:?}", engine.range(&query, STEPS).unwrap().value)
         });
         assert_eq!(answers[0], answers[1], "{text}");
         assert_eq!(answers[0], answers[2], "{text}");
@@ -107,8 +129,9 @@ fn strict(worked_max: usize) -> Strict {
 
 #[test]
 fn a_query_holds_its_answer_and_nothing_else_when_it_is_done() {
-    let memory = many_series(200);
-    let settings = Settings { is_experimental_on: true, ..Settings::default() };
+    let mut memory = many_series(200);
+    memory.series.splice(..0, many_histograms(70).series);
+    let settings = Settings::default();
     let queries = [
         "x_total",
         "sum by (job) (rate(x_total[1m]))",
@@ -125,15 +148,41 @@ fn a_query_holds_its_answer_and_nothing_else_when_it_is_done() {
         "rate(x_total[1m]) / increase(x_total[1m])",
         "info(x_total)",
         "sum(x_total @ 60)",
+        "-h or d @ 60",
+        "sum by (job) (rate(h[2m])) / 2 + avg by (job) (increase(d[2m]))",
+        "histogram_quantile(0.9, rate(h[2m])) * histogram_count(rate(h[2m]))",
+        "sum_over_time(d[2m:20s])",
+        "topk(1, h) or max(d) or sort(h) or sum by (job) ({job=~\".+\"})",
+        "label_replace(h == h, \"a\", \"b\", \"job\", \".*\")",
+        "info(h)",
     ];
     for text in queries {
         let watch = strict(usize::MAX);
         let engine = Engine { source: &memory, watch: &watch, workers: &Alone, settings: &settings };
         let answer = engine.range(&Query::parse(text, &settings).unwrap(), STEPS).unwrap();
         let Value::Matrix(series) = answer.value else { panic!("no matrix") };
-        let size = |of: &crate::Series| 16 * of.samples.values.len() + size_of_labels(&of.labels);
+        let size = |of: &crate::Series| {
+            16 * of.samples.values.len() + 8 * size_of_histograms(&of.samples.histograms) + size_of_labels(&of.labels)
+        };
         let held = usize::try_from(watch.held.into_inner()).unwrap();
         assert_eq!(held, series.iter().map(size).sum::<usize>(), "{text}");
+    }
+}
+
+#[test]
+fn the_work_of_a_rate_of_histograms_does_not_grow_with_its_range() {
+    let mut memory = Memory::default();
+    for (name, hint) in [("h", ResetHint::Unknown), ("d", ResetHint::Delta)] {
+        let samples =
+            (0..600).map(|sample| histogram(3, hint, (0..100).map(|index| (index, f64::from(1 + sample % 50)))));
+        memory.add_histograms(&[(NAME_LABEL, name)], 1_000, samples);
+    }
+    let (settings, steps) = (Settings::default(), Steps { step_ms: 1_000, ..STEPS });
+    for text in ["rate(h[5m])", "rate(d[5m])", "sum_over_time(d[5m])"] {
+        // Twenty passes over each sample; a range has up to 300 of them.
+        let watch = strict(20 * 600 * 100);
+        let engine = Engine { source: &memory, watch: &watch, workers: &Alone, settings: &settings };
+        engine.range(&Query::parse(text, &settings).unwrap(), steps).unwrap();
     }
 }
 

@@ -3,11 +3,14 @@
 //! Everything is evaluated over all steps at once, so this holds one way of evaluating against another: joins whose partners change from
 //! step to step, series that take turns, subqueries whose steps are shared.
 
-use super::memory::Memory;
+use super::conformance::{are_items_near, item};
+use super::memory::{Memory, histogram};
+use super::script::Item;
 use crate::{Settings, Steps, Value};
-use model::{LabelSet, NAME_LABEL, STALE};
+use model::{LabelSet, NAME_LABEL, ResetHint, STALE, Sample, SampleValue};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 const STEPS: Steps = Steps { first_ms: 30_000, last_ms: 630_000, step_ms: 45_000 };
 
@@ -22,10 +25,21 @@ fn queries() -> impl Strategy<Value = String> {
         "b offset 1m",
         "a @ 120",
         "rate(a[2m])",
+        "rate(a[2m] smoothed)",
+        "increase(h[100s] anchored)",
+        "b smoothed",
         "max_over_time(b[90s])",
         "sum_over_time(a[3m:30s])",
         "vector(7)",
         "absent(c)",
+        "h",
+        "increase(h[3m])",
+        "irate(h[2m])",
+        "sum_over_time(h[4m])",
+        "avg_over_time(h[3m:30s])",
+        "resets(h[3m])",
+        "histogram_count(sum(increase(h[4m])))",
+        "histogram_fraction(0, 4, h)",
     ];
     let leaf = proptest::sample::select(leaves.to_vec()).prop_map(str::to_owned);
     leaf.prop_recursive(3, 8, 2, |inner| {
@@ -79,13 +93,15 @@ fn queries() -> impl Strategy<Value = String> {
 /// Series with gaps, some of which are marked.
 fn series() -> impl Strategy<Value = Vec<Vec<Option<i8>>>> {
     let sample = prop_oneof![6 => (0..9i8).prop_map(Some), 1 => Just(Some(-1)), 2 => Just(None)];
-    proptest::collection::vec(proptest::collection::vec(sample, 20), 6)
+    proptest::collection::vec(proptest::collection::vec(sample, 20), 9)
 }
 
 fn memory(series: &[Vec<Option<i8>>]) -> Memory {
     let labels = [("a", "x", "1"), ("a", "x", "2"), ("a", "y", "1"), ("b", "x", "1"), ("b", "y", "1"), ("c", "x", "2")];
+    // A counter, deltas, and a counter with floats in between.
+    let labels = labels.into_iter().chain([("h", "x", "1"), ("h", "x", "2"), ("h", "y", "1")]);
     let mut memory = Memory::default();
-    for ((name, job, i), samples) in labels.into_iter().zip(series) {
+    for ((name, job, i), samples) in labels.zip(series) {
         let mut one = model::Samples::default();
         for (time, sample) in samples.iter().enumerate() {
             let value = match sample {
@@ -93,14 +109,23 @@ fn memory(series: &[Vec<Option<i8>>]) -> Memory {
                 Some(-1) => STALE,
                 Some(value) => f64::from(*value),
             };
-            one.push(30_000 * i64::try_from(time).unwrap(), value);
+            let time_ms = 30_000 * i64::try_from(time).unwrap();
+            if name == "h" && value >= 0.0 && (job == "x" || value > 1.0) {
+                let hint = if i == "2" { ResetHint::Delta } else { ResetHint::Unknown };
+                let buckets = (1..4).map(|index| (index, 1.0 + (value / f64::from(index)).floor()));
+                let histogram = Arc::new(histogram(i8::from(value != 8.0), hint, buckets));
+                one.push_sample(Sample { time_ms, start_ms: 0, value: SampleValue::Histogram(&histogram) });
+            } else {
+                one.push(time_ms, value);
+            }
         }
         memory.series.push((super::memory::labels(&[(NAME_LABEL, name), ("job", job), ("i", i)]), one));
     }
     memory
 }
 
-fn is_near(one: f64, other: f64) -> bool {
+fn is_near(one: &Item, other: &Item) -> bool {
+    let (&Item::Value(one), &Item::Value(other)) = (one, other) else { return are_items_near(one, other) };
     one == other || one.is_nan() && other.is_nan() || (one - other).abs() <= 1e-9 * (1.0 + one.abs())
 }
 
@@ -109,7 +134,7 @@ proptest! {
 
     #[test]
     fn each_step_of_a_range_query_is_an_instant_query(text in queries(), series in series(), late in any::<bool>()) {
-        let settings = Settings { is_experimental_on: true, are_names_dropped_late: late, lookback_ms: 70_000, ..Settings::default() };
+        let settings = Settings { are_names_dropped_late: late, lookback_ms: 70_000, ..Settings::default() };
         let memory = memory(&series);
         let whole = memory.range(&text, STEPS, &settings);
         let times = (0..).map(|step| STEPS.first_ms + step * STEPS.step_ms).take_while(|time| *time <= STEPS.last_ms);
@@ -120,18 +145,18 @@ proptest! {
         };
         let Value::Matrix(whole) = whole.value else { panic!("no matrix") };
         for (time, answer) in instants {
-            let column: BTreeMap<&LabelSet, f64> = whole
+            let column: BTreeMap<&LabelSet, Item> = whole
                 .iter()
                 .filter_map(|series| {
                     let place = series.samples.times_ms.iter().position(|at| *at == time)?;
-                    Some((&series.labels, series.samples.values[place]))
+                    Some((&series.labels, item(series.samples.get(place))))
                 })
                 .collect();
             let answer = answer.map_err(|error| TestCaseError::fail(format!("only the instant query fails: {text}: {error}")))?;
             let Value::Vector(points) = &answer.value else { panic!("no vector") };
-            let instant: BTreeMap<&LabelSet, f64> = points.iter().map(|point| (&point.labels, point.value)).collect();
+            let instant: BTreeMap<&LabelSet, Item> = points.iter().map(|point| (&point.labels, item(point.sample()))).collect();
             let are_same = column.len() == instant.len()
-                && column.iter().zip(&instant).all(|(one, other)| one.0 == other.0 && is_near(*one.1, *other.1));
+                && column.iter().zip(&instant).all(|(one, other)| one.0 == other.0 && is_near(one.1, other.1));
             prop_assert!(are_same, "{} at {} ms: {:?} in the range, {:?} by itself", text, time, column, instant);
         }
     }

@@ -1,6 +1,6 @@
 use super::*;
 use crate::template::Template;
-use model::{SeriesNumber, is_stale};
+use model::{Bucket, BucketLayout, Exemplar, ResetHint, SeriesNumber, is_stale};
 use std::cell::RefCell;
 
 const MINUTE: i64 = 60_000;
@@ -11,6 +11,8 @@ struct Answers {
     points: RefCell<Vec<(&'static str, f64)>>,
     /// What was written down before the process began.
     earlier: RefCell<Vec<(&'static str, f64)>>,
+    /// The value of all points, if there is one.
+    histogram: Option<Arc<NativeHistogram>>,
 }
 
 impl Asker for Answers {
@@ -22,14 +24,22 @@ impl Asker for Answers {
             let pairs = [("job", job), ("__name__", "up")].into_iter().chain(alert.iter().copied());
             LabelSet::new(pairs.map(|(name, value)| (name.into(), value.into())).collect())
         };
-        let points =
-            points.borrow().iter().map(|(job, value)| Point { labels: labels(job), time_ms, value: *value }).collect();
+        let points = points
+            .borrow()
+            .iter()
+            .map(|(job, value)| Point {
+                labels: labels(job),
+                time_ms,
+                value: *value,
+                histogram: self.histogram.clone(),
+            })
+            .collect();
         Ok(Answer { value: Value::Vector(points), warnings: Vec::new(), infos: Vec::new(), samples_read: 0 })
     }
 }
 
 #[derive(Default)]
-struct Written(Vec<(LabelSet, i64, f64)>, Vec<LabelSet>);
+struct Written(Vec<(LabelSet, i64, f64)>, Vec<LabelSet>, Vec<Arc<NativeHistogram>>);
 
 impl SeriesSink for Written {
     fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber> {
@@ -37,10 +47,17 @@ impl SeriesSink for Written {
         Some(SeriesNumber(self.1.len() as u64 - 1))
     }
 
-    fn append(&mut self, series: SeriesNumber, time_ms: i64, value: f64) -> bool {
+    fn append_sample(&mut self, series: SeriesNumber, sample: Sample<'_>) -> bool {
         let labels = self.1[usize::try_from(series.0).unwrap()].clone();
-        self.0.push((labels, time_ms, value));
+        match sample.value {
+            SampleValue::Float(value) => self.0.push((labels, sample.time_ms, value)),
+            SampleValue::Histogram(histogram) => self.2.push(histogram.clone()),
+        }
         true
+    }
+
+    fn append_exemplar(&mut self, _: SeriesNumber, _: &Exemplar) -> bool {
+        panic!("rules write no exemplars")
     }
 }
 
@@ -125,4 +142,37 @@ fn a_group_has_no_more_series_than_it_may() {
     assert_eq!(failed, [("Down".to_owned(), "2 series, and the group's limit is 1".to_owned())]);
     // An unchanged result causes no notification.
     assert!(group.evaluate(2 * MINUTE, &answers, &mut |work| work(&mut written)).failed.is_empty());
+}
+
+/// One series whose value is a delta with more buckets than may be stored.
+fn wide_delta() -> Answers {
+    let histogram = NativeHistogram {
+        reset_hint: ResetHint::Delta,
+        layout: BucketLayout::Exponential { scale: 10, zero_threshold: 0.0 },
+        count: 6_000.0,
+        positive: (1..=6_000).map(|index| Bucket { index, count: 1.0 }).collect(),
+        ..NativeHistogram::default()
+    };
+    Answers { points: vec![("cart", f64::NAN)].into(), histogram: Some(histogram.into()), ..Answers::default() }
+}
+
+#[test]
+fn a_histogram_is_recorded_within_the_bucket_limit_and_never_as_a_delta() {
+    let query = Query::parse("sum by (job) (latency)", &promql::Settings::default()).unwrap();
+    let rule = Rule { query, labels: Vec::new(), kind: RuleKind::Record("job:latency:sum".to_owned()) };
+    let mut group = Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule]);
+    let (answers, mut written) = (wide_delta(), Written::default());
+    evaluate(&mut group, 1, &answers, &mut written);
+    let [histogram] = &written.2[..] else { panic!("{:?}", written.2) };
+    assert_eq!((histogram.reset_hint, histogram.count, histogram.bucket_count()), (ResetHint::Gauge, 6_000.0, 3_000));
+    assert!(written.0.is_empty());
+    answers.points.take();
+    evaluate(&mut group, 2, &answers, &mut written);
+    assert!(matches!(written.0[..], [(_, _, value)] if is_stale(value)));
+}
+
+#[test]
+fn the_value_of_an_alert_on_a_histogram_is_its_count() {
+    let told = evaluate(&mut down(Duration::ZERO, Duration::ZERO), 1, &wide_delta(), &mut Written::default());
+    assert_eq!(told, [("cart has 6000".to_owned(), "firing")]);
 }

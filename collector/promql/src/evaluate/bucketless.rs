@@ -1,0 +1,88 @@
+//! Leaves out the buckets of histograms where only their count and sum reach the answer.
+//!
+//! `histogram_count(sum(rate(h[5m])))` then calculates with two numbers for each sample. A reset may show in the buckets
+//! alone, so it is looked for first and kept as a hint. Prometheus does the same, which is why both warn of conflicting
+//! resets under `histogram_count` where they do not without it.
+
+use crate::PromqlError;
+use crate::evaluate::meter::Tally;
+use crate::functions::Function;
+use crate::functions::statistics::Statistic;
+use crate::histograms::{is_reset, work};
+use crate::plan::{AggregateOperator, BinaryOperator, Kind, Node, Selector};
+use crate::ranges::OverRange;
+use crate::rows::{Histograms, Stretch};
+use model::{BucketLayout, NativeHistogram, ResetHint};
+use std::sync::Arc;
+
+/// The selectors of a plan whose buckets do not matter.
+pub(crate) struct Bucketless<'p>(Vec<&'p Selector>);
+
+impl<'p> Bucketless<'p> {
+    pub(crate) fn of(plan: &'p Node) -> Bucketless<'p> {
+        let mut found = Bucketless(Vec::new());
+        found.search(plan, false);
+        found
+    }
+
+    pub(crate) fn contains(&self, selector: &Selector) -> bool {
+        self.0.iter().any(|known| std::ptr::eq(*known, selector))
+    }
+
+    fn search(&mut self, node: &'p Node, is_bucketless: bool) {
+        match &node.kind {
+            Kind::Number(_) | Kind::Text(_) => {}
+            Kind::Selector(selector) => self.0.extend(is_bucketless.then_some(selector)),
+            Kind::Range(range) => self.0.extend(is_bucketless.then_some(&range.selector)),
+            // A subquery drops the hints, so its resets must show in the buckets.
+            Kind::Subquery(subquery) => self.search(&subquery.inner, false),
+            Kind::Call(function, arguments) => {
+                let is_bucketless = match function {
+                    // Directly around a selector there is no calculation to save.
+                    Function::Statistic(Statistic::Count | Statistic::Sum | Statistic::Avg) => {
+                        !matches!(arguments[0].kind, Kind::Selector(_))
+                    }
+                    Function::OverRange(function) => is_bucketless && *function != OverRange::Changes,
+                    _ => false,
+                };
+                arguments.iter().for_each(|argument| self.search(argument, is_bucketless));
+            }
+            Kind::Aggregate(aggregate) => {
+                aggregate.parameter.iter().for_each(|parameter| self.search(parameter, false));
+                self.search(&aggregate.argument, is_bucketless && aggregate.operator != AggregateOperator::CountValues);
+            }
+            Kind::Binary(binary) => {
+                let reads_buckets = matches!(binary.operator, BinaryOperator::Comparison(_) | BinaryOperator::Trim(_));
+                self.search(&binary.left, is_bucketless && !reads_buckets);
+                self.search(&binary.right, is_bucketless && !reads_buckets);
+            }
+            Kind::Negated(inner) => self.search(inner, is_bucketless),
+        }
+    }
+}
+
+/// The histograms of a series with only count, sum and reset hint. The tally holds their memory.
+pub(crate) fn stripped<'s>(samples: Stretch<'s>, tally: &mut Tally<'_>) -> Result<Histograms, PromqlError> {
+    let no_bounds = BucketLayout::Custom(Arc::new([]));
+    let mut before = None;
+    let mut strip = |histogram: &'s NativeHistogram| {
+        let NativeHistogram { count, sum, .. } = *histogram;
+        let reset_hint = match (before.replace(histogram), histogram.reset_hint) {
+            (Some(before), ResetHint::Unknown | ResetHint::NotReset) if is_reset(before, histogram) => ResetHint::Reset,
+            (Some(_), ResetHint::Unknown) => ResetHint::NotReset,
+            (_, hint) => hint,
+        };
+        let layout = match histogram.layout {
+            BucketLayout::Exponential { .. } => BucketLayout::default(),
+            BucketLayout::Custom(_) => no_bounds.clone(),
+        };
+        NativeHistogram { reset_hint, layout, count, sum, ..NativeHistogram::default() }
+    };
+    tally.resize(0, samples.histograms.len() * (size_of::<usize>() + NativeHistogram::default().bytes()))?;
+    let mut all = Vec::with_capacity(samples.histograms.len());
+    for histogram in samples.histograms {
+        tally.worked(histogram.as_deref().map_or(1, work))?;
+        all.push(histogram.as_deref().map(&mut strip).map(Arc::new));
+    }
+    Ok(all)
+}

@@ -1,0 +1,36 @@
+//! What start times say about a counter: where it began again although its value did not fall.
+
+use super::within;
+use crate::evaluate::frame::Frame;
+use crate::notes::remarks::{Remark, Remarks};
+use crate::rows::Stretch;
+use model::ResetHint;
+
+/// Whether the sample at `place` counts from a time that is not before the previous sample.
+pub(super) fn is_restart(samples: Stretch<'_>, place: usize) -> bool {
+    let (start_ms, before_ms) = (samples.start_ms(place), samples.times_ms[place - 1]);
+    // A start at the sample's own time is how OpenTelemetry says that it is not known.
+    let is_known = |place: usize| samples.start_ms(place) != 0 && samples.start_ms(place) < samples.times_ms[place];
+    // A counter with an unknown start takes its first sample as the start, and a delta takes the previous one.
+    is_known(place) && (start_ms > before_ms || start_ms == before_ms && is_known(place - 1))
+}
+
+/// Warns if a range has a sample with a new start time that is before the previous sample. Deltas may overlap: they
+/// come from several writers.
+pub(super) fn warn_of_overlaps(samples: Stretch<'_>, frame: &Frame, remarks: &mut Remarks<'_>) {
+    let is_delta = |place: usize| samples.histogram(place).is_some_and(|found| found.reset_hint == ResetHint::Delta);
+    let overlaps = |&place: &usize| {
+        let start_ms = samples.starts_ms[place];
+        let is_new = start_ms != 0 && start_ms != samples.starts_ms[place - 1];
+        is_new && start_ms < samples.times_ms[place - 1] && !is_delta(place)
+    };
+    let places: Vec<usize> = (1..samples.starts_ms.len()).filter(overlaps).collect();
+    if places.is_empty() {
+        return;
+    }
+    frame.each_window(samples, |window| {
+        if !within(&places, window.low + 1..window.high).is_empty() {
+            remarks.add(Remark::StartOverlaps);
+        }
+    });
+}
