@@ -27,7 +27,7 @@ fn board_files() -> Vec<PathBuf> {
 /// A question of a panel, or of a variable.
 pub(crate) struct Question {
     /// Board and panel.
-    place: String,
+    pub(crate) place: String,
     pub(crate) expression: String,
     /// True for a table, which shows one moment.
     is_of_now: bool,
@@ -289,7 +289,7 @@ impl Bereft {
 
 /// Looks until a query adds up to `wanted`.
 #[track_caller]
-fn counts(prometheus: &Prometheus, query: &str, wanted: f64) {
+pub(crate) fn counts(prometheus: &Prometheus, query: &str, wanted: f64) {
     let begun = Instant::now();
     loop {
         let sum = prometheus.sum(query);

@@ -15,6 +15,7 @@ mod connections;
 mod demo;
 mod encrypted;
 mod first_steps;
+mod histograms;
 mod kubernetes;
 mod log_api;
 mod loggers;

@@ -3,14 +3,12 @@
 mod forget;
 
 use crate::exposition::{Format, Scrape, lock};
-use crate::history::SeriesExemplars;
 use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
 use crate::snapshot::{self, SnapshotContent};
 use crate::table::{Family, Table};
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp};
-use model::{DecodedMetrics, DecodedRecords, QuestionWatch, SeriesError, SeriesSink};
+use model::{DecodedMetrics, DecodedRecords, SeriesSink};
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use wire::remote_write::WrittenMetadata;
@@ -167,21 +165,6 @@ impl FleetMetrics {
         families.sort_by(|one, other| one.name.cmp(&other.name));
         families.dedup_by(|later, earlier| later.name == earlier.name);
         families
-    }
-
-    /// The newest exemplars in a range of milliseconds, for the metrics whose name `is_meant`. The caller matches their
-    /// labels, because writers wait for the lock that this takes.
-    ///
-    /// # Errors
-    /// When `watch` has no memory for them.
-    pub fn exemplars(
-        &self,
-        tenant: TenantId,
-        range_ms: RangeInclusive<i64>,
-        is_meant: &dyn Fn(&str) -> bool,
-        watch: &dyn QuestionWatch,
-    ) -> Result<Vec<SeriesExemplars>, SeriesError> {
-        lock(&self.table(tenant)).exemplars(&range_ms, is_meant, watch)
     }
 
     /// Evicts idle series, and returns the tenants that have reached the ceiling since the last call.

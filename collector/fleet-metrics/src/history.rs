@@ -11,10 +11,8 @@ use crate::starts::Interval;
 use crate::table::Table;
 use basics::Timestamp;
 use model::{
-    Exemplar, LabelSet, NAME_LABEL, PointExemplar, QuestionWatch, STALE, SampleValue, SeriesError, SeriesNumber,
-    SeriesSink, SummaryPoint,
+    Exemplar, LabelSet, NAME_LABEL, PointExemplar, STALE, SampleValue, SeriesNumber, SeriesSink, SummaryPoint,
 };
-use std::ops::RangeInclusive;
 use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -245,61 +243,6 @@ impl Table {
         }
     }
 }
-
-/// The exemplars of a series.
-#[derive(Debug, Clone, PartialEq)]
-pub struct SeriesExemplars {
-    /// Which series.
-    pub labels: LabelSet,
-    /// At least one.
-    pub exemplars: Vec<PointExemplar>,
-}
-
-impl Table {
-    /// The exemplars of all series.
-    pub(crate) fn exemplars(
-        &self,
-        range_ms: &RangeInclusive<i64>,
-        is_meant: &dyn Fn(&str) -> bool,
-        watch: &dyn QuestionWatch,
-    ) -> Result<Vec<SeriesExemplars>, SeriesError> {
-        let is_in_range = |exemplar: &PointExemplar| {
-            i64::try_from(exemplar.time_unix_nano / 1_000_000).is_ok_and(|time| range_ms.contains(&time))
-        };
-        let mut found = Vec::new();
-        for (_, series) in self.series.iter() {
-            let Some(family) = self.families.get(series.family).filter(|family| is_meant(&family.name)) else {
-                continue;
-            };
-            let source = self.sources.get(series.source).map_or("", |source| &source.labels);
-            let named = SeriesName { family: &family.name, source, labels: &series.labels };
-            let mut add = |suffix, own_label, exemplar: &PointExemplar| {
-                if !is_in_range(exemplar) {
-                    return Ok(());
-                }
-                let labels = named.labels_of(&Sample { suffix, own_label, value: 0.0 });
-                let bytes: usize =
-                    labels.iter().map(|(name, value)| LABEL_CHARGE_BYTES + name.len() + value.len()).sum();
-                found.push(SeriesExemplars { labels, exemplars: vec![*exemplar] });
-                watch.holds(isize::try_from(bytes).unwrap_or(isize::MAX))
-            };
-            match &series.value {
-                SeriesValue::Number(_, Some(exemplar)) => add("", None, exemplar)?,
-                SeriesValue::Histogram(histogram) => {
-                    for (bucket, exemplar) in &histogram.exemplars {
-                        let bound = histogram.bounds.texts.get(*bucket as usize).map_or("+Inf", |text| text);
-                        add("_bucket", Some(("le", bound)), exemplar)?;
-                    }
-                }
-                SeriesValue::Number(..) | SeriesValue::Native(_) | SeriesValue::Summary(_) | SeriesValue::Ended => {}
-            }
-        }
-        Ok(found)
-    }
-}
-
-/// What a label of an exemplar's series is charged besides its texts.
-const LABEL_CHARGE_BYTES: usize = 80;
 
 pub(crate) fn millis(time: Timestamp) -> i64 {
     time.0.div_euclid(1_000_000)

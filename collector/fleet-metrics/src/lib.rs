@@ -36,7 +36,6 @@ mod table;
 
 pub use exposition::{Format, Scrape};
 pub use fleet::{FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached};
-pub use history::SeriesExemplars;
 
 #[doc(hidden)]
 pub mod fuzz {
