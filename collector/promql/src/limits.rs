@@ -3,10 +3,10 @@
 /// Longest text of a query: long lists of alternatives in a selector, made by a dashboard, have some kilobytes.
 pub(crate) const TEXT_BYTES_MAX: usize = 64 * 1024;
 
-/// Deepest nesting of brackets. The parser copies their contents once for each level.
+/// Deepest nesting of brackets. The parser recurses once for each level.
 pub(crate) const NESTING_MAX: usize = 64;
 
-/// Operators and calls in one query: the parser's tree may be that deep, and it is taken apart by recursion.
+/// Operators and calls in one query: a refused plan may be that deep, and it is dropped by recursion.
 pub(crate) const OPERATORS_MAX: usize = 2_000;
 
 /// Levels of a query's tree; a chain of `or` has one for each operator. A level takes a few kilobytes of stack.

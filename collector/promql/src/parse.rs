@@ -1,71 +1,201 @@
-//! Parses a text into a plan.
+//! Parses a text into a plan: a lexer, and a Pratt parser that builds and checks each node as it reads it.
 //!
-//! The grammar is that of the crate `promql-parser`. What it lacks is added around it: the locations of mistakes and of
-//! expressions, regular expressions with the syntax of Prometheus, and ceilings.
+//! Always true:
+//! - the first mistake ends the parse, and has a location;
+//! - a plan is well typed, and at most [`LEVELS_MAX`] deep, so the evaluator may recurse over it.
+//!
+//! Start at [`parse`].
 
-mod convert;
-mod mistakes;
-mod pattern;
+mod literals;
 mod tokens;
 
-use crate::limits::TEXT_BYTES_MAX;
-use crate::plan::Node;
-use crate::{Location, PromqlError, Settings};
-use basics::contain_panic;
-use std::borrow::Cow;
-use tokens::{Kind, Token};
+mod calls;
+mod operators;
+mod pattern;
+mod selectors;
+mod times;
+
+use crate::PromqlError;
+use crate::limits::{LEVELS_MAX, TEXT_BYTES_MAX};
+use crate::plan::{Kind, Node};
+use std::sync::Arc;
+use tokens::{Kind as TokenKind, Token, at};
 
 pub(crate) use pattern::{Patterns, compile as compile_pattern};
+pub(crate) use times::Extent;
 
-/// Reads a query.
-pub(crate) fn parse(text: &str, settings: &Settings, patterns: &mut Patterns<'_>) -> Result<Node, PromqlError> {
+/// Keywords that are not the name of a metric.
+const RESERVED: [&str; 6] = ["bool", "on", "ignoring", "group_left", "group_right", "atan2"];
+
+pub(crate) struct Parsed {
+    pub(crate) plan: Node,
+    /// A duration uses `step()` or `range()`. Without an [`Extent`] such a plan is checked, but cannot be evaluated.
+    pub(crate) needs_extent: bool,
+}
+
+pub(crate) fn parse(text: &str, extent: Option<Extent>, patterns: &mut Patterns<'_>) -> Result<Parsed, PromqlError> {
     if text.len() > TEXT_BYTES_MAX {
         let message = format!("the query has {} bytes, and at most {TEXT_BYTES_MAX} are read", text.len());
         return Err(PromqlError::Text { place: None, message });
     }
-    let tokens = tokens::tokens(text)?;
-    if tokens.is_empty() {
-        return Err(PromqlError::Text {
-            place: Some(Location::in_text(text, 0)),
-            message: "the query is empty".to_owned(),
-        });
+    let (tokens, unclosed) = tokens::tokens(text)?;
+    let mut parser = Parser { text, tokens, unclosed, next: 0, level: 0, extent, needs_extent: false, patterns };
+    if parser.peek().kind == TokenKind::End {
+        return parser.fail(0, "the query is empty");
     }
-    mistakes::check_texts(text, &tokens)?;
-    mistakes::check_lists(text, &tokens)?;
-    mistakes::check_names(text, &tokens)?;
-    let parsed = contain_panic(|| promql_parser::parser::parse(&for_parser(&tokens)));
-    match parsed {
-        Some(Ok(tree)) => convert::convert(text, &tokens, tree, settings, patterns),
-        Some(Err(message)) => Err(mistakes::explain(text, &tokens, &message)),
-        None => Err(mistakes::explain(text, &tokens, "the query cannot be read")),
+    let mut plan = parser.expression(0)?;
+    if parser.peek().is(")") {
+        return parser.fail(parser.peek().start, "this parenthesis closes nothing");
     }
+    if parser.peek().kind != TokenKind::End {
+        return parser.unexpected("an operator");
+    }
+    parser.check_depth(&plan, 1)?;
+    plan.mark_fixed();
+    Ok(Parsed { plan, needs_extent: parser.needs_extent })
 }
 
-/// Rewrites the query for the parser. Each regular expression, which it would compile in another syntax, is replaced by
-/// the number of its token. Zero offsets, which it refuses, are removed.
-fn for_parser(tokens: &[Token<'_>]) -> String {
-    let mut text = String::new();
-    let mut skipped = 0..0;
-    for (index, token) in tokens.iter().enumerate() {
-        if token.is_word("offset") {
-            let signs = tokens[index + 1..].iter().take_while(|token| token.is_sign("-") || token.is_sign("+")).count();
-            let is_zero = tokens.get(index + 1 + signs).is_some_and(Token::is_no_time);
-            skipped = index..if is_zero { index + 2 + signs } else { index };
-        }
-        if skipped.contains(&index) {
-            continue;
-        }
-        let before = index.checked_sub(1).map_or("", |before| tokens[before].text);
-        let written = match before {
-            "=~" if token.kind == Kind::Quoted => Cow::Owned(format!("\"{index}\"")),
-            // The parser wants one matcher that refuses an empty text; this one does.
-            "!~" if token.kind == Kind::Quoted => Cow::Owned(format!("\"|{index}\"")),
-            _ => Cow::Borrowed(token.text),
+struct Parser<'q, 'w> {
+    text: &'q str,
+    /// The last one is the end of the text.
+    tokens: Vec<Token<'q>>,
+    /// The innermost bracket that is open at the end of the text.
+    unclosed: Option<Token<'q>>,
+    next: usize,
+    /// The depth of the recursion.
+    level: usize,
+    extent: Option<Extent>,
+    needs_extent: bool,
+    patterns: &'q mut Patterns<'w>,
+}
+
+impl<'q> Parser<'q, '_> {
+    /// A literal, a selector, a call or an expression in parentheses, without the modifiers after it.
+    fn primary(&mut self) -> Result<Node, PromqlError> {
+        let (token, after) = (self.peek(), self.ahead(1));
+        let kind = match token.kind {
+            TokenKind::End => return self.fail(token.start, "the query ends where an expression is expected"),
+            TokenKind::Quoted => Kind::Text(self.quoted()?),
+            _ if token.is_number() => Kind::Number(self.number()?),
+            _ if self.takes("(") => {
+                let inner = self.expression(0)?;
+                self.expect(")", "an operator or `)`")?;
+                return Ok(inner);
+            }
+            _ if token.is("{") => Kind::Selector(self.selector()?),
+            TokenKind::Word if !RESERVED.iter().any(|word| token.is(word)) => match calls::aggregation(token) {
+                Some(operator) if after.is("(") || after.is("by") || after.is("without") => self.aggregate(operator)?,
+                _ if after.is("(") => self.call()?,
+                _ => Kind::Selector(self.selector()?),
+            },
+            TokenKind::Word | TokenKind::Number | TokenKind::Sign => return self.unexpected("an expression"),
         };
-        text.push_str(&written);
-        text.push(' ');
+        Ok(Node::new(token.start, kind))
     }
-    text
+
+    fn number(&mut self) -> Result<f64, PromqlError> {
+        if !self.peek().is_number() {
+            return self.unexpected("a number");
+        }
+        let token = self.take();
+        literals::number(token.text).or_else(|message| self.fail(token.start, message))
+    }
+
+    fn quoted(&mut self) -> Result<String, PromqlError> {
+        if self.peek().kind != TokenKind::Quoted {
+            return self.unexpected("a text in quotes");
+        }
+        let Token { text, start, .. } = self.take();
+        let Some(bytes) = literals::unquote(text) else {
+            let advice = "write `\\\\` for a backslash, or use backquotes";
+            return self.fail(start, format!("{text} has an escape that is unknown: {advice}"));
+        };
+        String::from_utf8(bytes).or_else(|_| self.fail(start, format!("{text} is not valid UTF-8")))
+    }
+
+    /// The name of a label, bare or in quotes.
+    fn label(&mut self) -> Result<String, PromqlError> {
+        let token = self.peek();
+        match token.kind {
+            TokenKind::Word if !token.text.contains(':') => Ok(self.take().text.to_owned()),
+            TokenKind::Quoted if token.text.len() > 2 => self.quoted(),
+            _ => self.unexpected("the name of a label"),
+        }
+    }
+
+    /// `(a, b)`: sorted, each once.
+    fn labels(&mut self) -> Result<Vec<Arc<str>>, PromqlError> {
+        self.expect("(", "labels in parentheses")?;
+        let mut names = Vec::new();
+        while !self.takes(")") {
+            names.push(self.label()?.into());
+            if !self.peek().is(")") {
+                self.expect(",", "`,` or `)`")?;
+            }
+        }
+        names.sort_unstable();
+        names.dedup();
+        Ok(names)
+    }
+
+    /// A chain of operators is read by a loop, so the plan may be deeper than the parser's recursion.
+    fn check_depth(&self, node: &Node, level: usize) -> Result<(), PromqlError> {
+        self.check_level(node.place, level)?;
+        node.children().try_for_each(|child| self.check_depth(child, level + 1))
+    }
+
+    fn check_level(&self, place: usize, level: usize) -> Result<(), PromqlError> {
+        if level > LEVELS_MAX {
+            return self.fail(place, format!("more than {LEVELS_MAX} operations inside each other"));
+        }
+        Ok(())
+    }
+
+    fn ahead(&self, count: usize) -> Token<'q> {
+        self.tokens[(self.next + count).min(self.tokens.len() - 1)]
+    }
+
+    fn peek(&self) -> Token<'q> {
+        self.ahead(0)
+    }
+
+    fn take(&mut self) -> Token<'q> {
+        let token = self.peek();
+        self.next += 1;
+        token
+    }
+
+    fn takes(&mut self, text: &str) -> bool {
+        let is_there = self.peek().is(text);
+        self.next += usize::from(is_there);
+        is_there
+    }
+
+    /// Takes any number of signs, and returns 1 or -1.
+    fn sign(&mut self) -> f64 {
+        let mut sign = 1.0;
+        while self.peek().is("-") || self.peek().is("+") {
+            sign *= if self.take().is("-") { -1.0 } else { 1.0 };
+        }
+        sign
+    }
+
+    fn expect(&mut self, text: &str, wanted: &str) -> Result<(), PromqlError> {
+        if self.takes(text) { Ok(()) } else { self.unexpected(wanted) }
+    }
+
+    fn unexpected<T>(&self, wanted: &str) -> Result<T, PromqlError> {
+        let token = self.peek();
+        match (token.kind, self.unclosed) {
+            (TokenKind::End, Some(open)) => Err(tokens::unclosed(self.text, open.start)),
+            (TokenKind::End, None) => self.fail(token.start, format!("the query ends where {wanted} is expected")),
+            _ => self.fail(token.start, format!("unexpected `{}`, expected {wanted}", token.text)),
+        }
+    }
+
+    fn fail<T>(&self, place: usize, message: impl Into<String>) -> Result<T, PromqlError> {
+        Err(at(self.text, place, message))
+    }
 }
 
 #[cfg(test)]

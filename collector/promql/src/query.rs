@@ -1,7 +1,7 @@
 //! The text of a query, checked and planned; it can be evaluated as often as wanted.
 
-use crate::parse::Patterns;
-use crate::plan::{Kind, Moment, Node, Selector};
+use crate::parse::{Extent, Parsed, Patterns};
+use crate::plan::{Edges, Kind, Moment, Node};
 use crate::{Location, PromqlError, parse};
 use model::{LabelMatcher, QuestionWatch, SeriesError};
 use std::sync::Arc;
@@ -15,8 +15,6 @@ pub struct Settings {
     pub subquery_step_ms: i64,
     /// How many samples a query may hold at once.
     pub samples_max: usize,
-    /// Functions, aggregations and modifiers that Prometheus calls experimental may be used.
-    pub is_experimental_on: bool,
     /// Names of metrics that an operation takes away are gone at the end only, so that `sum by (__name__)` around it still sees them.
     /// Prometheus calls that delayed name removal and has it off.
     pub are_names_dropped_late: bool,
@@ -28,7 +26,6 @@ impl Default for Settings {
             lookback_ms: 5 * 60_000,
             subquery_step_ms: 60_000,
             samples_max: 50_000_000,
-            is_experimental_on: false,
             are_names_dropped_late: false,
         }
     }
@@ -39,6 +36,8 @@ impl Default for Settings {
 pub struct Query {
     text: Arc<str>,
     plan: Arc<Node>,
+    /// See [`Parsed::needs_extent`].
+    needs_extent: bool,
 }
 
 impl Query {
@@ -49,9 +48,17 @@ impl Query {
 
     /// Parses a query from any caller. Its regular expressions take time, and memory that `watch` holds as long as it
     /// lives.
-    pub fn parse_under(text: &str, settings: &Settings, watch: &dyn QuestionWatch) -> Result<Query, PromqlError> {
-        let plan = parse::parse(text, settings, &mut Patterns::new(watch))?;
-        Ok(Query { text: text.into(), plan: Arc::new(plan) })
+    pub fn parse_under(text: &str, _: &Settings, watch: &dyn QuestionWatch) -> Result<Query, PromqlError> {
+        let Parsed { plan, needs_extent } = parse::parse(text, None, &mut Patterns::new(watch))?;
+        Ok(Query { text: text.into(), plan: Arc::new(plan), needs_extent })
+    }
+
+    /// The query for one evaluation. If its durations depend on the steps, it is parsed again, so plans hold only numbers.
+    pub(crate) fn for_extent(&self, extent: Extent, watch: &dyn QuestionWatch) -> Result<Query, PromqlError> {
+        if !self.needs_extent {
+            return Ok(self.clone());
+        }
+        Ok(self.with_plan(parse::parse(&self.text, Some(extent), &mut Patterns::new(watch))?.plan))
     }
 
     /// The text that was read.
@@ -71,9 +78,8 @@ impl Query {
         &self.plan
     }
 
-    #[cfg(test)]
     pub(crate) fn with_plan(&self, plan: Node) -> Query {
-        Query { text: self.text.clone(), plan: Arc::new(plan) }
+        Query { text: self.text.clone(), plan: Arc::new(plan), needs_extent: false }
     }
 }
 
@@ -83,8 +89,12 @@ pub fn matchers<'t>(
     watch: &dyn QuestionWatch,
 ) -> Result<Vec<Vec<LabelMatcher>>, PromqlError> {
     let mut patterns = Patterns::new(watch);
-    let selector = |text: &str| match parse::parse(text, &Settings::default(), &mut patterns)?.kind {
-        Kind::Selector(Selector { matchers, moment, .. }) if moment == Moment::default() => Ok(matchers),
+    let selector = |text: &str| match parse::parse(text, None, &mut patterns)? {
+        Parsed { plan: Node { kind: Kind::Selector(selector), .. }, needs_extent: false }
+            if selector.moment == Moment::default() && selector.edges == Edges::Plain =>
+        {
+            Ok(selector.matchers)
+        }
         _ => Err(PromqlError::Text {
             place: Some(Location::in_text(text, 0)),
             message: "a series selector is expected here, such as `up{job=\"api\"}`".to_owned(),

@@ -3,7 +3,7 @@
 use super::Finding;
 use super::tree::Tree;
 
-/// Banned crates and the reason. `bincode` is not among them: the parser of PromQL keeps its grammar in it, and nothing of ours.
+/// Banned crates and the reason.
 const BANNED: &[(&str, &str)] = &[
     ("aws-lc-rs", "one cryptography provider: ring"),
     ("aws-lc-sys", "one cryptography provider: ring"),
@@ -18,6 +18,7 @@ const BANNED: &[(&str, &str)] = &[
     ("smol", "one runtime: tokio"),
     ("simd-json", "one JSON: serde_json"),
     ("sonic-rs", "one JSON: serde_json"),
+    ("bincode", "what reaches the disk is laid out by hand"),
     ("rkyv", "what reaches the disk is laid out by hand"),
     ("serde_yml", "unsound and abandoned"),
 ];

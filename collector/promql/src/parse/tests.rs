@@ -1,3 +1,4 @@
+use crate::plan::{At, Kind, Node};
 use crate::{PromqlError, Query, Settings};
 use proptest::prelude::*;
 
@@ -29,8 +30,6 @@ fn mistakes_are_named_with_their_place() {
         "rate(up[$__rate_interval])",
         "1:9: parse error: this variable of a dashboard has no value: its source has to replace it",
     );
-    refused("up[5m * 2]", "1:7: parse error: unexpected `*` in a range, expected a duration such as `5m` or `1h:5m`");
-    refused("rate(up[5m] smoothed)", "1:13: parse error: `smoothed` is not supported");
 }
 
 #[test]
@@ -51,10 +50,6 @@ fn mistakes_of_meaning_stand_at_the_word_they_are_about() {
         "1:6: parse error: this selects every series there is: ask for a name or for one label that is not empty",
     );
     refused("up{a=~\"a(\"}", "1:7: parse error: a `(` is not closed in regular expression `a(`");
-    refused(
-        "limitk(2, up)",
-        "1:1: parse error: aggregation `limitk` is experimental, and experimental functions are switched off",
-    );
 }
 
 #[test]
@@ -102,6 +97,12 @@ fn deep_queries_end_at_a_ceiling_and_not_at_the_end_of_the_stack() {
     assert!(message.ends_with("more than 2000 operators and brackets in one query"), "{message}");
     let message = parse(&vec!["up"; 300].join(" or "), &Settings::default()).unwrap_err().to_string();
     assert!(message.contains("more than 250 operations inside each other"), "{message}");
+    for text in
+        [format!("{}x", "-".repeat(1_900)), vec!["2"; 1_900].join("^"), format!("x[{}]", vec!["1"; 1_900].join("+"))]
+    {
+        let message = parse(&text, &Settings::default()).unwrap_err().to_string();
+        assert!(message.contains("more than 250 operations inside each other"), "{message}");
+    }
     assert!(parse(&vec!["up"; 240].join(" or "), &Settings::default()).is_ok());
 }
 
@@ -113,6 +114,115 @@ fn keywords_may_be_names() {
         let got = parse(text, &Settings::default());
         assert_eq!(got.is_ok(), text != "bool{bool=\"1\"}", "{text}: {got:?}");
     }
+}
+
+/// Every operation in parentheses, and durations in milliseconds.
+fn shape(node: &Node) -> String {
+    let inner = || node.children().map(shape).collect::<Vec<_>>().join(" ");
+    match &node.kind {
+        Kind::Number(value) => value.to_string(),
+        Kind::Text(text) => text.clone(),
+        Kind::Selector(selector) => match (selector.moment.offset_ms, selector.moment.at) {
+            (0, None) => "x".to_owned(),
+            (offset_ms, Some(At::Time(time_ms))) => format!("x-{offset_ms}@{time_ms}"),
+            (offset_ms, _) => format!("x-{offset_ms}"),
+        },
+        Kind::Range(range) => format!("x[{}]", range.range_ms),
+        Kind::Subquery(subquery) => format!("{}[{}:{:?}]", inner(), subquery.range_ms, subquery.step_ms),
+        Kind::Negated(_) => format!("-{}", inner()),
+        Kind::Call(..) | Kind::Aggregate(_) | Kind::Binary(_) => format!("({})", inner()),
+    }
+}
+
+#[track_caller]
+fn read(text: &str, want: &str) {
+    assert_eq!(shape(parse(text, &Settings::default()).unwrap().plan()), want, "{text}");
+}
+
+#[test]
+fn operators_bind_by_precedence() {
+    read("1 - 2 - 3 * 4", "((1 2) (3 4))");
+    read("2 ^ 3 ^ 4", "(2 (3 4))");
+    read("-2 ^ 2 * 3", "(-(2 2) 3)");
+    read("2 ^ -3 * 4", "((2 -3) 4)");
+    read("x or x and x </ 1 + 2 atan2 3", "(x (x (x (1 (2 3)))))");
+    read("x offset -2 ^ 2", "(x--2000 2)");
+    read("-x + sum(x) == bool 1", "((-x (x)) 1)");
+}
+
+#[test]
+fn literals_are_written_as_in_go() {
+    for (text, want) in [("0x1F", "31"), ("0755", "493"), ("089", "89"), ("1_000.5", "1000.5"), ("1h30m", "5400")] {
+        read(text, want);
+    }
+    read(r#""\x41\101\u00e9\xc3\xa9\U0001F600\t\"""#, "AAéé😀\t\"");
+    read("`a\\n\n`", "a\\n\n");
+}
+
+#[test]
+fn durations_are_calculated() {
+    read("x[5m * 2]", "x[600000]");
+    read("x[1.001]", "x[1001]");
+    read("x[max_of(1m, 2 ^ 7):1h % 7m]", "x[128000:Some(240000)]");
+    read("x @ -1.5 offset -(1m / 4)", "x--15000@-1500");
+    read("x offset 1m [5m:]", "x-60000[300000:None]");
+}
+
+#[test]
+fn each_rule_of_the_language_is_enforced_at_its_place() {
+    for (text, column, want) in [
+        ("x[5m / 0]", 8, "division by zero"),
+        ("x[1m - 2m]", 3, "at least a millisecond"),
+        ("x[NaN]", 3, "is not a number"),
+        ("x[y]", 3, "a duration such as `5m` is expected"),
+        ("x[time()]", 3, "a duration such as `5m` is expected"),
+        ("x[]", 3, "expected a duration"),
+        ("x[1.5h]", 3, "as in `1h30m`"),
+        ("x[1m1h]", 3, "in this order"),
+        ("rate(x[1m])[5m]", 12, "a subquery is written `[5m:]`"),
+        ("x offset 1m [5m]", 13, "must directly follow a selector"),
+        ("x[1m][5m:]", 6, "must follow an instant vector"),
+        ("(x) offset 1m", 5, "must directly follow"),
+        ("sum(x) @ 1", 8, "must directly follow"),
+        ("x offset 0 offset 1", 12, "repeats"),
+        ("x @ 1 @ 2", 7, "repeats"),
+        ("x @ inf", 3, "too far away"),
+        ("x @ step()", 5, "`start()` or `end()`"),
+        ("x[1m] anchored smoothed", 16, "contradicts"),
+        ("x[1m:] smoothed", 8, "does not apply to a subquery"),
+        ("1 + irate(x[1m] smoothed)", 5, "only be used with: delta, increase, rate - not with irate"),
+        ("1 > 2", 3, "needs `bool`"),
+        ("x + bool x", 3, "for comparisons"),
+        ("x or 0", 3, "`vector(0)`"),
+        ("1 </ 2", 3, "trims histograms"),
+        ("x[1m] + 1", 7, "such as `rate`"),
+        ("-x[1m]", 1, "such as `rate`"),
+        ("x + on(a) 1", 3, "only allowed between vectors"),
+        ("x and on(a) group_left x", 3, "many to many"),
+        ("x * group_left x", 5, "needs `on (…)`"),
+        ("x * on(a) group_left(a) x", 11, "is in `on`"),
+        ("x + fill(0) fill_left(1) x", 13, "filled twice"),
+        ("topk(x)", 1, "`topk` takes 2 arguments, and has 1"),
+        ("round(x, 1, 2)", 1, "at most 2 arguments"),
+        ("label_join(x, 'a', 'b', 1)", 1, "expected type string"),
+        ("abs(x,)", 7, "expected an expression"),
+        ("sum by (a) (x) by (b)", 16, "expected an operator"),
+        ("info(x, y)", 9, "matchers in braces"),
+        ("x{a='1' or b='2'}", 9, "cannot be joined by `or`"),
+        ("x{a==\"1\"}", 4, "expected `=`"),
+        ("x{a=1}", 5, "a text in quotes"),
+        ("x{'y'}", 1, "must not be set twice"),
+        (r"x{a='\xff'}", 5, "not valid UTF-8"),
+    ] {
+        let got = parse(text, &Settings::default()).expect_err(text).to_string();
+        assert!(got.starts_with(&format!("1:{column}: ")) && got.contains(want), "{text}: {got}");
+    }
+}
+
+#[test]
+fn what_prometheus_calls_experimental_needs_no_switch() {
+    let text = "limitk(2, info(x)) + fill_right(-1) fill_left(0) sort_by_label(mad_over_time(x[step():]), 'a') + fill";
+    parse(text, &Settings::default()).unwrap();
 }
 
 fn words() -> impl Strategy<Value = String> {
@@ -168,6 +278,11 @@ fn words() -> impl Strategy<Value = String> {
         "fill",
         "\"|\"",
         "_",
+        "step",
+        "min_of",
+        "smoothed",
+        "</",
+        "count_values",
     ];
     proptest::collection::vec(proptest::sample::select(words.to_vec()), 0..12).prop_map(|words| words.join(" "))
 }
@@ -177,9 +292,9 @@ proptest! {
 
     #[test]
     fn no_text_makes_the_parser_panic(text in words()) {
-        let settings = Settings { is_experimental_on: true, ..Settings::default() };
-        let parsed = parse(&text, &settings);
-        let is_internal = parsed.as_ref().is_err_and(|error| error.to_string().contains("the query cannot be read"));
-        prop_assert!(!is_internal, "{}", text);
+        if let Err(error) = parse(&text, &Settings::default()) {
+            let is_placed = matches!(error, PromqlError::Text { place: Some(place), .. } if place.offset <= text.len());
+            prop_assert!(is_placed, "{}: {}", text, error);
+        }
     }
 }

@@ -1,0 +1,73 @@
+//! The values of numbers, durations and quoted texts, which are written as in Go.
+
+use crate::limits::DURATION_MS_MAX;
+
+/// In milliseconds, in the order in which a duration has them.
+const UNITS: [(&str, f64); 7] =
+    [("y", 365.0 * 8.64e7), ("w", 7.0 * 8.64e7), ("d", 8.64e7), ("h", 3.6e6), ("m", 6e4), ("s", 1e3), ("ms", 1.0)];
+
+/// A number, or a duration in seconds. The error is a message for the user.
+pub(super) fn number(text: &str) -> Result<f64, String> {
+    if let Some(milliseconds) = duration_ms(text) {
+        return if milliseconds > DURATION_MS_MAX { Err(too_long(text)) } else { Ok(milliseconds / 1e3) };
+    }
+    let digits = text.replace('_', "").to_ascii_lowercase();
+    let whole = |digits: &str, radix: u32| {
+        let add = |value: f64, digit: char| Some(value * f64::from(radix) + f64::from(digit.to_digit(radix)?));
+        digits.chars().try_fold(0.0, add).filter(|_| !digits.is_empty())
+    };
+    let value = match digits.strip_prefix("0x") {
+        _ if text.ends_with('_') || text.contains("__") => None,
+        Some(digits) => whole(digits, 16),
+        None => digits.strip_prefix('0').and_then(|digits| whole(digits, 8)).or_else(|| digits.parse().ok()),
+    };
+    value.ok_or_else(|| {
+        let advice = "a duration has whole numbers and the units y, w, d, h, m, s and ms in this order, as in `1h30m`";
+        format!("`{text}` is neither a number nor a duration; {advice}")
+    })
+}
+
+pub(super) fn too_long(duration: &str) -> String {
+    format!("`{duration}` is longer than a thousand years")
+}
+
+fn duration_ms(mut rest: &str) -> Option<f64> {
+    let (mut units, mut total) = (UNITS.iter(), 0.0);
+    while !rest.is_empty() {
+        let (count, after) = rest.split_at(rest.find(|next: char| !next.is_ascii_digit())?);
+        let (unit, after) = after.split_at(after.find(|next: char| next.is_ascii_digit()).unwrap_or(after.len()));
+        total += count.parse::<f64>().ok()? * units.find(|(name, _)| *name == unit)?.1;
+        rest = after;
+    }
+    Some(total)
+}
+
+/// The bytes of a text with its quotes; `None` if an escape is unknown.
+pub(super) fn unquote(quoted: &str) -> Option<Vec<u8>> {
+    let mut rest = quoted.get(1..quoted.len().checked_sub(1)?)?;
+    let mut bytes = Vec::with_capacity(rest.len());
+    while let Some((plain, escape)) = rest.split_once('\\').filter(|_| !quoted.starts_with('`')) {
+        bytes.extend(plain.bytes());
+        let letter = escape.chars().next()?;
+        let (digits, radix) = match letter {
+            'x' => (1..3, 16),
+            'u' => (1..5, 16),
+            'U' => (1..9, 16),
+            '0'..='7' => (0..3, 8),
+            _ => {
+                bytes.push(b"\x07\x08\x0c\n\r\t\x0b\\'\""["abfnrtv\\'\"".find(letter)?]);
+                rest = &escape[1..];
+                continue;
+            }
+        };
+        rest = escape.get(digits.end..)?;
+        let code =
+            escape.get(digits)?.chars().try_fold(0, |code, digit| Some(code * radix + digit.to_digit(radix)?))?;
+        match letter {
+            'u' | 'U' => bytes.extend(char::from_u32(code)?.encode_utf8(&mut [0; 4]).bytes()),
+            _ => bytes.push(u8::try_from(code).ok()?),
+        }
+    }
+    bytes.extend(rest.bytes());
+    Some(bytes)
+}
