@@ -124,7 +124,9 @@ impl Series {
         if has_begun {
             self.born = if times.is_fresh() { times.shown } else { Timestamp::MIN };
         }
-        self.since_ms = began_ms.unwrap_or(self.since_ms);
+        // A restart that is noticed one point late shows by its empty sample. Its start would overlap that point.
+        let is_in_time = |began_ms: &i64| before.is_none_or(|before| *began_ms > before.time_ms);
+        self.since_ms = began_ms.filter(is_in_time).unwrap_or(self.since_ms);
         began_ms
     }
 

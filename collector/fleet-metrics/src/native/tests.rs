@@ -108,7 +108,7 @@ fn a_start_that_moves_with_each_point_is_no_restart() {
 
 #[test]
 fn a_start_that_moved_and_then_stands_still_was_a_restart() {
-    let want = ["0 ..0", "3 0..60", "5 0..120", "0 ..60.001", "8 60.001..180"];
+    let want = ["0 ..0", "3 0..60", "5 0..120", "0 ..60.001", "8 0..180"];
     check_totals(&[(3, 0, 60), (5, 60, 120), (8, 60, 180)], &want);
 }
 
