@@ -84,7 +84,7 @@ pub(crate) enum Command {
     /// Inspect a cache-proxy: stats, hot, get, tail
     #[command(subcommand)]
     Cache(CacheCommand),
-    /// Delete records permanently
+    /// Delete records or series permanently
     #[command(subcommand)]
     Delete(DeleteCommand),
     /// Check the machine, the configuration and incoming telemetry, with advice for each problem
@@ -129,6 +129,9 @@ pub(crate) enum DeleteCommand {
     Logs(DeleteArgs),
     /// Delete the spans that match a query, in the same way
     Spans(DeleteArgs),
+    /// Delete the samples and exemplars of the series that match a selector, in the same way
+    #[command(visible_alias = "series")]
+    Metrics(DeleteArgs),
 }
 
 /// The subcommands of `outrigger data`.

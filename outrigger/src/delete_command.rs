@@ -1,4 +1,4 @@
-//! `outrigger delete logs` and `outrigger delete spans`: permanently deletes the records that match.
+//! `outrigger delete logs`, `spans` and `metrics`: permanently deletes the records or series that match.
 //!
 //! It is an ordinary client of the collector's HTTP API. Nothing is deleted without `--yes`.
 
@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["dry_run", "yes"]))]
 pub(crate) struct DeleteArgs {
-    /// The records to delete, as a search: 'user_id:4711'. '*' means all. Put a query that begins with a minus after
-    /// '--', so that a mistyped option is never taken for it
+    /// What to delete. Records as a search: 'user_id:4711', or '*' for all. Series as a selector: 'up{job="test"}'. Put a
+    /// query that begins with a minus after '--', so that a mistyped option is never taken for it
     query: String,
-    /// Only records of the last 15m, 6h, 7d; without this, --start and --end, records of any time
+    /// Only data of the last 15m, 6h, 7d; without this, --start and --end, data of any time
     #[arg(long, conflicts_with_all = ["start", "end"])]
     since: Option<String>,
     /// Start of the range, inclusive: RFC 3339 or -2h
@@ -43,6 +43,7 @@ pub(crate) async fn run(command: DeleteCommand) -> Result<(), Failure> {
     let (path, args) = match command {
         DeleteCommand::Logs(args) => ("/api/v1/logs/delete", args),
         DeleteCommand::Spans(args) => ("/api/v1/spans/delete", args),
+        DeleteCommand::Metrics(args) => return delete_series(&args).await,
     };
     let client = ApiClient::of(&args.connection.resolve(), path)?;
     let body = body_of(&args);
@@ -64,6 +65,21 @@ pub(crate) async fn run(command: DeleteCommand) -> Result<(), Failure> {
             false => eprintln!("note: {total} records deleted so far"),
         }
     }
+}
+
+async fn delete_series(args: &DeleteArgs) -> Result<(), Failure> {
+    let client = ApiClient::of(&args.connection.resolve(), "/api/v1/metrics/delete")?;
+    let body =
+        json!({ "q": args.query, "dry_run": args.dry_run, "since": args.since, "start": args.start, "end": args.end });
+    let answer = client.ask(&body, &args.query).await?;
+    let list = |key: &str| answer[key].as_array().into_iter().flatten();
+    list("notes").filter_map(Value::as_str).for_each(|note| eprintln!("note: {note}"));
+    let matched = answer["matched"].as_u64().unwrap_or(0);
+    if !args.dry_run {
+        return crate::print(&format!("{matched} series deleted\n"));
+    }
+    let examples: String = list("examples").map(|labels| format!("{labels}\n")).collect();
+    crate::print(&format!("{examples}{matched} series match; nothing was deleted\n"))
 }
 
 fn is_whole(answer: &Value) -> bool {

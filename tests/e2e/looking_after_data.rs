@@ -1,6 +1,7 @@
 //! What an operator does to data: deletes by query, makes and restores backups, makes damaged indexes anew.
 
 use crate::endings::{PATIENCE, balanced, kept_whole, stopped_cleanly};
+use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -82,6 +83,89 @@ fn deleted_records_stay_deleted_through_a_kill_and_the_delete_is_in_the_log() {
     send(&process, &records_of("anna", 1));
     assert_eq!(count(&process, "anna"), 1, "what comes later is not hidden");
     assert_eq!(balanced(&process).stored, 501, "what was stored stays counted");
+    stopped_cleanly(process);
+}
+
+/// A gauge and an exponential histogram with an exemplar, for each of some users.
+fn send_metrics(process: &OutriggerProcess, users: &[&str]) {
+    let nanos = start_time().0.to_string();
+    let point = |user: &str, mut point: Value| {
+        point["attributes"] = json!([{ "key": "user", "value": { "stringValue": user } }]);
+        point["timeUnixNano"] = json!(nanos);
+        point
+    };
+    let exemplar = json!({ "asDouble": 1.5, "timeUnixNano": nanos, "traceId": "a".repeat(32) });
+    let histogram = json!({ "count": 1, "positive": { "bucketCounts": [1] }, "exemplars": [exemplar] });
+    let metrics = users.iter().flat_map(|user| {
+        let histogram = json!({ "aggregationTemporality": 2, "dataPoints": [point(user, histogram.clone())] });
+        [
+            json!({ "name": format!("visits_of_{user}"), "gauge": { "dataPoints": [point(user, json!({ "asInt": 3 }))] } }),
+            json!({ "name": "page.wait", "exponentialHistogram": histogram }),
+        ]
+    });
+    let request = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics.collect::<Vec<_>>() }] }] });
+    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let headers = [("content-type", "application/json")];
+    assert_eq!(
+        connection.request("POST", "/v1/metrics", &headers, request.to_string().as_bytes()).unwrap().status,
+        200
+    );
+}
+
+#[test]
+fn deleted_series_stay_deleted_through_a_kill_and_leave_the_disk() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path());
+    let delete =
+        |selector, what| run(&["delete", "metrics", selector, what, "--url", &format!("http://{}", process.web)]);
+    let admin = |process: &OutriggerProcess, call: &str| {
+        let mut connection = HttpConnection::connect(process.web, NETWORK_DEADLINE).unwrap();
+        connection.request("POST", &format!("/api/v1/admin/tsdb/{call}"), &[], &[]).unwrap().status
+    };
+    let check_shown = |process: &OutriggerProcess, wanted: [bool; 3]| {
+        for path in [
+            "/api/v1/query?query=page_wait_count",
+            "/api/v1/query_exemplars?query=page_wait_bucket",
+            "/api/v1/query_exemplars?query=%7B%22page.wait_bucket%22%7D",
+            "/api/v1/label/user/values",
+            "/api/v1/label/__name__/values",
+            "/api/v1/names?q=visits",
+            "/metrics/fleet",
+        ] {
+            let text = get(process.web, path, NETWORK_DEADLINE).unwrap().text();
+            assert_eq!(["anna", "bob", "carl"].map(|user| text.contains(user)), wanted, "{path}: {text}");
+        }
+    };
+    send_metrics(&process, &["anna", "bob", "carl"]);
+    assert!(printed(&delete("{user='anna'}", "--dry-run")).ends_with("\n2 series match; nothing was deleted\n"));
+    let computed = delete("page_wait_bucket", "--yes");
+    assert_eq!(printed(&computed), "0 series deleted\n");
+    assert!(String::from_utf8_lossy(&computed.stderr).ends_with("delete page_wait\n"), "{computed:?}");
+    assert_eq!(admin(&process, "delete_series?match[]=page_wait_sum"), 400);
+    assert_eq!(admin(&process, "delete_series?match[]=page_wait&end=1000"), 204);
+    check_shown(&process, [true; 3]);
+    assert_eq!(printed(&delete("{user='anna'}", "--yes")), "2 series deleted\n");
+    // These samples are only in the write-ahead log and in memory when they are deleted.
+    send_metrics(&process, &["carl"]);
+    assert_eq!(admin(&process, "delete_series?match[]=visits_of_carl&match[]=%7Buser=~%22c.*%22%7D"), 204);
+    check_shown(&process, [false, true, false]);
+    assert!(process.printed().lines().any(|line| line.contains("series deleted") && line.contains("anna")));
+    process.kill().unwrap();
+
+    let mut process = start(dir.path());
+    process.wait_replayed(PATIENCE).unwrap();
+    check_shown(&process, [false, true, false]);
+    assert_eq!(admin(&process, "clean_tombstones"), 204);
+    let (tombstones, begun) = (data_dir(dir.path()).join("metrics/tombstones"), Instant::now());
+    while fs::read_dir(&tombstones).unwrap().next().is_some() {
+        assert!(begun.elapsed() < PATIENCE, "the tombstones stay");
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    check_shown(&process, [false, true, false]);
+    send_metrics(&process, &["anna"]);
+    stopped_cleanly(process);
+    let process = start(dir.path());
+    check_shown(&process, [true, true, false]);
     stopped_cleanly(process);
 }
 

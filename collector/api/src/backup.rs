@@ -72,7 +72,7 @@ async fn by_post(State(state): State<ApiState>, access: Access) -> Result<Json<B
     }
 }
 
-async fn wait_until_stored(backup: &Arc<DataBackup>, target: &BackupTarget) -> Result<(), ApiError> {
+pub(crate) async fn wait_until_stored(backup: &Arc<DataBackup>, target: &BackupTarget) -> Result<(), ApiError> {
     let waited = tokio::time::timeout(STORED_WITHIN, async {
         while !backup.has_stored(target) {
             tokio::time::sleep(LOOK_INTERVAL).await;

@@ -160,3 +160,10 @@ impl Default for ApiSettings {
         ApiSettings { query_timeout: Duration::from_secs(30), query_memory_bytes: 256 * basics::MIB, query_threads: 2 }
     }
 }
+
+/// Most exemplars of an answer, apart from one for each series. Of more, the largest of each stretch of time are shown.
+pub(crate) const EXEMPLARS_MAX: usize = 20_000;
+/// The answer to a delete names this many of its series.
+pub(crate) const DELETE_EXAMPLES_MAX: usize = 10;
+/// `clean_tombstones` waits this long. The removal continues after it has answered.
+pub(crate) const REMOVAL_WAIT: Duration = Duration::from_secs(120);

@@ -19,6 +19,7 @@ use basics::{ErrorClass, TenantId, Timestamp, error_chain};
 use model::{Present, Signal, TimeRange};
 use query::{CutShort, MatchingAnswer, MatchingRequest, QueryGuard};
 use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use service::Scope;
 use service::openapi::Operation;
@@ -106,7 +107,7 @@ async fn by_post(
     request: Request,
 ) -> Result<Response, ApiError> {
     access.require(Scope::Admin)?;
-    let params = params_of(&headers, request).await?;
+    let params: DeleteParams = params_of(&headers, request).await?;
     access.require_still(Scope::Admin)?;
     if state.store.is_replaying() && !params.dry_run && !params.partial {
         return Err(nothing_deleted(CutShort::Replaying));
@@ -138,7 +139,7 @@ async fn by_post(
 }
 
 /// The parameters in a request's body.
-async fn params_of(headers: &HeaderMap, mut request: Request) -> Result<DeleteParams, ApiError> {
+pub(crate) async fn params_of<T: DeserializeOwned>(headers: &HeaderMap, mut request: Request) -> Result<T, ApiError> {
     let content_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
     let content_type = content_type.split(';').next().unwrap_or("").trim().to_ascii_lowercase();
     DefaultBodyLimit::max(BODY_BYTES_MAX).apply(&mut request);

@@ -9,7 +9,9 @@
 //! Start at [`declare`].
 
 mod answer;
+mod delete;
 mod error;
+mod exemplars;
 mod listings;
 mod numbers;
 mod otel_names;
@@ -29,6 +31,7 @@ use params::Params;
 use schemars::JsonSchema;
 use service::openapi::Operation;
 
+pub(crate) use delete::declare as declare_delete;
 pub(crate) use error::PrometheusError;
 
 /// Answers a query of this API, with errors in Prometheus' envelope too.
@@ -74,7 +77,7 @@ pub(crate) fn declare(routes: &mut Routes) {
     endpoint(GET_OR_POST, "query_range", "Prometheus: a range query", steps)
         .add::<answer::QueryResult, _>(routes, queries::range);
     endpoint(GET_OR_POST, "query_exemplars", "Prometheus: the exemplars of a query's series", &[QUERY, START, END])
-        .add::<Vec<queries::SeriesExemplars<'_>>, _>(routes, queries::exemplars);
+        .add::<Vec<exemplars::SeriesExemplars<'_>>, _>(routes, exemplars::exemplars);
     let selection = &[MATCH, START, END, LIMIT];
     endpoint(GET_OR_POST, "series", "Prometheus: the labels of the matching series", selection)
         .add::<Vec<Labels<'_>>, _>(routes, listings::series);
@@ -88,6 +91,7 @@ pub(crate) fn declare(routes: &mut Routes) {
     endpoint(GET, "rules", "Prometheus: rules and their state", &[("type", "`alert` or `record`.")])
         .add::<rules::RuleGroups<'_>, _>(routes, rules::rules);
     endpoint(GET, "alerts", "Prometheus: active alerts", &[]).add::<rules::ActiveAlerts<'_>, _>(routes, rules::alerts);
+    delete::declare_of_prometheus(routes);
 }
 
 impl Endpoint {

@@ -236,6 +236,7 @@ fn tables(document: fn() -> Value) -> [Routes; 3] {
     services::declare(&mut of_spans);
     jaeger::declare(&mut of_spans);
     prometheus::declare(&mut of_prometheus);
+    prometheus::declare_delete(&mut general);
     fleet::declare(&mut general);
     alert_sender::refused::declare(&mut general);
     names::declare(&mut general);

@@ -219,6 +219,8 @@ async fn every_json_answer_fits_the_schema_of_its_operation() {
     check("post", "/api/v1/views", 200, collector.ask_by_post("/api/v1/views", &view).await);
     let delete = json!({ "q": "*", "dry_run": true });
     check("post", "/api/v1/logs/delete", 200, collector.ask_by_post("/api/v1/logs/delete", &delete).await);
+    let delete = json!({ "q": "up", "dry_run": true });
+    check("post", "/api/v1/metrics/delete", 200, collector.ask_by_post("/api/v1/metrics/delete", &delete).await);
     check("get", "/api/v1/logs/search", 400, collector.get("/api/v1/logs/search?q=level:eror").await);
     check("get", "/api/v1/query", 400, collector.get("/api/v1/query").await);
 

@@ -117,7 +117,7 @@ async fn regular_expressions_of_searches_are_charged() {
 #[tokio::test(flavor = "multi_thread")]
 async fn exemplars_are_charged_and_only_those_of_the_metric_that_is_asked_for() {
     let collector = Harness::with_memory(32 * MIB);
-    let exemplar = |value| json!({ "asInt": value, "timeUnixNano": "1000000000", "traceId": "a".repeat(32), "spanId": "b".repeat(16) });
+    let exemplar = |value| json!({ "asInt": value, "traceId": "a".repeat(32), "spanId": "b".repeat(16) });
     let point = |id: u32| {
         let label = |key: u32| json!({ "key": format!("k{key}"), "value": { "stringValue": format!("{id:02000}") } });
         json!({
@@ -130,7 +130,7 @@ async fn exemplars_are_charged_and_only_those_of_the_metric_that_is_asked_for() 
     let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics }] }] }).to_string();
     assert_eq!(collector.otlp(post("/v1/metrics", &[("content-type", JSON)], body)).await.status, 200);
     collector.wait_until_stored().await;
-    for (query, status) in [("wide_bucket{k0=`none`}", 503), ("other", 200)] {
+    for (query, status) in [("wide_bucket", 503), ("wide_bucket{k0=`none`}", 200), ("other", 200)] {
         let path = format!("/api/v1/query_exemplars?start=0&end=4000000000&query={}", encoded(query));
         assert_eq!(collector.get(&path).await.0, status, "{query}");
     }

@@ -45,6 +45,12 @@ impl NameIndexes {
         self.memory.of(tenant)
     }
 
+    /// Drops a tenant's index, so that the next search has no deleted name.
+    pub(crate) fn forget(&self, tenant: &TenantName) {
+        let entry = self.tenants.lock().unwrap_or_else(PoisonError::into_inner).remove(tenant);
+        drop(tokio::task::spawn_blocking(move || drop(entry)));
+    }
+
     /// Returns a tenant's entry, and evicts those of others as needed.
     pub(super) fn of(&self, tenant: &TenantName, now: Duration) -> Arc<TenantEntry> {
         let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);

@@ -84,6 +84,19 @@ impl From<ApiError> for PrometheusError {
     }
 }
 
+/// For the routes of Outrigger's own API that share code with this one.
+impl From<PrometheusError> for ApiError {
+    fn from(error: PrometheusError) -> ApiError {
+        let class = match error.status {
+            StatusCode::SERVICE_UNAVAILABLE => ErrorClass::Overloaded,
+            StatusCode::NOT_FOUND => ErrorClass::NotFound,
+            status if status.is_client_error() => ErrorClass::Invalid,
+            _ => ErrorClass::Internal,
+        };
+        ApiError::new(class, error.message)
+    }
+}
+
 impl From<PromqlError> for PrometheusError {
     fn from(error: PromqlError) -> PrometheusError {
         let message = error.to_string();

@@ -3,6 +3,10 @@
 //!
 //! A name that Prometheus would not have written itself is looked up among the metrics that were sent. Others cost nothing.
 
+use super::error::PrometheusError;
+use super::listings::UNKNOWN_TENANT;
+use crate::routes::ApiState;
+use basics::TenantId;
 use fleet_metrics::FamilyView;
 use metric_store::ClassicView;
 use model::{
@@ -21,7 +25,32 @@ pub(super) struct NamedSeries<'a> {
 /// What is added to the name of a histogram.
 const PARTS: [&str; 3] = ["_bucket", "_sum", "_count"];
 
+/// Calls `work` with the series of a tenant at this moment.
+pub(super) fn with_series<T>(
+    state: &ApiState,
+    tenant: Option<TenantId>,
+    work: impl FnOnce(&NamedSeries<'_>) -> Result<T, PrometheusError>,
+) -> Result<T, PrometheusError> {
+    let series = state.series()?.snapshot(tenant.unwrap_or(UNKNOWN_TENANT));
+    let of_tenant = state.metrics.as_ref().zip(tenant);
+    let families = || of_tenant.map(|(metrics, tenant)| metrics.families(tenant)).unwrap_or_default();
+    work(&NamedSeries { series: ClassicView::of(&series), families: &families })
+}
+
 impl NamedSeries<'_> {
+    /// The selection with the names that series are stored under.
+    pub(super) fn stored_names(
+        &self,
+        selection: &SeriesSelection,
+        watch: &dyn QuestionWatch,
+    ) -> Result<SeriesSelection, SeriesError> {
+        let translate = |one| watch.worked(0).map(|()| self.translated(one).unwrap_or_else(|| one.clone()));
+        Ok(SeriesSelection {
+            matchers: selection.matchers.iter().map(translate).collect::<Result<_, _>>()?,
+            ..*selection
+        })
+    }
+
     fn translated(&self, matcher: &LabelMatcher) -> Option<LabelMatcher> {
         let LabelTest::Equal(name) = &matcher.test else { return None };
         let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b':'));
@@ -51,14 +80,7 @@ fn names_of(sent: &str, families: &[FamilyView]) -> Vec<String> {
 
 impl SeriesSource for NamedSeries<'_> {
     fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
-        let translate = |one| watch.worked(0).map(|()| self.translated(one));
-        let translated = selection.matchers.iter().map(translate).collect::<Result<Vec<_>, _>>()?;
-        if translated.iter().all(Option::is_none) {
-            return self.series.find(selection, watch);
-        }
-        let matchers =
-            translated.into_iter().zip(&selection.matchers).map(|(new, old)| new.unwrap_or_else(|| old.clone()));
-        self.series.find(&SeriesSelection { matchers: matchers.collect(), ..selection.clone() }, watch)
+        self.series.find(&self.stored_names(selection, watch)?, watch)
     }
 
     fn read(

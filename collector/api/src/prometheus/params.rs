@@ -23,7 +23,8 @@ impl FromRequest<ApiState> for Params {
             None => Ok(()),
         };
         let (mut parts, body) = request.into_parts();
-        let has_form = parts.method == Method::POST && parts.headers.contains_key(axum::http::header::CONTENT_TYPE);
+        let has_form = [Method::POST, Method::PUT].contains(&parts.method)
+            && parts.headers.contains_key(axum::http::header::CONTENT_TYPE);
         let access = Access::from_request_parts(&mut parts, state).await?;
         let form = if has_form { Some(state.read_body(&access, body, FORM_BYTES_MAX).await?) } else { None };
         check_count(parts.uri.query().unwrap_or_default().as_bytes())?;
@@ -71,6 +72,17 @@ impl Params {
         self.time(name, now)?.ok_or_else(|| PrometheusError::parameter(name, "it is missing"))
     }
 
+    /// `start` and `end` in milliseconds, both included; all times when they are absent.
+    pub(crate) fn range(&self, now: Timestamp) -> Result<(i64, i64), PrometheusError> {
+        let range = (self.time("start", now)?.unwrap_or(i64::MIN / 2), self.time("end", now)?.unwrap_or(i64::MAX / 2));
+        if range.1 < range.0 { Err(PrometheusError::parameter("end", "it is before start")) } else { Ok(range) }
+    }
+
+    /// The texts of `match[]`.
+    pub(crate) fn selectors(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(|(name, _)| name == "match[]").map(|(_, text)| text.as_str())
+    }
+
     /// A length of time in milliseconds.
     pub(crate) fn duration(&self, name: &str) -> Result<Option<i64>, PrometheusError> {
         let Some(text) = self.text(name) else { return Ok(None) };
@@ -101,9 +113,8 @@ impl Params {
         let now_ms = now.0.div_euclid(1_000_000);
         let first_ms = self.time("start", now)?.unwrap_or(i64::MIN / 2);
         let last_ms = self.time("end", now)?.unwrap_or(i64::MAX / 2).max(now_ms);
-        let texts = self.0.iter().filter(|(name, _)| name == "match[]").map(|(_, text)| text.as_str());
         let select = |matchers: Vec<LabelMatcher>| SeriesSelection { matchers, first_ms, last_ms };
-        Ok(promql::matchers(texts, watch)?.into_iter().map(select).collect())
+        Ok(promql::matchers(self.selectors(), watch)?.into_iter().map(select).collect())
     }
 
     /// Like [`Params::selections`], but selects everything when there is no selector.
