@@ -4,7 +4,11 @@
 //! 2,000 samples a request. A quarter of the series stands still, 40 % are counters, 30 % gauges with two decimals, and 5 % have values
 //! of full precision. They take turns, and each is alone while it is measured.
 //! - `metrics_cpu_ratio_vm`, `metrics_cpu_ratio_prom`: our processor time a sample, from receipt until everything is merged, over theirs;
-//! - `metrics_bytes_per_sample`: the size on disk at that point, indexes included and the write-ahead log left out;
+//! - `metrics_bytes_per_sample`: the size on disk after a clean stop, indexes included and the write-ahead log left out;
+//! - `metrics_bytes_ratio_vm`: that over the size of victoria-metrics;
+//! - `histogram_bytes_ratio_classic`, `histogram_bytes_ratio_coarse`: latencies as native histograms at scale 5 over the same
+//!   latencies as classic series, with the same buckets and with two for each doubling;
+//! - `histogram_p50_error_percent`, and likewise p95 and p99: the largest error of their percentiles against the true values;
 //! - `q_rate_sum_ratio_vm`, `q_rate_sum_ratio_prom`: `sum by (job) (rate(x[5m]))` over 1,000 series and the day at 60 s, our time over
 //!   theirs, medians;
 //! - `metrics_kib_per_series`: what 100,000 series take in memory;
@@ -12,12 +16,14 @@
 //!
 //! Start at [`run`].
 
+mod histograms;
 mod series;
 mod sides;
 
 use crate::figures::{median, millis};
 use crate::process::{FilesOf, cpu_of, memory_kib_of};
 use crate::report::{Report, scratch_dir};
+use histograms::HistogramFigures;
 use series::{Day, STEP_MS};
 use sides::{Side, Sides};
 use std::io;
@@ -69,9 +75,13 @@ pub fn run(hours: u64) -> io::Result<()> {
         sides.merge(side)?;
         wait_idle(process)?;
         let used = cpu_of(process)?.saturating_sub(before).as_secs_f64() * 1e6 / samples;
-        let bytes = FilesOf::dir(&sides.data(side))?.bytes() as f64 / samples;
+        let bytes_of = |sides: &Sides| FilesOf::dir(&sides.data(side)).map(|files| files.bytes() as f64 / samples);
+        let running = bytes_of(&sides)?;
+        // A running program may hold samples only in memory, or the inputs of a merge beside its output.
+        sides.stop()?;
+        let bytes = bytes_of(&sides)?;
         report.line(&format!(
-            "{}: {used:.3} us CPU a sample, {:.0} samples/s, {bytes:.2} bytes a sample on disk",
+            "{}: {used:.3} us CPU a sample, {:.0} samples/s, {bytes:.2} bytes a sample on disk ({running:.2} before it stopped)",
             side.name(),
             samples / sent.as_secs_f64()
         ));
@@ -116,12 +126,23 @@ pub fn run(hours: u64) -> io::Result<()> {
 
     let (kib, ready) = many(dir.path())?;
     report.line(&format!("{MANY_SERIES} series: {kib:.3} KiB each, ready {ready:.2} s after a kill"));
+    let HistogramFigures { native_bytes, classic_bytes, coarse_bytes, errors } =
+        histograms::measure(dir.path(), end_ms)?;
+    report.line(&format!(
+        "a histogram takes {native_bytes:.1} bytes; {classic_bytes:.1} as classic series, {coarse_bytes:.1} with two for each doubling"
+    ));
     let ratio = |values: [f64; 2]| format!("{:.3}", values[0] / values[1]);
     let figures = [
         ("metrics_cpu_ratio_vm", ratio([cpu[0].0, cpu[1].0])),
         ("metrics_cpu_ratio_prom", ratio([cpu[0].0, cpu[2].0])),
         ("metrics_bytes_per_sample", format!("{:.3}", cpu[0].1)),
         ("vm_bytes_per_sample", format!("{:.3}", cpu[1].1)),
+        ("metrics_bytes_ratio_vm", ratio([cpu[0].1, cpu[1].1])),
+        ("histogram_bytes_ratio_classic", ratio([native_bytes, classic_bytes])),
+        ("histogram_bytes_ratio_coarse", ratio([native_bytes, coarse_bytes])),
+        ("histogram_p50_error_percent", format!("{:.3}", errors[0])),
+        ("histogram_p95_error_percent", format!("{:.3}", errors[1])),
+        ("histogram_p99_error_percent", format!("{:.3}", errors[2])),
         ("metrics_kib_per_series", format!("{kib:.3}")),
         ("q_rate_sum_ratio_vm", ratio([medians[0], medians[1]])),
         ("q_rate_sum_ratio_prom", ratio([medians[0], medians[2]])),

@@ -197,3 +197,24 @@ fn other_programs_read_several_parts_together_and_count_the_same() {
     }
     stopped_cleanly(process);
 }
+
+#[test]
+fn duckdb_reads_series_with_the_queries_of_the_format_page() {
+    let page = fs::read_to_string(repository().join("docs/formats/series-part.md")).unwrap();
+    let queries = page.split("```sql").skip(1).map(|rest| rest.split("```").next().unwrap());
+    let script = "import duckdb, json, sys; print(json.dumps(duckdb.sql(sys.argv[1]).fetchall()))";
+    let columns = ["value", "side, bucket, count", "value, exemplar_labels"];
+    let answers = queries.zip(columns).map(|(query, columns)| {
+        let query = format!("SELECT time_ms % 1000, {columns} FROM ({query}) ORDER BY ALL").replace("metrics/", "");
+        let mut command = Command::new(real_input_dir().join("venv/bin/python"));
+        let output = command.args(["-c", script, &query]).current_dir(repository().join("tests/formats/series-part-2"));
+        let output = output.output().expect("`cargo xtask ready` installs DuckDB");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).unwrap().trim().to_owned()
+    });
+    let buckets = "[[1, 1, -2, 1.0], [1, 1, 0, 2.0], [2, 1, -2, 4.0], [2, 1, -1, 1.0], [2, 1, 0, 2.0], [3, -1, 4, 2.0], \
+                   [3, 0, 0, 1.0], [3, 1, -2, 5.0], [3, 2, 0, 1.0], [4, 1, -2, 3.0], [4, 1, -1, 1.0], [5, 1, -2, 0.0], \
+                   [5, 1, -1, 2.0], [6, 1, -2, 7.0], [7, 1, 0, 0.5], [7, 1, 1, 1.5], [7, 2, 0, 2.0]]";
+    let floats = "[[1, 0.30000000000000004], [1, 1.0], [1, 20.25], [2, 20.5], [8, NaN]]";
+    assert_eq!(answers.collect::<Vec<_>>(), [floats, buckets, r#"[[0, 0.3, ["trace_id", "4bf92f35"]]]"#]);
+}

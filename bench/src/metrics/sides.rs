@@ -54,15 +54,21 @@ impl Sides {
         Ok(Sides { dir: dir.to_path_buf(), addresses: [free()?, free()?, free()?], running: Vec::new() })
     }
 
-    /// Ends all others, each in its own order, and starts this one.
+    /// Ends all others, and starts this one.
     pub(super) fn only(&mut self, side: Side) -> io::Result<()> {
+        self.stop()?;
+        self.begin(side)
+    }
+
+    /// Ends all, each in its own order.
+    pub(super) fn stop(&mut self) -> io::Result<()> {
         for (_, running) in &mut self.running {
             let id = rustix::process::Pid::from_child(&running.0);
             rustix::process::kill_process(id, rustix::process::Signal::TERM)?;
             running.0.wait()?;
         }
         self.running.clear();
-        self.begin(side)
+        Ok(())
     }
 
     /// Starts those that do not run.
@@ -119,6 +125,8 @@ impl Sides {
             Side::VictoriaMetrics => {
                 let mut command = Command::new("victoria-metrics");
                 command.args(["-storageDataPath=data", "-retentionPeriod=1"]).arg(format!("-httpListenAddr={address}"));
+                // It would close the sender's connection after two minutes.
+                command.arg("-http.connTimeout=1h");
                 command
             }
             Side::Prometheus => {

@@ -18,6 +18,8 @@ mod deletes;
 mod faults;
 mod histograms;
 mod memory;
+mod sample_part;
+mod sizes;
 
 pub(crate) const DIR: &str = "/data/metrics";
 pub(crate) const DAY_MS: i64 = 86_400_000;

@@ -98,7 +98,8 @@ impl List {
         match self {
             List::Doubles | List::Bounds | List::FloatCounts => ListForm::Split,
             List::LabelTexts => ListForm::Texts,
-            List::Numbers | List::Counts => ListForm::AlignedDeltas,
+            List::Numbers => ListForm::AlignedDeltas,
+            List::Counts => ListForm::NarrowDeltas,
             List::Times
             | List::Starts
             | List::Hints

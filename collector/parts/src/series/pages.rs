@@ -5,7 +5,7 @@
 use crate::part::open::Ranges;
 use crate::part::pack::chunk::{Chunk, PackedBytes};
 use crate::part::pack::null_count;
-use crate::part::pack::numbers::{put_aligned_deltas, put_deltas, put_hybrid, put_varint, width_of};
+use crate::part::pack::numbers::{put_aligned_deltas, put_deltas, put_hybrid, put_narrow_deltas, put_varint, width_of};
 use crate::part::records_file::PackedChunk;
 use crate::series::labels::LabelTexts;
 use parquet::basic::Encoding;
@@ -29,6 +29,8 @@ pub(crate) enum ListForm {
     Deltas,
     /// Likewise, at widths that divide a byte. zstd codes bytes, so it then gives frequent differences fewer bits.
     AlignedDeltas,
+    /// Likewise, for the counts of buckets: most differences are tiny, and their size changes from bucket to bucket.
+    NarrowDeltas,
     /// The first bytes of all numbers, then their second bytes, and so on.
     Split,
     /// Each number is the end of a text in [`Lists::texts`].
@@ -50,6 +52,10 @@ pub(crate) struct Lists<'a> {
 
 /// Most rows of a page: empty lists take no space, but a reader iterates over all rows of a page.
 const PAGE_ROWS_MAX: usize = 4_096;
+/// A few dozen buckets share zstd's codes.
+const NARROW_PIECE_BYTES: usize = 4_096;
+/// Codes of their own cost a piece up to a hundred bytes.
+const SPLIT_PIECE_BYTES_MIN: usize = 1_024;
 
 impl Lists<'_> {
     pub(crate) fn pack(
@@ -124,6 +130,10 @@ impl Lists<'_> {
                 put_aligned_deltas(page, numbers);
                 Encoding::DELTA_BINARY_PACKED
             }
+            ListForm::NarrowDeltas => {
+                put_narrow_deltas(page, numbers);
+                Encoding::DELTA_BINARY_PACKED
+            }
             ListForm::Texts => {
                 let end_of = |count: usize| self.numbers[..count].last().and_then(|end| usize::try_from(*end).ok());
                 page.extend(&self.texts[end_of(places.start).unwrap_or(0)..end_of(places.end).unwrap_or(0)]);
@@ -135,7 +145,13 @@ impl Lists<'_> {
                 Encoding::BYTE_STREAM_SPLIT
             }
         };
-        chunk.put_data(levels, encoding, page)?;
+        let piece_bytes = match self.form {
+            ListForm::NarrowDeltas => NARROW_PIECE_BYTES,
+            // The high bytes of doubles are alike, and the low ones are noise.
+            ListForm::Split if numbers.len() >= SPLIT_PIECE_BYTES_MIN => numbers.len(),
+            ListForm::Split | ListForm::Deltas | ListForm::AlignedDeltas | ListForm::Texts => usize::MAX,
+        };
+        chunk.put_data_in_pieces(levels, encoding, page, piece_bytes)?;
         Ok(levels)
     }
 }

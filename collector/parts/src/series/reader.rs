@@ -300,7 +300,7 @@ fn unpacked(bytes: &[u8], count: usize, form: ListForm) -> Option<(Vec<u64>, Str
     let mut rest = behind_levels(behind_levels(&plain)?)?;
     let mut texts = String::new();
     let numbers = match form {
-        ListForm::Deltas | ListForm::AlignedDeltas => read_deltas(rest, count).ok()?,
+        ListForm::Deltas | ListForm::AlignedDeltas | ListForm::NarrowDeltas => read_deltas(rest, count).ok()?,
         ListForm::Split if rest.len() != count.checked_mul(8)? => return None,
         ListForm::Split => {
             let mut numbers = vec![0u64; count];

@@ -55,7 +55,7 @@ pub(crate) fn arrow_schema(columns: SeriesColumns) -> Schema {
     if columns == SeriesColumns::Extended {
         fields.push(Field::new("kind", DataType::UInt8, false));
         fields.extend(List::ALL[BASIC_LISTS..].iter().map(|(which, name)| match which.form() {
-            ListForm::Deltas | ListForm::AlignedDeltas => list(name, DataType::Int64),
+            ListForm::Deltas | ListForm::AlignedDeltas | ListForm::NarrowDeltas => list(name, DataType::Int64),
             ListForm::Split => list(name, DataType::Float64),
             ListForm::Texts => list(name, DataType::Utf8),
         }));

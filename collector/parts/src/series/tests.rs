@@ -225,3 +225,15 @@ fn a_search_for_series_can_be_stopped_between_two_labels_of_a_row_group() {
     );
     assert_eq!(found.len(), 3);
 }
+
+#[test]
+fn long_rows_whose_pages_are_aligned_or_packed_in_pieces_come_back() {
+    let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+    let series = |name: &str, value: fn(i64) -> f64| {
+        ((name.to_owned(), "host-1".to_owned()), (0..3_001).map(|step| (step, value(step).to_bits())).collect())
+    };
+    let counter = series("counter", |step| (step * 20 + step * step % 19) as f64);
+    let all = Everything::from([counter, series("exact", |step| (step as f64 + 0.3).sqrt())]);
+    let written = write(&disk, dir, &all);
+    assert_eq!((read(&disk, dir, &written), read_by_library(&disk, dir)), (all.clone(), all));
+}

@@ -7,6 +7,8 @@ use parquet::file::metadata::{ColumnChunkMetaData, ColumnChunkMetaDataBuilder};
 use parquet::schema::types::ColumnDescPtr;
 use std::ops::Range;
 use zstd::bulk::Compressor;
+use zstd::zstd_safe::zstd_sys::ZSTD_EndDirective;
+use zstd::zstd_safe::{InBuffer, OutBuffer, ResetDirective, compress_bound, get_error_name};
 
 /// Pages so far.
 pub(crate) struct Chunk<'c> {
@@ -55,7 +57,7 @@ impl<'c> Chunk<'c> {
 
     /// Adds the dictionary page, which comes before all others.
     pub(crate) fn put_dictionary(&mut self, count: usize, plain: &[u8]) -> Result<()> {
-        self.put(DICTIONARY_PAGE, plain, |header| {
+        self.put(DICTIONARY_PAGE, plain, usize::MAX, |header| {
             // `dictionary_page_header` is field 7, four after the packed length.
             header.push(4 << 4 | TYPE_STRUCT);
             put_int(header, narrow(count)?);
@@ -68,8 +70,20 @@ impl<'c> Chunk<'c> {
 
     /// Adds a data page with this many records.
     pub(crate) fn put_data(&mut self, records: usize, encoding: Encoding, plain: &[u8]) -> Result<()> {
+        self.put_data_in_pieces(records, encoding, plain, usize::MAX)
+    }
+
+    /// Like [`Chunk::put_data`], where the frequencies of bytes change along the page. Counted from its end, each piece of
+    /// `piece_bytes` gets zstd's codes of its own.
+    pub(crate) fn put_data_in_pieces(
+        &mut self,
+        records: usize,
+        encoding: Encoding,
+        plain: &[u8],
+        piece_bytes: usize,
+    ) -> Result<()> {
         self.encoding = encoding;
-        self.put(DATA_PAGE, plain, |header| {
+        self.put(DATA_PAGE, plain, piece_bytes, |header| {
             // `data_page_header` is field 5, two after the packed length.
             header.push(2 << 4 | TYPE_STRUCT);
             put_int(header, narrow(records)?);
@@ -92,10 +106,21 @@ impl<'c> Chunk<'c> {
         self.unpacked_bytes
     }
 
-    fn put(&mut self, kind: i32, plain: &[u8], describe: impl FnOnce(&mut Vec<u8>) -> Result<()>) -> Result<()> {
+    fn put(
+        &mut self,
+        kind: i32,
+        plain: &[u8],
+        piece_bytes: usize,
+        describe: impl FnOnce(&mut Vec<u8>) -> Result<()>,
+    ) -> Result<()> {
         self.packed.clear();
-        self.packed.reserve(zstd::zstd_safe::compress_bound(plain.len()));
-        self.compressor.compress_to_buffer(plain, &mut self.packed)?;
+        if plain.len() <= piece_bytes {
+            self.packed.reserve(compress_bound(plain.len()));
+            self.compressor.compress_to_buffer(plain, &mut self.packed)?;
+        } else {
+            self.compress_pieces(plain, piece_bytes)
+                .map_err(|code| ParquetError::General(get_error_name(code).to_owned()))?;
+        }
         let start = self.bytes.len();
         put_int(&mut self.bytes, kind);
         put_int(&mut self.bytes, narrow(plain.len())?);
@@ -104,6 +129,20 @@ impl<'c> Chunk<'c> {
         self.bytes.extend([STOP, STOP]);
         self.unpacked_bytes += self.bytes.len() - start + plain.len();
         self.bytes.extend_from_slice(&self.packed);
+        Ok(())
+    }
+
+    /// Writes one frame, with a block for each piece. The error is zstd's code.
+    fn compress_pieces(&mut self, plain: &[u8], piece_bytes: usize) -> std::result::Result<(), usize> {
+        self.packed.reserve(plain.rchunks(piece_bytes).map(|piece| compress_bound(piece.len())).sum());
+        let (context, mut out) = (self.compressor.context_mut(), OutBuffer::around(&mut self.packed));
+        context.reset(ResetDirective::SessionOnly)?;
+        context.set_pledged_src_size(Some(plain.len() as u64))?;
+        for (behind, piece) in plain.rchunks(piece_bytes).enumerate().rev() {
+            let ending = if behind == 0 { ZSTD_EndDirective::ZSTD_e_end } else { ZSTD_EndDirective::ZSTD_e_flush };
+            let unwritten = context.compress_stream2(&mut out, &mut InBuffer::around(piece), ending)?;
+            assert!(unwritten == 0, "the buffer has room for the worst case");
+        }
         Ok(())
     }
 

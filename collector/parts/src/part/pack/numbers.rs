@@ -14,6 +14,9 @@ const GROUP: usize = 8;
 const BLOCK: usize = 128;
 const MINIS: usize = 4;
 const MINI: usize = BLOCK / MINIS;
+const LONG_BLOCK: usize = 8 * BLOCK;
+/// Fewer differences are not aligned: zstd's table of codes would cost more than it saves.
+const ALIGNED_MIN: usize = 512;
 
 /// A number in groups of seven bits, lowest first.
 pub(crate) fn put_varint(out: &mut Vec<u8>, mut number: u64) {
@@ -108,33 +111,46 @@ pub(super) fn put_levels(out: &mut Vec<u8>, nulls: Option<&NullBuffer>, rows: Ra
 
 /// Numbers by their differences.
 pub(crate) fn put_deltas(out: &mut Vec<u8>, numbers: impl ExactSizeIterator<Item = u64>) {
-    put_widened_deltas(out, numbers, |width| width);
+    put_blocks::<BLOCK>(out, numbers, |width| width);
 }
 
 /// Like [`put_deltas`], but narrow differences do not straddle bytes. zstd codes bytes, so it then gives frequent
 /// differences fewer bits than their width.
 pub(crate) fn put_aligned_deltas(out: &mut Vec<u8>, numbers: &[u64]) {
-    let widened = |width: u8| if (3..8).contains(&width) { width.next_power_of_two() } else { width };
-    put_widened_deltas(out, numbers.iter().copied(), if numbers.len() < ALIGNED_MIN { |width| width } else { widened });
+    put_blocks::<BLOCK>(
+        out,
+        numbers.iter().copied(),
+        if numbers.len() < ALIGNED_MIN { |width| width } else { aligned },
+    );
 }
 
-/// For fewer numbers, zstd's table of codes costs more than it saves.
-const ALIGNED_MIN: usize = 512;
+/// Like [`put_aligned_deltas`], for differences of a bit or two, beside which the headers of usual blocks would count.
+pub(crate) fn put_narrow_deltas(out: &mut Vec<u8>, numbers: &[u64]) {
+    put_blocks::<LONG_BLOCK>(out, numbers.iter().copied(), aligned);
+}
 
-fn put_widened_deltas(out: &mut Vec<u8>, mut numbers: impl ExactSizeIterator<Item = u64>, widened: fn(u8) -> u8) {
-    for number in [BLOCK as u64, MINIS as u64, numbers.len() as u64] {
+fn aligned(width: u8) -> u8 {
+    if (3..8).contains(&width) { width.next_power_of_two() } else { width }
+}
+
+fn put_blocks<const LENGTH: usize>(
+    out: &mut Vec<u8>,
+    mut numbers: impl ExactSizeIterator<Item = u64>,
+    widened: fn(u8) -> u8,
+) {
+    for number in [LENGTH as u64, MINIS as u64, numbers.len() as u64] {
         put_varint(out, number);
     }
     let Some(first) = numbers.next() else { return put_zigzag(out, 0) };
     put_zigzag(out, first.cast_signed());
     let mut last = first;
-    let mut block = [0i64; BLOCK];
+    let mut block = [0u64; LENGTH];
     while numbers.len() > 0 {
-        let count = numbers.len().min(BLOCK);
+        let count = numbers.len().min(LENGTH);
         let (mut least, mut most) = (i64::MAX, i64::MIN);
         for (difference, number) in block.iter_mut().zip(numbers.by_ref().take(count)) {
-            *difference = number.wrapping_sub(last).cast_signed();
-            (least, most, last) = (least.min(*difference), most.max(*difference), number);
+            *difference = number.wrapping_sub(last);
+            (least, most, last) = (least.min(difference.cast_signed()), most.max(difference.cast_signed()), number);
         }
         put_zigzag(out, least);
         let widths = out.len();
@@ -142,17 +158,17 @@ fn put_widened_deltas(out: &mut Vec<u8>, mut numbers: impl ExactSizeIterator<Ite
         if least == most {
             continue;
         }
-        for (number, mini) in block[..count].chunks(MINI).enumerate() {
-            // Zeros pad the last miniblock.
-            let mut above = [0u64; MINI];
+        // The last miniblock is padded with what becomes zeros.
+        block[count..].fill(least.cast_unsigned());
+        for (number, mini) in block.chunks_exact_mut(LENGTH / MINIS).take(count.div_ceil(LENGTH / MINIS)).enumerate() {
             let mut all = 0;
-            for (above, difference) in above.iter_mut().zip(mini) {
-                *above = difference.wrapping_sub(least).cast_unsigned();
+            for above in &mut *mini {
+                *above = above.wrapping_sub(least.cast_unsigned());
                 all |= *above;
             }
             let width = widened(width_of(all));
             out[widths + number] = width;
-            PACK[usize::from(width)](&above, out);
+            mini.as_chunks().0.iter().for_each(|some| PACK[usize::from(width)](some, out));
         }
     }
 }
