@@ -127,7 +127,7 @@ pub(crate) fn load(path: &Path, interval: Duration) -> Result<Vec<Group>, String
 type RuleMistake = (String, String, &'static str);
 
 fn rule_of(rule: &RuleText, of_group: &BTreeMap<String, String>) -> Result<Rule, RuleMistake> {
-    let query = promql::Query::parse(&rule.expr, &promql::Settings::default())
+    let query = promql::Query::parse(&rule.expr)
         .map_err(|error| ("expr".to_owned(), error.to_string(), "a query in PromQL"))?;
     let texts = |key: &str, texts: &BTreeMap<String, String>| {
         let one = |(name, text): (&String, &String)| match Template::parse(text) {

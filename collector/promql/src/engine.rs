@@ -32,7 +32,7 @@ pub struct Engine<'a> {
     pub watch: &'a dyn QuestionWatch,
     /// Threads to share the work with; [`crate::Alone`] when there are none.
     pub workers: &'a dyn WorkerThreads,
-    /// The settings that the query was parsed with.
+    /// The lookback, limits and other settings of the evaluation.
     pub settings: &'a Settings,
 }
 

@@ -12,7 +12,7 @@ pub fn promql(data: &[u8]) {
     let text = String::from_utf8_lossy(data);
     for are_names_dropped_late in [false, true] {
         let settings = Settings { are_names_dropped_late, ..Settings::default() };
-        match Query::parse(&text, &settings) {
+        match Query::parse(&text) {
             Ok(query) => evaluate(&query, &settings),
             Err(PromqlError::Text { place, message }) => {
                 assert!(!message.is_empty(), "a mistake is said");

@@ -26,6 +26,7 @@ pub(crate) use times::Extent;
 
 /// Keywords that are not the name of a metric.
 const RESERVED: [&str; 6] = ["bool", "on", "ignoring", "group_left", "group_right", "atan2"];
+const DOTTED: &str = "a name with dots is written";
 
 pub(crate) struct Parsed {
     pub(crate) plan: Node,
@@ -82,6 +83,9 @@ impl<'q> Parser<'q, '_> {
                 self.expect(")", "an operator or `)`")?;
                 return Ok(inner);
             }
+            TokenKind::Word if token.text.contains('.') => {
+                return self.fail(token.start, format!("{DOTTED} `{{\"{}\"}}`", token.text));
+            }
             _ if token.is("{") => Kind::Selector(self.selector()?),
             TokenKind::Word if !RESERVED.iter().any(|word| token.is(word)) => match calls::aggregation(token) {
                 Some(operator) if after.is("(") || after.is("by") || after.is("without") => self.aggregate(operator)?,
@@ -115,10 +119,14 @@ impl<'q> Parser<'q, '_> {
 
     /// The name of a label, bare or in quotes.
     fn label(&mut self) -> Result<String, PromqlError> {
-        let token = self.peek();
-        match token.kind {
-            TokenKind::Word if !token.text.contains(':') => Ok(self.take().text.to_owned()),
-            TokenKind::Quoted if token.text.len() > 2 => self.quoted(),
+        let Token { kind, text, start } = self.peek();
+        match kind {
+            TokenKind::Word if text.contains('.') => {
+                let usual = text.replace('.', "_");
+                self.fail(start, format!("{DOTTED} `\"{text}\"`; most labels have underscores: `{usual}`"))
+            }
+            TokenKind::Word if !text.contains(':') => Ok(self.take().text.to_owned()),
+            TokenKind::Quoted if text.len() > 2 => self.quoted(),
             _ => self.unexpected("the name of a label"),
         }
     }

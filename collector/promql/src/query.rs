@@ -42,13 +42,13 @@ pub struct Query {
 
 impl Query {
     /// Parses a query from the operator. Mistakes are reported with their location.
-    pub fn parse(text: &str, settings: &Settings) -> Result<Query, PromqlError> {
-        Query::parse_under(text, settings, &Unwatched)
+    pub fn parse(text: &str) -> Result<Query, PromqlError> {
+        Query::parse_under(text, &Unwatched)
     }
 
     /// Parses a query from any caller. Its regular expressions take time, and memory that `watch` holds as long as it
     /// lives.
-    pub fn parse_under(text: &str, _: &Settings, watch: &dyn QuestionWatch) -> Result<Query, PromqlError> {
+    pub fn parse_under(text: &str, watch: &dyn QuestionWatch) -> Result<Query, PromqlError> {
         let Parsed { plan, needs_extent } = parse::parse(text, None, &mut Patterns::new(watch))?;
         Ok(Query { text: text.into(), plan: Arc::new(plan), needs_extent })
     }

@@ -237,7 +237,7 @@ impl RuleState {
             return false;
         }
         let text = format!("{ACTIVE_SINCE}{{alertname={:?}}}", rule.name);
-        let Ok(query) = Query::parse(&text, &promql::Settings::default()) else { return false };
+        let Ok(query) = Query::parse(&text) else { return false };
         let Ok(answer) = asker.ask(&query, now_ms, Some(AWAY_MAX)) else { return false };
         let Value::Vector(points) = answer.value else { return false };
         let mut is_found = false;

@@ -28,7 +28,7 @@ impl Asker for Down {
 fn news(jobs: &'static [&'static str]) -> AlertNews {
     let alert =
         AlertRule { name: "Down".to_owned(), hold: Duration::ZERO, keep_firing: Duration::ZERO, annotations: vec![] };
-    let query = Query::parse("up", &promql::Settings::default()).unwrap();
+    let query = Query::parse("up").unwrap();
     let rule = Rule { query, labels: vec![], kind: RuleKind::Alert(alert) };
     let mut group = Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule]);
     let told = group.evaluate(60_000, &Down(jobs), &mut |_: &mut dyn FnMut(&mut dyn SeriesSink)| ()).told;

@@ -66,7 +66,7 @@ pub(super) fn read(
         subquery_step_ms: step_ms.unwrap_or(defaults.subquery_step_ms).max(1_000),
         ..defaults
     };
-    let query = Query::parse_under(params.query()?, &settings, watch);
+    let query = Query::parse_under(params.query()?, watch);
     let query = query.map_err(|error| PrometheusError::from(error).in_parameter("query"))?;
     Ok((query, settings))
 }

@@ -74,9 +74,7 @@ impl Parser<'_, '_> {
         let mut matching = Matching::default();
         matching.labels.is_without = !self.peek().is("on");
         let has_labels = self.takes("on") || self.takes("ignoring");
-        if has_labels {
-            matching.labels.names = self.labels()?;
-        }
+        matching.labels.names = if has_labels { self.labels()? } else { Vec::new() };
         let group = self.peek();
         if self.takes("group_left") || self.takes("group_right") {
             if !has_labels {

@@ -1,14 +1,10 @@
 use crate::plan::{At, Kind, Node};
-use crate::{PromqlError, Query, Settings};
+use crate::{PromqlError, Query};
 use proptest::prelude::*;
-
-fn parse(text: &str, settings: &Settings) -> Result<Query, PromqlError> {
-    Query::parse(text, settings)
-}
 
 #[track_caller]
 fn refused(text: &str, want: &str) {
-    let got = parse(text, &Settings::default()).expect_err("this is no query").to_string();
+    let got = Query::parse(text).expect_err("this is no query").to_string();
     assert_eq!(got, want, "{text}");
 }
 
@@ -57,7 +53,7 @@ fn labels_without_their_parentheses_are_shown_with_them() {
     refused("sum by job (up)", "1:8: parse error: labels must be in parentheses: `sum by (job) (…)`");
     refused("sum by job, env (up)", "1:8: parse error: labels must be in parentheses: `sum by (job, env) (…)`");
     refused("max(sum(up) without job, 2)", "1:21: parse error: labels must be in parentheses: `without (job)`");
-    assert!(parse("sum by (job) (up) + on(job) by or sum(up) by (by)", &Settings::default()).is_ok());
+    assert!(Query::parse("sum by (job) (up) + on(job) by or sum(up) by (by)").is_ok());
 }
 
 #[test]
@@ -69,8 +65,8 @@ fn a_name_with_dots_is_shown_as_it_is_written() {
     refused("up{http.route=\"/\"}", &format!("1:4: {label}"));
     refused("sum by (job, http.route) (up)", &format!("1:14: {label}"));
     refused("up .", "1:4: parse error: unexpected character '.'");
-    assert!(parse("{\"shop.orders\"}", &Settings::default()).is_ok());
-    assert!(parse("sum by (\"http.route\") (up{\"http.route\"=\"/\"})", &Settings::default()).is_ok());
+    assert!(Query::parse("{\"shop.orders\"}").is_ok());
+    assert!(Query::parse("sum by (\"http.route\") (up{\"http.route\"=\"/\"})").is_ok());
 }
 
 /// Grafana's ad hoc filters write that.
@@ -79,7 +75,7 @@ fn a_backslash_in_quotes_has_to_be_doubled() {
     let want =
         r#"1:7: parse error: "\d+" has an escape that is unknown: write `\\` for a backslash, or use backquotes"#;
     refused(r#"up{a=~"\d+"}"#, want);
-    assert!(parse(r#"up{a=~"\\d+"} or up{a=~`\d+`}"#, &Settings::default()).is_ok());
+    assert!(Query::parse(r#"up{a=~"\\d+"} or up{a=~`\d+`}"#).is_ok());
 }
 
 #[test]
@@ -93,17 +89,17 @@ fn durations_that_no_clock_has_are_refused() {
 #[test]
 fn deep_queries_end_at_a_ceiling_and_not_at_the_end_of_the_stack() {
     refused(&"(".repeat(100), "1:65: parse error: more than 64 brackets inside each other");
-    let message = parse(&"-".repeat(60_000), &Settings::default()).unwrap_err().to_string();
+    let message = Query::parse(&"-".repeat(60_000)).unwrap_err().to_string();
     assert!(message.ends_with("more than 2000 operators and brackets in one query"), "{message}");
-    let message = parse(&vec!["up"; 300].join(" or "), &Settings::default()).unwrap_err().to_string();
+    let message = Query::parse(&vec!["up"; 300].join(" or ")).unwrap_err().to_string();
     assert!(message.contains("more than 250 operations inside each other"), "{message}");
     for text in
         [format!("{}x", "-".repeat(1_900)), vec!["2"; 1_900].join("^"), format!("x[{}]", vec!["1"; 1_900].join("+"))]
     {
-        let message = parse(&text, &Settings::default()).unwrap_err().to_string();
+        let message = Query::parse(&text).unwrap_err().to_string();
         assert!(message.contains("more than 250 operations inside each other"), "{message}");
     }
-    assert!(parse(&vec!["up"; 240].join(" or "), &Settings::default()).is_ok());
+    assert!(Query::parse(&vec!["up"; 240].join(" or ")).is_ok());
 }
 
 #[test]
@@ -111,7 +107,7 @@ fn keywords_may_be_names() {
     for text in
         ["sum", "by{by=\"1\"}", "offset offset 5m", "and and or", "sum by (by, on, offset) (start)", "bool{bool=\"1\"}"]
     {
-        let got = parse(text, &Settings::default());
+        let got = Query::parse(text);
         assert_eq!(got.is_ok(), text != "bool{bool=\"1\"}", "{text}: {got:?}");
     }
 }
@@ -136,7 +132,7 @@ fn shape(node: &Node) -> String {
 
 #[track_caller]
 fn read(text: &str, want: &str) {
-    assert_eq!(shape(parse(text, &Settings::default()).unwrap().plan()), want, "{text}");
+    assert_eq!(shape(Query::parse(text).unwrap().plan()), want, "{text}");
 }
 
 #[test]
@@ -214,7 +210,7 @@ fn each_rule_of_the_language_is_enforced_at_its_place() {
         ("x{'y'}", 1, "must not be set twice"),
         (r"x{a='\xff'}", 5, "not valid UTF-8"),
     ] {
-        let got = parse(text, &Settings::default()).expect_err(text).to_string();
+        let got = Query::parse(text).expect_err(text).to_string();
         assert!(got.starts_with(&format!("1:{column}: ")) && got.contains(want), "{text}: {got}");
     }
 }
@@ -222,7 +218,7 @@ fn each_rule_of_the_language_is_enforced_at_its_place() {
 #[test]
 fn what_prometheus_calls_experimental_needs_no_switch() {
     let text = "limitk(2, info(x)) + fill_right(-1) fill_left(0) sort_by_label(mad_over_time(x[step():]), 'a') + fill";
-    parse(text, &Settings::default()).unwrap();
+    Query::parse(text).unwrap();
 }
 
 fn words() -> impl Strategy<Value = String> {
@@ -292,7 +288,7 @@ proptest! {
 
     #[test]
     fn no_text_makes_the_parser_panic(text in words()) {
-        if let Err(error) = parse(&text, &Settings::default()) {
+        if let Err(error) = Query::parse(&text) {
             let is_placed = matches!(error, PromqlError::Text { place: Some(place), .. } if place.offset <= text.len());
             prop_assert!(is_placed, "{}: {}", text, error);
         }

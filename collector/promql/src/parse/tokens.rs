@@ -4,9 +4,6 @@ use super::operators;
 use crate::limits::{NESTING_MAX, OPERATORS_MAX};
 use crate::{Location, PromqlError};
 
-/// Words before a list of labels in parentheses.
-const LABEL_LISTS: &[&str] = &["by", "without", "on", "ignoring", "group_left", "group_right"];
-
 const LONG_SIGNS: &[&str] = &["==", "!=", "<=", ">=", "=~", "!~", "</", ">/"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,6 +41,7 @@ impl Token<'_> {
 pub(super) fn tokens(text: &str) -> Result<(Vec<Token<'_>>, Option<Token<'_>>), PromqlError> {
     let (mut found, mut brackets) = (Vec::new(), Vec::<Token<'_>>::new());
     let (mut start, mut operator_count) = (0, 0);
+    let is_digit = |next: char| next.is_ascii_digit();
     while let Some(next) = text[start..].chars().next() {
         let (rest, open) = (&text[start..], brackets.last());
         let is_step_colon = next == ':' && open.is_some_and(|open| open.is("["));
@@ -57,13 +55,13 @@ pub(super) fn tokens(text: &str) -> Result<(Vec<Token<'_>>, Option<Token<'_>>), 
                 continue;
             }
             '"' | '\'' | '`' => (Kind::Quoted, quoted(rest, next).ok_or_else(|| unclosed(text, start))?),
-            _ if starts_number(rest) => (Kind::Number, number(rest)),
+            _ if rest.strip_prefix('.').unwrap_or(rest).starts_with(is_digit) => (Kind::Number, number(rest)),
             _ if is_word_start(next) && !is_step_colon => (Kind::Word, word(rest)),
-            _ if "+-*/%^=<>(){}[],@:!".contains(next) => (Kind::Sign, sign(rest)),
+            _ if LONG_SIGNS.iter().any(|sign| rest.starts_with(sign)) => (Kind::Sign, 2),
+            _ if "+-*/%^=<>(){}[],@:!".contains(next) => (Kind::Sign, 1),
             '$' => {
                 return Err(at(text, start, "this variable of a dashboard has no value: its source has to replace it"));
             }
-            '.' if let Some(name) = dotted(text, start, open.map(|open| open.start)) => return Err(name),
             _ => return Err(at(text, start, format!("unexpected character {next:?}"))),
         };
         let token = Token { kind, text: &rest[..length], start };
@@ -102,29 +100,6 @@ pub(super) fn unclosed(text: &str, offset: usize) -> PromqlError {
     at(text, offset, format!("this {what} is not closed"))
 }
 
-/// The mistake of a name with dots, as OpenTelemetry has them. `open` is the enclosing bracket.
-fn dotted(text: &str, dot: usize, open: Option<usize>) -> Option<PromqlError> {
-    let is_of_name = |next: &char| is_word_start(*next) || next.is_ascii_digit() || *next == '.';
-    // All of these are single bytes.
-    let start = dot - text[..dot].chars().rev().take_while(is_of_name).count();
-    let end = dot + text[dot..].chars().take_while(is_of_name).count();
-    let name = text[start..end].trim_end_matches('.');
-    if start == dot || name.len() <= dot - start {
-        return None;
-    }
-    let is_list = |open: usize| {
-        let before = text[..open].trim_end();
-        LABEL_LISTS.iter().any(|word| before.to_ascii_lowercase().ends_with(word))
-    };
-    let is_label = open.is_some_and(|open| text[open..].starts_with('{') || is_list(open));
-    let written = if is_label { format!("\"{name}\"") } else { format!("{{\"{name}\"}}") };
-    // Labels of what came by OTLP have underscores; metrics are found by either name.
-    let instead =
-        if is_label { format!("; most labels have underscores: `{}`", name.replace('.', "_")) } else { String::new() };
-    let message = format!("a name with dots is written `{written}`{instead}");
-    Some(at(text, start, message))
-}
-
 fn quoted(rest: &str, quote: char) -> Option<usize> {
     let mut is_escaped = false;
     for (offset, next) in rest.char_indices().skip(1) {
@@ -137,14 +112,6 @@ fn quoted(rest: &str, quote: char) -> Option<usize> {
         }
     }
     None
-}
-
-fn starts_number(rest: &str) -> bool {
-    let mut bytes = rest.bytes();
-    match bytes.next() {
-        Some(b'.') => bytes.next().is_some_and(|byte| byte.is_ascii_digit()),
-        first => first.is_some_and(|byte| byte.is_ascii_digit()),
-    }
 }
 
 fn number(rest: &str) -> usize {
@@ -168,10 +135,9 @@ fn is_word_start(next: char) -> bool {
     next.is_ascii_alphabetic() || matches!(next, '_' | ':')
 }
 
+/// A name with dots, as OpenTelemetry has them, is one word, so that the parser can say how to write it.
 fn word(rest: &str) -> usize {
-    rest.find(|next: char| !(is_word_start(next) || next.is_ascii_digit())).unwrap_or(rest.len())
-}
-
-fn sign(rest: &str) -> usize {
-    LONG_SIGNS.iter().find(|sign| rest.starts_with(**sign)).map_or(1, |sign| sign.len())
+    let goes_on = |place: usize| rest[place..].strip_prefix('.').is_some_and(|after| after.starts_with(is_word_start));
+    let ends = |&(place, next): &(usize, char)| !(is_word_start(next) || next.is_ascii_digit() || goes_on(place));
+    rest.char_indices().find(ends).map_or(rest.len(), |(place, _)| place)
 }

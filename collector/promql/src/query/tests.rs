@@ -1,11 +1,10 @@
-use super::{Query, Settings, Unwatched};
+use super::{Query, Unwatched};
 use crate::PromqlError;
 use model::LabelMatcher;
 
 #[test]
 fn selectors_of_a_query_are_listed_in_order() {
-    let query =
-        Query::parse("sum(rate(a{x=\"1\"}[5m])) / on() max_over_time(b[1h:]) > c", &Settings::default()).unwrap();
+    let query = Query::parse("sum(rate(a{x=\"1\"}[5m])) / on() max_over_time(b[1h:]) > c").unwrap();
     let names = |matchers: &[LabelMatcher]| matchers.iter().map(|matcher| matcher.name.to_string()).collect::<Vec<_>>();
     let selectors: Vec<_> = query.selectors().into_iter().map(names).collect();
     assert_eq!(selectors, [vec!["__name__", "x"], vec!["__name__"], vec!["__name__"]]);

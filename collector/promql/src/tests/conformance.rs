@@ -98,7 +98,7 @@ struct Store {
 impl Store {
     fn judge(&self, eval: &Eval) -> Result<(), String> {
         let settings = settings();
-        match Query::parse(&eval.query, &settings) {
+        match Query::parse(&eval.query) {
             Ok(query) => self.check(eval, &query, &settings),
             Err(error) if eval.fails.as_ref().is_some_and(|wanted| wanted.fits(&message(&error))) => Ok(()),
             Err(error) => Err(format!("it is refused: {error}")),

@@ -77,7 +77,7 @@ fn ask_within(memory: &Memory, text: &str, deadline: Duration) -> Result<(), Pro
     let settings = Settings::default();
     let (watch, before) = (Budget::new(deadline), processor_time());
     let (outcome, taken) = measure(|| {
-        let query = Query::parse_under(text, &settings, &watch)?;
+        let query = Query::parse_under(text, &watch)?;
         let engine = Engine { source: memory, watch: &watch, workers: &Alone, settings: &settings };
         engine.range(&query, Steps { first_ms: 0, last_ms: 600_000, step_ms: 1_000 }).map(drop)
     });
@@ -259,8 +259,7 @@ fn regular_expressions_have_a_ceiling_for_each_and_for_all() {
     drop(ask(&memory, &format!("{{pod=~\"{}\"}}", alternatives.join("|"))));
     // What dashboards send: one variable in many selectors.
     let usual = vec!["rate(a_total{pod=~\"service-1.*|service-2.*\",job=~\"job-(1|2)\"}[1m])"; 100].join(" + ");
-    let settings = Settings::default();
-    Query::parse_under(&usual, &settings, &Budget::new(PATIENCE)).unwrap();
+    Query::parse_under(&usual, &Budget::new(PATIENCE)).unwrap();
 }
 
 #[test]
@@ -283,7 +282,7 @@ fn what_dashboards_send_is_below_the_ceilings() {
     for pattern in
         [format!("({})", pods.join("|")), format!("({})", pods[..500].join(")|(")), "(?i)[a-z]+-\\w+.*".to_owned()]
     {
-        Query::parse_under(&format!("b{{pod=~`{pattern}`}}"), &Settings::default(), &Budget::new(PATIENCE)).unwrap();
+        Query::parse_under(&format!("b{{pod=~`{pattern}`}}"), &Budget::new(PATIENCE)).unwrap();
     }
     ask_within(&Memory::default(), "label_replace(vector(1), `z`, `$1`, `pod`, `(.{0,255}).*`)", PATIENCE).unwrap();
 }

@@ -74,11 +74,11 @@ impl Memory {
     }
 
     pub(super) fn instant(&self, text: &str, time_ms: i64, settings: &Settings) -> Result<Answer, PromqlError> {
-        self.engine(settings).instant(&Query::parse(text, settings)?, time_ms)
+        self.engine(settings).instant(&Query::parse(text)?, time_ms)
     }
 
     pub(super) fn range(&self, text: &str, steps: Steps, settings: &Settings) -> Result<Answer, PromqlError> {
-        self.engine(settings).range(&Query::parse(text, settings)?, steps)
+        self.engine(settings).range(&Query::parse(text)?, steps)
     }
 }
 

@@ -3,9 +3,9 @@
 //! A script loads series and evaluates queries over them. A blank line ends a command, and a comment counts as one.
 
 use super::memory::labels;
+use crate::Query;
 use crate::histograms::joined_hint;
 use crate::plan::Kind;
-use crate::{Query, Settings};
 use model::{Bucket, BucketLayout, LabelSet, NAME_LABEL, NativeHistogram, ResetHint, STALE};
 use std::sync::{Arc, OnceLock};
 
@@ -174,7 +174,7 @@ pub(super) fn duration(text: &str) -> i64 {
 }
 
 fn unquoted(literal: &str) -> String {
-    match &Query::parse(literal, &Settings::default()).unwrap().plan().kind {
+    match &Query::parse(literal).unwrap().plan().kind {
         Kind::Text(text) => text.clone(),
         other => panic!("no text: {other:?}"),
     }

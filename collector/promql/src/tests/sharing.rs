@@ -55,7 +55,7 @@ fn an_answer_does_not_depend_on_the_number_of_threads() {
     let queries =
         of_floats.map(|text| (text, &floats)).into_iter().chain(of_histograms.map(|text| (text, &histograms)));
     for (text, memory) in queries {
-        let query = Query::parse(text, &settings).unwrap();
+        let query = Query::parse(text).unwrap();
         let answers = [&Alone as &dyn WorkerThreads, &Several(2), &Several(7)].map(|workers| {
             let engine = Engine { source: memory, watch: &Patient, workers, settings: &settings };
             // As text, because the NaN in place of a histogram is not equal to itself.
@@ -159,7 +159,7 @@ fn a_query_holds_its_answer_and_nothing_else_when_it_is_done() {
     for text in queries {
         let watch = strict(usize::MAX);
         let engine = Engine { source: &memory, watch: &watch, workers: &Alone, settings: &settings };
-        let answer = engine.range(&Query::parse(text, &settings).unwrap(), STEPS).unwrap();
+        let answer = engine.range(&Query::parse(text).unwrap(), STEPS).unwrap();
         let Value::Matrix(series) = answer.value else { panic!("no matrix") };
         let size = |of: &crate::Series| {
             16 * of.samples.values.len() + 8 * size_of_histograms(&of.samples.histograms) + size_of_labels(&of.labels)
@@ -182,7 +182,7 @@ fn the_work_of_a_rate_of_histograms_does_not_grow_with_its_range() {
         // Twenty passes over each sample; a range has up to 300 of them.
         let watch = strict(20 * 600 * 100);
         let engine = Engine { source: &memory, watch: &watch, workers: &Alone, settings: &settings };
-        engine.range(&Query::parse(text, &settings).unwrap(), steps).unwrap();
+        engine.range(&Query::parse(text).unwrap(), steps).unwrap();
     }
 }
 
@@ -193,7 +193,7 @@ fn a_query_that_takes_too_long_is_ended_with_the_reason() {
     for text in ["sum(x_total)", "quantile_over_time(0.5, x_total[5m])", "x_total + x_total"] {
         let watch = strict(1_000);
         let engine = Engine { source: &memory, watch: &watch, workers: &Several(2), settings: &settings };
-        let error = engine.range(&Query::parse(text, &settings).unwrap(), STEPS).unwrap_err();
+        let error = engine.range(&Query::parse(text).unwrap(), STEPS).unwrap_err();
         assert!(
             matches!(&error, PromqlError::Stopped(reason) if reason == "the query took too long"),
             "{text}: {error:?}"

@@ -9,7 +9,7 @@ fn the_query_for_a_metric_or_label_is_valid_promql_whatever_its_name() {
     for text in KEYWORDS.split(' ').chain(["OR", "Inf", "http.requests", "5xx", "up"]) {
         for (kind, metric_type) in [(NameKind::Metric, "gauge"), (NameKind::Metric, "counter"), (NameKind::Field, "")] {
             let query = promql_for(&name(kind, text, metric_type)).unwrap();
-            let parsed = promql::Query::parse(&query, &promql::Settings::default());
+            let parsed = promql::Query::parse(&query);
             assert!(parsed.is_ok(), "{query}: {:?}", parsed.err());
         }
     }
