@@ -1,8 +1,9 @@
 //! `outrigger metrics`: draws a PromQL query as a chart in a terminal, or lists the metrics.
 //!
-//! It uses the same API as Grafana.
+//! It uses the same API as Grafana. Histograms are drawn by their percentiles, which a second query asks for.
 
 mod chart;
+mod histograms;
 
 use crate::connection::{Connection, ConnectionArgs};
 use crate::failure::Failure;
@@ -44,7 +45,13 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     parameters.extend(args.step.map(|step| ("step", step)));
     let answer = get(&connection, "/api/v1/query_range", &parameters, query).await?;
     let columns = if io::stdout().is_terminal() { terminal_columns() } else { WIDTH_DEFAULT };
-    print(&answer, args.json, |answer| drawn(answer, columns))?;
+    let has_histograms = list(&answer["data"], "result").iter().any(histograms::is_one);
+    let mut percentiles = Value::Null;
+    if has_histograms && !args.json {
+        parameters[0].1 = histograms::percentiles_query(query);
+        percentiles = get(&connection, "/api/v1/query_range", &parameters, &parameters[0].1).await?;
+    }
+    print(&answer, args.json, |answer| drawn(answer, columns) + &histograms::drawn(answer, &percentiles, columns))?;
     for told in ["warnings", "infos"].into_iter().flat_map(|key| list(&answer, key)) {
         note(&escaped(told.as_str().unwrap_or_default()));
     }
@@ -52,6 +59,9 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
         0 => note(
             "no series matches in that time; `outrigger metrics` lists all metrics, and a rate needs two samples in its window",
         ),
+        count if count > SERIES_MAX && has_histograms => {
+            note(&format!("{count} series match, {SERIES_MAX} are shown; 'sum({})' joins them", escaped(query)));
+        }
         count if count > SERIES_MAX => note(&format!(
             "{count} series match, {SERIES_MAX} are shown; 'topk(10, {})' gives the ten highest",
             escaped(query)
@@ -79,9 +89,10 @@ async fn names(connection: &Connection, as_json: bool) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The chart, and a line for each series with its figures.
+/// The chart of the series that have floats, and a line for each with its figures.
 fn drawn(answer: &Value, columns: usize) -> String {
-    let lines: Vec<Line> = list(&answer["data"], "result").iter().take(SERIES_MAX).map(line_of).collect();
+    let floats = list(&answer["data"], "result").iter().filter(|series| series["values"].is_array());
+    let lines: Vec<Line> = floats.take(SERIES_MAX).map(line_of).collect();
     if lines.is_empty() { String::new() } else { chart::drawn(&lines, columns) }
 }
 

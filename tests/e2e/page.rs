@@ -49,6 +49,11 @@ fn an_operator_keeps_views_and_is_helped_over_mistakes() {
 }
 
 #[test]
+fn a_histogram_is_a_heatmap_whose_cells_lead_to_traces() {
+    check("heatmap");
+}
+
+#[test]
 fn nothing_that_is_stored_does_anything_on_a_page() {
     check("hostile");
 }

@@ -1,1 +1,1 @@
-import{Ct as e,Mt as t,Xt as n,hn as r,st as i,xt as a}from"./shared.js";a(),t(),e(),r(n(i,{}),document.body);
+import{Pt as e,Qt as t,St as n,_n as r,ct as i,wt as a}from"./shared.js";n(),e(),a(),r(t(i,{}),document.body);

@@ -19,11 +19,20 @@ const SCALE: usize = 9;
 /// Each dot of a character, by column and row.
 const DOTS: [[u32; 4]; 2] = [[0x01, 0x02, 0x04, 0x40], [0x08, 0x10, 0x20, 0x80]];
 const BLANK: u32 = 0x2800;
-/// The width of the figures after a name.
-const FIGURES: usize = 3 * 11;
+/// The width of each figure after a name.
+const FIGURE: usize = 11;
 
 /// Draws all lines on one scale, and lists them with their figures.
 pub(super) fn drawn(lines: &[Line], columns: usize) -> String {
+    let rows = lines.iter().map(|Line { name, samples }| {
+        let values = || samples.iter().map(|sample| sample.1);
+        (name.clone(), [values().next_back(), values().reduce(f64::min), values().reduce(f64::max)])
+    });
+    curves(lines, columns) + &table("", ["last", "lowest", "highest"], rows, columns)
+}
+
+/// Draws all lines on one scale; nothing if they have no samples.
+pub(super) fn curves(lines: &[Line], columns: usize) -> String {
     let all = || lines.iter().flat_map(|line| &line.samples);
     let fold = |of: fn(&(f64, f64)) -> f64| {
         all().map(of).fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), one| (low.min(one), high.max(one)))
@@ -47,19 +56,27 @@ pub(super) fn drawn(lines: &[Line], columns: usize) -> String {
         let gap = wide.saturating_sub(from.len() + to.len()).max(1);
         push(&mut text, format_args!("{:SCALE$} {from}{:gap$}{to}\n\n", "", ""));
     }
-    let available = columns.saturating_sub(FIGURES).max(20);
-    push(&mut text, format_args!("{:available$}{:>11}{:>11}{:>11}\n", "", "last", "lowest", "highest"));
-    for Line { name, samples } in lines {
-        let values = || samples.iter().map(|sample| sample.1);
-        let figures = [samples.last().map(|sample| sample.1), values().reduce(f64::min), values().reduce(f64::max)];
+    text
+}
+
+/// A line for each name, with its figures.
+pub(super) fn table<const N: usize>(
+    title: &str,
+    heads: [&str; N],
+    rows: impl Iterator<Item = (String, [Option<f64>; N])>,
+    columns: usize,
+) -> String {
+    let available = columns.saturating_sub(N * FIGURE).max(20);
+    let mut text = format!("{title:available$}{}\n", heads.map(|head| format!("{head:>FIGURE$}")).concat());
+    for (name, figures) in rows {
         let name: String = if name.chars().count() > available {
             name.chars().take(available - 1).chain(['…']).collect()
         } else {
-            name.clone()
+            name
         };
         push(&mut text, format_args!("{name:available$}"));
         for value in figures {
-            push(&mut text, format_args!("{:>11}", value.map_or_else(|| "-".to_owned(), figure)));
+            push(&mut text, format_args!("{:>FIGURE$}", value.map_or_else(|| "-".to_owned(), figure)));
         }
         text.push('\n');
     }

@@ -53,3 +53,25 @@ fn a_label_cannot_move_the_cursor() {
     let answer = json!({ "data": { "result": [{ "metric": { "a": "\u{1b}[2J" }, "values": [[1, "1"]] }] } });
     assert!(!drawn(&answer, 80).contains('\u{1b}'));
 }
+
+#[test]
+fn a_histogram_is_drawn_by_its_percentiles_and_listed_with_its_last_value() {
+    let histograms = |count: &str| json!([[0, { "count": "1", "sum": "1" }], [60, { "count": count, "sum": "4.5" }]]);
+    let series = |job: &str, count: &str| json!({ "metric": { "job": job }, "histograms": histograms(count) });
+    let answer = json!({ "data": { "result": [series("busy", "30"), series("idle", "0")] } });
+    let percentile = |job: &str, share: &str, last: &str| json!({ "metric": { "job": job, "__quantile__": share }, "values": [[0, "1"], [60, last]] });
+    let result = [
+        percentile("idle", "0.5", "NaN"),
+        percentile("busy", "0.99", "3"),
+        percentile("busy", "0.5", "0.1"),
+        percentile("busy", "0.95", "2"),
+    ];
+    assert_eq!(drawn(&answer, 80), "");
+    let text = super::histograms::drawn(&answer, &json!({ "data": { "result": result } }), 80);
+    let lines: Vec<String> = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+    assert!(lines[1].starts_with("3 "), "{text}");
+    let want =
+        ["last value count sum p50 p95 p99", "{job=\"busy\"} 30 4.500 0.100 2 3", "{job=\"idle\"} 0 4.500 - - -"];
+    assert_eq!(lines[16..], want);
+    assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+}

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { figuresOf, group, split, usualQuery } from './calls';
+import { figuresOf, group, interval, split, usualQuery } from './calls';
 import { span } from './chart';
 
 test('the series of a histogram are one metric, and what came without a type is guessed by its names', () => {
@@ -7,7 +7,19 @@ test('the series of a histogram are one metric, and what came without a type is 
   const names = ['http_seconds_bucket', 'http_seconds_count', 'http_seconds_sum', 'pool', 'rpc_bucket', 'rpc_count', 'rpc_sum', 'up', 'writes_total'];
   const found = group(names, said);
   expect(found.map(({ name, type }) => `${name} ${type}`)).toEqual(['http_seconds histogram', 'pool gauge', 'rpc histogram', 'up ', 'writes_total counter']);
-  expect(found.map(usualQuery)[0]).toBe('histogram_quantile(0.95, sum by (job, le) (rate(http_seconds_bucket[5m])))');
+  expect(found.map(usualQuery)[0]).toBe('sum by (job, le) (increase(http_seconds_bucket[step()] anchored))');
+});
+
+test('a native histogram is listed once, with or without its type', () => {
+  const names = ['a', 'a_bucket', 'a_count', 'a_sum', 'row_count', 'row_count_bucket', 'row_count_count', 'row_count_sum'];
+  const found = group(names, { a: [{ type: 'histogram', help: '' }] });
+  expect(found.map(usualQuery)).toEqual(['sum by (job) (increase(a[step()] anchored))', 'sum by (job) (increase(row_count[step()] anchored))']);
+});
+
+test('the interval between samples is found in spite of an outage', () => {
+  expect(interval([[0, 60, 120, 180, 900, 960]])).toBeCloseTo(57);
+  expect(interval([[0, 10, 30, 40, 60]])).toBeCloseTo(14.25);
+  expect(interval([[0, 600], []])).toBe(0);
 });
 
 test('what all series have alike is said once', () => {

@@ -2,14 +2,22 @@
 import { ask } from '../../api/client';
 import type { Range } from '../../frame/range';
 import { width, widthMs } from '../../parts/scale';
+import { ofClassic, ofNative, type Distribution, type Native } from './buckets';
+import { heatQuery, isPerStep } from './histogram-queries';
 
 /** Points across a chart: one for every three pixels or so. */
 const POINTS = 360;
+/** Columns of a heatmap, on a wide screen and on a narrow one. */
+const COLUMNS = { wide: 120, narrow: 40 };
+/** More curves are no picture. */
+export const DRAWN = 60;
 
 export interface Metric {
   name: string;
   type: string;
   help: string;
+  /** A histogram that is one series under this name. */
+  isNative: boolean;
 }
 
 export type Labels = Record<string, string>;
@@ -20,11 +28,21 @@ export interface Line {
   values: (number | null)[];
 }
 
+export interface Histograms {
+  /** Where each column ends, in seconds since 1970. */
+  times: number[];
+  /** In seconds. */
+  step: number;
+  all: Distribution[];
+}
+
 export interface Shown {
+  query: string;
   /** Seconds since 1970. */
   times: number[];
   step: string;
   lines: Line[];
+  histograms: Histograms;
   /** What the server says of the answer. */
   notes: string[];
 }
@@ -33,6 +51,8 @@ export interface Example {
   time: number;
   value: number;
   trace: string;
+  /** Of its series. */
+  labels: Labels;
 }
 
 interface Frame<T> {
@@ -53,65 +73,114 @@ export async function metrics({ start }: Range, signal: AbortSignal): Promise<Me
 /** The series of a histogram or a summary are one metric. */
 export function group(names: string[], said: Record<string, { type: string; help: string }[]>): Metric[] {
   const found = new Map<string, Metric>();
+  const all = new Set(names);
   for (const name of names) {
-    const whole = name.replace(/_(bucket|sum|count)$/, '');
+    // A native histogram is listed under its own name, and with the classic series that are computed from it.
+    const whole = all.has(`${name}_bucket`) ? name : name.replace(/_(bucket|sum|count)$/, '');
     const [known, metric] = said[whole] ? [said[whole][0], whole] : [said[name]?.[0], name];
     // What came by remote write says nothing of itself, but its buckets are there.
-    const type = known?.type ?? (names.includes(`${whole}_bucket`) ? 'histogram' : name.endsWith('_total') ? 'counter' : '');
-    const called = type === 'histogram' || type === 'summary' ? whole : metric;
-    found.set(called, { name: called, type, help: known?.help ?? '' });
+    const stated = known?.type === 'unknown' ? undefined : known?.type;
+    const type = stated ?? (all.has(`${whole}_bucket`) ? 'histogram' : name.endsWith('_total') ? 'counter' : '');
+    const called = type.endsWith('histogram') || type === 'summary' ? whole : metric;
+    found.set(called, { name: called, type, help: known?.help ?? '', isNative: type.endsWith('histogram') && all.has(called) });
   }
   return [...found.values()];
 }
 
 /** The question that most people have of a metric of this type. */
-export function usualQuery({ name, type }: Metric): string {
+export function usualQuery({ name, type, isNative }: Metric): string {
   if (type === 'counter') return `sum by (job) (rate(${name}[5m]))`;
-  if (type === 'histogram') return `histogram_quantile(0.95, sum by (job, le) (rate(${name}_bucket[5m])))`;
-  return name;
+  if (type === 'histogram') return heatQuery(isNative ? name : `${name}_bucket`);
+  return type === 'gaugehistogram' && !isNative ? `${name}_bucket` : name;
 }
 
-export async function chart(query: string, range: Range, signal: AbortSignal): Promise<Shown> {
-  const step = width(range, POINTS);
-  const wide = widthMs(step) / 1000;
-  // Whole steps, so that the curve does not tremble when it is asked again.
-  const [start, end] = [Math.ceil(range.start / 1000 / wide) * wide, Math.floor(range.end / 1000 / wide) * wide];
-  const answer = (await ask('/api/v1/query_range', { query, start, end: Math.max(start, end), step: wide }, signal)) as Frame<{
-    result: { metric: Labels; values: [number, string][] }[];
-  }>;
+/** With `asCurves`, classic buckets stay the series that they are. */
+export async function chart(query: string, range: Range, asCurves: boolean, signal: AbortSignal): Promise<Shown> {
+  const columns = innerWidth > 720 ? COLUMNS.wide : COLUMNS.narrow;
+  const load = (step: string) => stepped(query, range, { step, columns, asCurves }, signal);
+  if (!isPerStep(query)) return load(width(range, POINTS));
+  const shown = await load(width(range, columns));
+  // Steps that are shorter than the interval between samples would make stripes.
+  return shown.apart > shown.histograms.step ? load(width({ start: 0, end: shown.apart * 1000 }, 1)) : shown;
+}
+
+interface Series {
+  metric: Labels;
+  values?: [number, string][];
+  histograms?: [number, Native][];
+}
+
+async function stepped(query: string, range: Range, how: { step: string; columns: number; asCurves: boolean }, signal: AbortSignal): Promise<Shown & { apart: number }> {
+  const wide = widthMs(how.step) / 1000;
+  // Whole steps, so that the curve does not tremble when it is asked again. Counts of each step include the one that is still filling.
+  const [start, end] = [Math.ceil(range.start / 1000 / wide) * wide, Math[isPerStep(query) ? 'ceil' : 'floor'](range.end / 1000 / wide) * wide];
+  const answer = (await ask('/api/v1/query_range', { query, start, end: Math.max(start, end), step: wide }, signal)) as Frame<{ result: Series[] }>;
+  const { result } = answer.data;
   const times = Array.from({ length: Math.max(1, Math.round((end - start) / wide) + 1) }, (_, index) => start + index * wide);
-  const lines = answer.data.result.map(({ metric, values }) => {
-    const line: Line = { labels: metric, values: Array<number | null>(times.length).fill(null) };
-    for (const [time, value] of values) line.values[Math.round((time - start) / wide)] = numberOf(value);
-    return line;
-  });
-  return { times, step, lines, notes: [...(answer.warnings ?? []), ...(answer.infos ?? [])] };
+  const placed = <T>(samples: [number, T][]) => {
+    const byTime = new Map(samples);
+    return times.map((time) => byTime.get(time));
+  };
+  const floats = result.flatMap(({ metric, values }) => (values ? [{ labels: metric, values: placed(values).map(numberOf) }] : []));
+  const { distributions, others } = how.asCurves ? { distributions: [], others: floats } : ofClassic(floats);
+  const natives = result.flatMap(({ metric, histograms }) => (histograms ? [ofNative(metric, placed(histograms))] : []));
+  // A heatmap has fewer columns than a curve has points. The newest stays.
+  const stride = Math.max(1, Math.ceil((times.length - 1) / how.columns));
+  const thinned = <T>(all: T[]) => all.filter((_, index) => (all.length - 1 - index) % stride === 0);
+  const all = [...natives, ...distributions].map((one) => ({ ...one, columns: thinned(one.columns) }));
+  const notes = [...(answer.warnings ?? []), ...(answer.infos ?? [])];
+  const apart = interval(result.map(({ values, histograms }) => (histograms ?? values ?? []).map(([time]) => time)));
+  return { query, times, step: how.step, lines: others, histograms: { times: thinned(times), step: wide * stride, all }, notes, apart };
 }
 
-/** Measured values that a trace belongs to, the newest of each bucket. */
+/** The usual distance between the times of these series; 0 if there is none. Single long gaps do not count. */
+export function interval(series: number[][]): number {
+  const gaps = series.flatMap((times) => times.slice(1).map((time, index) => time - (times[index] ?? 0))).sort((a, b) => a - b);
+  const median = gaps[gaps.length >> 1] ?? 0;
+  const usual = gaps.length < 4 ? [] : gaps.filter((gap) => gap <= median * 2);
+  const mean = usual.reduce((sum, gap) => sum + gap, 0) / Math.max(usual.length, 1);
+  // A sample that is a little late now and then does not make the interval longer.
+  return mean * 0.95;
+}
+
+/** Measured values that a trace belongs to. */
 export async function examples(query: string, { start, end }: Range, signal: AbortSignal): Promise<Example[]> {
   const answer = (await ask('/api/v1/query_exemplars', { query, start: start / 1000, end: end / 1000 }, signal)) as Frame<
-    { exemplars: { labels: Labels; value: string; timestamp: number }[] }[]
+    { seriesLabels: Labels; exemplars: { labels: Labels; value: string; timestamp: number }[] }[]
   >;
-  const all = answer.data.flatMap(({ exemplars }) =>
-    exemplars.flatMap(({ labels, value, timestamp }) => (labels.trace_id ? [{ time: timestamp, value: Number(value), trace: labels.trace_id }] : [])),
+  return answer.data.flatMap(({ seriesLabels, exemplars }) =>
+    exemplars.flatMap(({ labels, value, timestamp }) => {
+      const trace = labels.trace_id ?? labels.traceID ?? labels.traceId;
+      return trace ? [{ time: timestamp, value: Number(value), trace, labels: seriesLabels }] : [];
+    }),
   );
-  // Services that measure one request give one example each; one ring leads to its trace.
-  return [...new Map(all.map((example) => [example.trace, example])).values()];
+}
+
+/** The first of those that have the same key. */
+export function distinct<T>(all: T[], keyOf: (one: T) => string): T[] {
+  const seen = new Set<string>();
+  return all.filter((one) => !seen.has(keyOf(one)) && seen.add(keyOf(one)));
 }
 
 /** What no chart can draw is a gap. */
-function numberOf(text: string): number | null {
+function numberOf(text: string | undefined): number | null {
   const number = Number(text);
   return Number.isFinite(number) ? number : null;
 }
 
 /** Labels that all series have alike, and those in which they differ. */
-export function split(lines: Line[]): { same: [string, string][]; differing: string[] } {
+export function split(lines: { labels: Labels }[]): { same: [string, string][]; differing: string[] } {
   const names = [...new Set(lines.flatMap(({ labels }) => Object.keys(labels)))];
   const first = lines[0]?.labels ?? {};
   const isSame = (name: string) => lines.every(({ labels }) => labels[name] === first[name]);
   return { same: names.filter(isSame).map((name) => [name, first[name] ?? '']), differing: names.filter((name) => !isSame(name)) };
+}
+
+/** What tells a series from the others, as PromQL writes it. */
+export function nameOf({ labels }: { labels: Labels }, names: string[]): string {
+  const own = names.filter((name) => name !== '__name__' && labels[name]).map((name) => `${name}="${labels[name]}"`);
+  const metric = names.includes('__name__') ? (labels.__name__ ?? '') : '';
+  return own.length > 0 ? `${metric}{${own.join(', ')}}` : metric;
 }
 
 export interface Figures {

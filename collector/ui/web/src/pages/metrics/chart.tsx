@@ -8,11 +8,13 @@ import { change, href } from '../../frame/router';
 import { theme } from '../../frame/theme';
 import { clock, day, minute, zone } from '../../frame/time';
 import { at, joined, type Mark } from '../../parts/scale';
-import type { Example, Line } from './calls';
+import { distinct, type Example, type Line } from './calls';
 import { text } from './texts';
 
 const HIGH = 260;
 const COLOURS = 8;
+/** The width of a stretch that has one ring at most, in pixels. */
+const RING_ROOM = 48;
 
 /** The class that has the colour of the series with this number. */
 export function colourAt(index: number): string {
@@ -27,6 +29,10 @@ interface Charted {
   made: Mark[];
   /** The number of the series that is looked at; the others are pale then. */
   chosen: number | null;
+  /** Writes a value. */
+  figure?: (value: number) => string;
+  /** For each line. */
+  dashes?: number[][];
 }
 
 interface Flag extends Mark {
@@ -40,7 +46,7 @@ interface Ring extends Example {
   top: number;
 }
 
-export function Chart({ times, lines, examples, made, chosen }: Charted) {
+export function Chart({ times, lines, examples, made, chosen, figure = short, dashes }: Charted) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   const [rings, setRings] = useState<Ring[]>([]);
@@ -75,8 +81,8 @@ export function Chart({ times, lines, examples, made, chosen }: Charted) {
         tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), zoned),
         cursor: { drag: { x: true, y: false, setScale: false }, points: { size: 5 } },
         scales: { y: { range: (_, least, most) => span(least, most) } },
-        axes: [{ ...axis, values: (_, splits, __, ___, step) => splits.map((seconds) => moment(seconds * 1000, step, zoned)) }, { ...axis, size: 56, values: (_, splits) => splits.map((value) => short(value)) }],
-        series: [{}, ...lines.map((_, index): uPlot.Series => ({ stroke: colour(colourAt(index)), width: 1.5, points: { size: 4 } }))],
+        axes: [{ ...axis, values: (_, splits, __, ___, step) => splits.map((seconds) => moment(seconds * 1000, step, zoned)) }, { ...axis, size: 56, values: (_, splits) => splits.map((value) => figure(value)) }],
+        series: [{}, ...lines.map((_, index): uPlot.Series => ({ stroke: colour(colourAt(index)), width: 1.5, dash: (dashes?.[index] ?? []).map((length) => length * devicePixelRatio), points: { size: 4 } }))],
         hooks: {
           setSelect: [(self) => {
             if (self.select.width < 3) return;
@@ -99,7 +105,7 @@ export function Chart({ times, lines, examples, made, chosen }: Charted) {
       made.destroy();
       plot.current = null;
     };
-  }, [times, lines, shownTheme, zoned]);
+  }, [times, lines, figure, shownTheme, zoned]);
   useEffect(() => {
     if (plot.current) put(plot.current);
   }, [examples, made]);
@@ -117,7 +123,7 @@ export function Chart({ times, lines, examples, made, chosen }: Charted) {
         <small key={`${time} ${said}`} class={isLate ? 'flag late-flag' : 'flag'} style={{ left: `${left}px` }}><span>{said}</span></small>
       ))}
       {rings.map(({ time, value, trace, left, top }) => (
-        <a key={`${trace} ${time}`} class="ring" style={{ left: `${left}px`, top: `${top}px` }} href={href(`/trace/${trace}`)} title={text().example(short(value))} aria-label={text().example(short(value))} />
+        <a key={`${trace} ${time}`} class="ring" style={{ left: `${left}px`, top: `${top}px` }} href={href(`/trace/${trace}`)} title={text().example(figure(value))} aria-label={text().example(figure(value))} />
       ))}
     </figure>
   );
@@ -158,12 +164,19 @@ function ringsOf(plot: uPlot, examples: Example[]): Ring[] {
   const { min: first, max: last } = plot.scales.x ?? {};
   if (low == null || high == null || first == null || last == null) return [];
   const ratio = devicePixelRatio;
-  return examples
-    .filter(({ time }) => time >= first && time <= last)
+  const within = examples.filter(({ time }) => time >= first && time <= last).sort((a, b) => b.value - a.value);
+  // Services that measure one request give one example each; one ring leads to its trace.
+  const all = distinct(within, ({ trace }) => trace)
     .map((example) => ({
       ...example,
       left: plot.valToPos(example.time, 'x') + plot.bbox.left / ratio,
       // One request may be far from a quantile or a rate. It is then drawn at the edge, and its figure gives the real value.
       top: plot.valToPos(Math.min(Math.max(example.value, low), high), 'y') + plot.bbox.top / ratio,
     }));
+  // A long range has thousands of examples: the highest of each stretch stays, and none that would touch another.
+  const kept: Ring[] = [];
+  for (const ring of distinct(all, ({ left }) => String(Math.floor(left / RING_ROOM)))) {
+    if (kept.every(({ left, top }) => Math.hypot(left - ring.left, top - ring.top) >= RING_ROOM / 2)) kept.push(ring);
+  }
+  return kept;
 }

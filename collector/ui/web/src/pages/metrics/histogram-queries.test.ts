@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { figureOf, heatQuery, heatQueryOf, reachOf, spanSearch } from './histogram-queries';
+
+test('a query about one histogram leads to its heatmap, with its matchers', () => {
+  expect(heatQueryOf('histogram_quantile(0.9, sum by (le) (rate(a_bucket{b="}["}[5m])))')).toBe('sum by (job, le) (increase(a_bucket{b="}["}[step()] anchored))');
+  expect(heatQueryOf('a')).toBe('sum by (job) (increase(a[step()] anchored))');
+  expect(heatQueryOf(heatQuery('a'))).toBeNull();
+  expect(heatQueryOf('rate(a[1m]) + rate(b[1m])')).toBeNull();
+});
+
+test('a value is about its step, or about the longer range of its query', () => {
+  expect([reachOf(heatQuery('a'), 30), reachOf('rate(a[5m])', 30)]).toEqual([30, 300]);
+});
+
+test('values have the unit of their metric', () => {
+  expect([figureOf('a_seconds_bucket')(0.25), figureOf('rate(a_bytes[1m])')(2048), figureOf('a')(-0.001234), figureOf('a')(1e-9)]).toEqual(['250 ms', '2 KiB', '-0.00123', '1E-9']);
+});
+
+test('durations from spans lead to the search for those spans, and others do not', () => {
+  const query = 'rate(traces_spanmetrics_latency{span_name="GET /",status_code!="x"}[1m])';
+  expect(spanSearch(query, { service: 'cart' }, 0.125, 0.25)?.q).toBe('service=cart name="GET /" duration>125ms duration<=250ms');
+  expect(spanSearch('traces_service_graph_request_server_seconds_bucket', { client: 'a', server: 'b' }, 2, Infinity)?.q).toBe('service=b duration>2000ms');
+  expect(spanSearch('a_seconds', { service: 'cart' }, 1, 2)).toBeNull();
+});

@@ -1,0 +1,78 @@
+// What the page writes and reads in the text of a query about a histogram: its heatmap, its unit, and the search for its spans.
+import { bytes, duration } from '../../frame/figures';
+import { distance } from '../../frame/range';
+import { language } from '../../frame/texts';
+import { condition } from '../../parts/question';
+import type { Labels } from './calls';
+
+const SPANS = 'traces_spanmetrics_latency';
+/** Durations that the collector counts from spans, and the label that names the service of those spans. */
+const SERVICE_LABELS = new Map([[SPANS, 'service'], ['traces_service_graph_request_server_seconds', 'server'], ['traces_service_graph_request_client_seconds', 'client']]);
+const SELECTOR = String.raw`([a-zA-Z_:][\w:]*)(\{(?:"(?:[^"\\]|\\.)*"|[^"}])*\})?`;
+const WHOLE = new RegExp(String.raw`^\s*${SELECTOR}\s*$`);
+const RANGED = new RegExp(String.raw`${SELECTOR}\s*\[`, 'g');
+
+/** The observations of each step, exactly: `anchored` does not extrapolate. */
+export function heatQuery(name: string, matchers = ''): string {
+  const family = name.replace(/_bucket$/, '');
+  const by = family === SPANS ? 'service' : SERVICE_LABELS.has(family) ? 'client, server' : 'job';
+  const chosen = matchers || (family === SPANS ? '{is_request!="false"}' : '');
+  return `sum by (${by}${family === name ? '' : ', le'}) (increase(${name}${chosen}[step()] anchored))`;
+}
+
+/** Whether each value is what happened in its step, so that values add up. */
+export const isPerStep = (query: string) => /increase\([^[]*\[\s*step\(\)\s*\]/.test(query);
+
+/** The name and the matchers of the only selector. */
+function selectorOf(query: string): { name: string; matchers: string } | null {
+  const all = [...query.matchAll(RANGED)];
+  const found = WHOLE.exec(query) ?? (all.length === 1 ? all[0] : null);
+  return found ? { name: found[1] ?? '', matchers: found[2] ?? '' } : null;
+}
+
+/** The heatmap of the histogram that a query reads, unless the query is that already. */
+export function heatQueryOf(query: string): string | null {
+  const selector = selectorOf(query);
+  return selector && !isPerStep(query) ? heatQuery(selector.name, selector.matchers) : null;
+}
+
+/** The seconds before its time that a value is about. */
+export function reachOf(query: string, step: number): number {
+  return Math.max(step, (distance(/\[\s*(\w+)\s*\]/.exec(query)?.[1] ?? '') ?? 0) / 1000);
+}
+
+/** Writes a measured value in the unit that the name of the metric ends with. */
+export function figureOf(query: string): (value: number) => string {
+  const name = selectorOf(query)?.name.replace(/_bucket$/, '') ?? '';
+  const nanoseconds = name === SPANS || name.endsWith('_seconds') ? 1e9 : name.endsWith('_milliseconds') ? 1e6 : 0;
+  return (value) => {
+    const size = Math.abs(value);
+    if (value === 0) return '0';
+    if (nanoseconds && size * nanoseconds >= 1 && size < 1e9) return duration(value * nanoseconds);
+    if (name.endsWith('_bytes') && value >= 1) return bytes(value);
+    const digits = size < 1000 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 0 };
+    return value.toLocaleString(language.value, size < 1e-4 || size >= 1e7 ? { notation: 'scientific', maximumSignificantDigits: 3 } : digits);
+  };
+}
+
+/** The search for the spans that a series counted between two durations; null if it does not count spans. */
+export function spanSearch(query: string, labels: Labels, lower: number, upper: number): { service: string; q: string } | null {
+  const { name = '', matchers = '' } = selectorOf(query) ?? {};
+  const serviceLabel = SERVICE_LABELS.get(name.replace(/_bucket$/, ''));
+  if (!serviceLabel) return null;
+  const asked = [...matchers.matchAll(/(\w+)\s*=\s*"([^"\\]*)"/g)].map(([, label = '', value = '']) => [label, value] as const);
+  const all: Labels = { ...Object.fromEntries(asked), ...labels };
+  const service = all[serviceLabel] ?? '';
+  // Rounded outwards, to the microsecond.
+  const [least, most] = [Math.floor(lower * 1e6) / 1e3, Math.ceil(upper * 1e6) / 1e3];
+  const conditions = [
+    service && condition('service', service),
+    all.span_name && condition('name', all.span_name),
+    all.span_kind && condition('kind', all.span_kind.replace('SPAN_KIND_', '').toLowerCase()),
+    all.status_code && (all.status_code === 'STATUS_CODE_ERROR' ? 'status:error' : 'NOT status:error'),
+    /is_request\s*!=\s*"false"/.test(matchers) && '(kind=server OR kind=consumer OR NOT parent_span_id:*)',
+    least > 0 && `duration>${least}ms`,
+    most < Infinity && `duration<=${most}ms`,
+  ];
+  return { service, q: conditions.filter(Boolean).join(' ') };
+}
