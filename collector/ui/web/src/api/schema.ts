@@ -331,6 +331,216 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/admin/tsdb/clean_tombstones": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /** Prometheus: removes deleted samples from disk now */
+        put: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Done. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description It timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        /** Prometheus: removes deleted samples from disk now */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Done. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description It timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/admin/tsdb/delete_series": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /** Prometheus: deletes the samples of series */
+        put: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Done, with warnings about names that match but are not stored. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: null;
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description Done. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                /** @description A parameter is invalid, or only names match that are not stored. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description It timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        /** Prometheus: deletes the samples of series */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Done, with warnings about names that match but are not stored. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: null;
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description Done. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                /** @description A parameter is invalid, or only names match that are not stored. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description It timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/alerts": {
         parameters: {
             query?: never;
@@ -2074,6 +2284,99 @@ export interface paths {
         };
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/metrics/delete": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Deletes the samples and exemplars of the matching series
+         * @description Once the answer is sent, they appear in no result, even after a crash. They leave the disk within minutes. Samples that arrive later are stored as usual.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /**
+                         * @description Only counts the matches.
+                         * @default false
+                         */
+                        dry_run?: boolean;
+                        /**
+                         * @description The end of the range, exclusive.
+                         * @default null
+                         */
+                        end?: (string | number) | null;
+                        /** @description A series selector, such as `http_requests_total{job="test"}`. */
+                        q: string;
+                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        since?: string | null;
+                        /**
+                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                         * @default null
+                         */
+                        start?: (string | number) | null;
+                        /** @description The time zone of days and times that name none. */
+                        tz?: string | null;
+                    };
+                    "application/x-www-form-urlencoded": {
+                        /**
+                         * @description Only counts the matches.
+                         * @default false
+                         */
+                        dry_run?: boolean;
+                        /**
+                         * @description The end of the range, exclusive.
+                         * @default null
+                         */
+                        end?: (string | number) | null;
+                        /** @description A series selector, such as `http_requests_total{job="test"}`. */
+                        q: string;
+                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        since?: string | null;
+                        /**
+                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                         * @default null
+                         */
+                        start?: (string | number) | null;
+                        /** @description The time zone of days and times that name none. */
+                        tz?: string | null;
+                    };
+                };
+            };
+            responses: {
+                /** @description What was deleted, or would be. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["SeriesDeleteAnswer"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
         delete?: never;
         options?: never;
         head?: never;
@@ -4519,6 +4822,216 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/prometheus/api/v1/admin/tsdb/clean_tombstones": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /** Prometheus: removes deleted samples from disk now */
+        put: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Done. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description It timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        /** Prometheus: removes deleted samples from disk now */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Done. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description It timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/prometheus/api/v1/admin/tsdb/delete_series": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /** Prometheus: deletes the samples of series */
+        put: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Done, with warnings about names that match but are not stored. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: null;
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description Done. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                /** @description A parameter is invalid, or only names match that are not stored. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description It timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        /** Prometheus: deletes the samples of series */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Done, with warnings about names that match but are not stored. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: null;
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description Done. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                /** @description A parameter is invalid, or only names match that are not stored. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description It timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/prometheus/api/v1/alerts": {
         parameters: {
             query?: never;
@@ -5839,17 +6352,16 @@ export interface components {
             suggestion?: string;
         };
         Exemplar: {
-            labels: components["schemas"]["ExemplarLabels"];
+            /** @description Usually `trace_id` and `span_id`. */
+            labels: {
+                [key: string]: string;
+            };
             /**
              * Format: double
              * @description Seconds since 1970.
              */
             timestamp: number;
             value: string;
-        };
-        ExemplarLabels: {
-            span_id: string;
-            trace_id: string;
         };
         /** @description With `explain=true`: what was skipped and why, and what was read. */
         Explanation: {
@@ -6114,6 +6626,21 @@ export interface components {
             /** Format: date-time */
             start: string;
         };
+        /** @description A native histogram. */
+        HistogramValue: {
+            /**
+             * @description The buckets that are not empty, in ascending order: which bounds are included (0 the upper, 1 the lower, 3 both),
+             *     the lower bound, the upper bound, and the count.
+             */
+            buckets?: [
+                number,
+                string,
+                string,
+                string
+            ][];
+            count: string;
+            sum: string;
+        };
         /** @description What came in and where it is: received = stored + rejected + dropped + in_flight in every account. */
         Ingest: {
             accounts: components["schemas"]["Account"][];
@@ -6130,11 +6657,16 @@ export interface components {
             /** @description Only with scope admin. */
             wal?: components["schemas"]["WalState"];
         };
+        /** @description A series with either `value` or `histogram`. */
         InstantSeries: {
+            histogram?: [
+                number,
+                components["schemas"]["HistogramValue"]
+            ];
             metric: {
                 [key: string]: string;
             };
-            value: [
+            value?: [
                 number,
                 string
             ];
@@ -6658,11 +7190,16 @@ export interface components {
             /** Format: date-time */
             start: string;
         };
+        /** @description A series with `values`, `histograms`, or both. */
         RangeSeries: {
+            histograms?: [
+                number,
+                components["schemas"]["HistogramValue"]
+            ][];
             metric: {
                 [key: string]: string;
             };
-            values: [
+            values?: [
                 number,
                 string
             ][];
@@ -6934,6 +7471,27 @@ export interface components {
              * @description Records that were examined.
              */
             scanned: number;
+            /** Format: double */
+            took_ms: number;
+        };
+        SeriesDeleteAnswer: {
+            /**
+             * Format: uint
+             * @description Series whose samples in the range were deleted by this request.
+             */
+            deleted: number;
+            dry_run: boolean;
+            /** @description The labels of the first ten matching series. */
+            examples: {
+                [key: string]: string;
+            }[];
+            /**
+             * Format: uint
+             * @description Matching series.
+             */
+            matched: number;
+            /** @description Names that match but are not stored, each with the series to delete instead. */
+            notes: string[];
             /** Format: double */
             took_ms: number;
         };
