@@ -118,3 +118,26 @@ fn a_histogram_with_too_many_buckets_is_dropped_and_counted() {
     write(&store, &point(0, 1, 0, Value::Histogram(histogram(ResetHint::Unknown, &counts))));
     assert_eq!((store.refused_samples(), store.head_stats().samples), (1, 0));
 }
+
+#[test]
+fn rare_buckets_and_changing_scales_come_back_and_cost_little() {
+    for (hint, unit) in [(ResetHint::Delta, 1.0), (ResetHint::Gauge, 1.0), (ResetHint::Gauge, 0.5)] {
+        // One bucket never returns, and others do after gaps that are shorter and longer than a run bridges.
+        let sample = |step: i32| {
+            let indexes = [(0, 1), (1, 7), (2, 33), (3, 34), (4, 90), (5 + step * 1_001, 1)];
+            let filled = indexes.into_iter().filter(|(_, period)| step % period == 0);
+            let positive = filled.map(|(index, _)| Bucket { index, count: f64::from(1 + step % 3) * unit }).collect();
+            let layout = BucketLayout::Exponential { scale: i8::try_from(step % 21).unwrap(), zero_threshold: 0.0 };
+            let value = Value::Histogram(NativeHistogram { layout, positive, ..histogram(hint, &[]) });
+            (0, step.into(), Point { start_ms: 0, value })
+        };
+        let requests = [Request { points: (0..1_000).map(sample).collect(), ..Request::default() }];
+        let store = open(&FaultyDisk::new(1)).unwrap();
+        write(&store, &requests[0]);
+        seal(&store, &requests).unwrap();
+        check_all(&store, &requests);
+        let middle = SeriesSelection { first_ms: 67, last_ms: 181, ..all_time() };
+        assert_eq!(answered(&store.snapshot(TENANTS[0]), &middle).unwrap(), expected(&requests, 0, &middle));
+        assert!(store.lifecycle().part_stats().file_bytes < 15_000, "{:?}", store.lifecycle().part_stats());
+    }
+}
