@@ -5,7 +5,7 @@
 //! of full precision. They take turns, and each is alone while it is measured.
 //! - `metrics_cpu_ratio_vm`, `metrics_cpu_ratio_prom`: our processor time a sample, from receipt until everything is merged, over theirs;
 //! - `metrics_bytes_per_sample`: the size on disk after a clean stop, indexes included and the write-ahead log left out;
-//! - `metrics_bytes_ratio_vm`: that over the size of victoria-metrics;
+//! - `metrics_bytes_ratio_vm`: that over the size of victoria-metrics after a forced merge, which its processor time leaves out;
 //! - `histogram_bytes_ratio_classic`, `histogram_bytes_ratio_coarse`: latencies as native histograms at scale 5 over the same
 //!   latencies as classic series, with the same buckets and with two for each doubling;
 //! - `histogram_p50_error_percent`, and likewise p95 and p99: the largest error of their percentiles against the true values;
@@ -75,13 +75,15 @@ pub fn run(hours: u64) -> io::Result<()> {
         sides.merge(side)?;
         wait_idle(process)?;
         let used = cpu_of(process)?.saturating_sub(before).as_secs_f64() * 1e6 / samples;
-        let bytes_of = |sides: &Sides| FilesOf::dir(&sides.data(side)).map(|files| files.bytes() as f64 / samples);
-        let running = bytes_of(&sides)?;
-        // A running program may hold samples only in memory, or the inputs of a merge beside its output.
+        // Otherwise the size of victoria-metrics depends on which of its parts happen to be in memory or unmerged.
+        if side == Side::VictoriaMetrics {
+            http_client::get(address, "/internal/force_merge", PATIENCE)?;
+            wait_idle(process)?;
+        }
         sides.stop()?;
-        let bytes = bytes_of(&sides)?;
+        let bytes = FilesOf::dir(&sides.data(side))?.bytes() as f64 / samples;
         report.line(&format!(
-            "{}: {used:.3} us CPU a sample, {:.0} samples/s, {bytes:.2} bytes a sample on disk ({running:.2} before it stopped)",
+            "{}: {used:.3} us CPU a sample, {:.0} samples/s, {bytes:.2} bytes a sample on disk",
             side.name(),
             samples / sent.as_secs_f64()
         ));
