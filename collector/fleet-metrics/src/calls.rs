@@ -63,8 +63,8 @@ impl Side {
 pub(crate) struct Edge {
     pub(crate) client: Arc<str>,
     pub(crate) server: Arc<str>,
-    /// Empty between two services that both send spans.
-    pub(crate) connection: &'static str,
+    /// `None` between two services that both send spans.
+    pub(crate) connection: Option<&'static str>,
 }
 
 impl Edge {
@@ -72,20 +72,20 @@ impl Edge {
     pub(crate) fn of(call: &Side, answer: Option<&Side>, names: &ServiceNames) -> Option<Edge> {
         let client = call.service.label.clone();
         if let Some(answer) = answer {
-            let connection = if answer.is_message { "messaging_system" } else { "" };
+            let connection = answer.is_message.then_some("messaging_system");
             let server = answer.service.label.clone();
             return (!call.service.id.may_be(&answer.service.id)).then_some(Edge { client, server, connection });
         }
         let peer = call.peer.as_ref()?;
         if let Some(server) = call.service.proxy.and_then(|_| names.at_address(&peer.name, &call.service.id)) {
-            return (*server != *client).then(|| Edge { client, server: server.into(), connection: "" });
+            return (*server != *client).then(|| Edge { client, server: server.into(), connection: None });
         }
         let connection = match peer.kind {
             PeerKind::Database | PeerKind::Cache => "database",
             PeerKind::Queue => "messaging_system",
             PeerKind::External => "virtual_node",
         };
-        Some(Edge { client, server: (&*peer.name).into(), connection })
+        Some(Edge { client, server: (&*peer.name).into(), connection: Some(connection) })
     }
 }
 

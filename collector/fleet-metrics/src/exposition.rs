@@ -13,6 +13,7 @@ pub(crate) use classic::ClassicRange;
 
 use crate::labels::push_label;
 use crate::limits::{NATIVE_SERIES_PER_STEP, SERIES_PER_STEP, STALE_AFTER};
+use crate::native::Growth;
 use crate::series::{Histogram, Series, SeriesValue};
 use crate::table::{Family, FamilyKind, Source, Table};
 use basics::Timestamp;
@@ -209,7 +210,16 @@ impl Scrape {
     fn write_series(&self, table: &Table, family: &Family, series: &Series, writer: &mut dyn FamilyWriter) {
         let is_total = matches!(family.kind, FamilyKind::Counter | FamilyKind::Histogram);
         let zero = (is_total && self.before.is_some_and(|before| series.born > before)).then(|| series.value.at_zero());
-        let value = zero.as_ref().unwrap_or(&series.value);
+        // A scrape charges no memory, so it settles a copy.
+        let shown = zero.or_else(|| match &series.value {
+            SeriesValue::Native(native) if !native.pending.is_empty() => {
+                let mut settled = native.clone();
+                settled.settle(Growth::Allowed);
+                Some(SeriesValue::Native(settled))
+            }
+            _ => None,
+        });
+        let value = shown.as_ref().unwrap_or(&series.value);
         let viewed;
         let classic = match (value, &self.classic) {
             (SeriesValue::Histogram(histogram), _) => Some(&**histogram),

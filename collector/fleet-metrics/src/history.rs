@@ -207,7 +207,7 @@ impl Table {
     /// Records the series that come from no point: metrics counted from spans, and information about recently active
     /// sources.
     pub(crate) fn record_own(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
-        let now_ms = millis(now);
+        let (now_ms, growth) = (millis(now), self.growth());
         let is_time_for_all = now.saturating_sub(ALL_EXEMPLARS_EVERY) >= self.recorded_exemplars;
         if is_time_for_all {
             self.recorded_exemplars = now;
@@ -220,6 +220,9 @@ impl Table {
             let has_begun = series.born > self.recorded_own && series.born != Timestamp::MIN;
             let empty_at_ms = has_begun.then(|| millis(series.born).min(now_ms - 1));
             if let SeriesValue::Native(native) = &mut series.value {
+                let before = native.bytes() as u64;
+                native.settle(growth);
+                self.bytes = (self.bytes + native.bytes() as u64).saturating_sub(before);
                 let interval = Interval { start_ms: series.since_ms.min(now_ms - 1), time_ms: now_ms };
                 let histogram = Some(Arc::new(native.histogram.clone()));
                 recorded.record_native(&named, &NativePoint { interval, histogram, empty_at_ms }, sink);

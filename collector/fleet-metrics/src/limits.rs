@@ -66,6 +66,9 @@ pub const SPAN_SCALE: i8 = 6;
 /// lowered.
 pub const SPAN_BUCKETS_MAX: usize = 1_024;
 
+/// Most durations of such a series that wait to be added to its buckets together.
+pub const PENDING_DURATIONS_MAX: usize = 128;
+
 /// When the memory of series is used up, a native histogram keeps the buckets that it has room for, and at least this
 /// many, by lowering its scale. Sent points still reach the history as they were sent.
 pub const BUCKETS_WITHOUT_MEMORY: usize = 8;

@@ -4,7 +4,10 @@
 //!
 //! Start at [`Series::take_native`] and [`Native::observe`].
 
-use crate::limits::{BUCKETS_WITHOUT_MEMORY, EXEMPLARS_MAX, FRESH, SPAN_BUCKETS_MAX, SPAN_SCALE};
+use crate::limits::{
+    BUCKETS_WITHOUT_MEMORY, EXEMPLARS_MAX, FRESH, PENDING_DURATIONS_MAX, SPAN_BUCKETS_MAX, SPAN_SCALE,
+};
+use crate::numbers;
 use crate::series::{PointTimes, Series, SeriesValue};
 use crate::starts::{Interval, StartWatch};
 use basics::Timestamp;
@@ -17,6 +20,9 @@ use std::time::Duration;
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Native {
     pub(crate) histogram: NativeHistogram,
+    /// Durations that are not in the histogram yet. Searching its buckets for each one would miss the processor's cache
+    /// several times, and double the cost of counting a span.
+    pub(crate) pending: Vec<f64>,
     pub(crate) starts: StartWatch,
     /// One for each doubling of the value, so that slow requests keep theirs among many fast ones.
     pub(crate) exemplars: Vec<KeptExemplar>,
@@ -151,24 +157,37 @@ impl Native {
 
     /// Counts a duration in seconds.
     pub(crate) fn observe(&mut self, seconds: f64, growth: Growth) {
-        self.histogram.count += 1.0;
-        self.histogram.sum += seconds;
-        if seconds <= self.histogram.layout.zero_threshold() {
-            self.histogram.zero_count += 1.0;
+        let is_full = !self.pending.is_empty() && self.pending.len() == self.pending.capacity();
+        if is_full && (self.pending.len() >= PENDING_DURATIONS_MAX || growth == Growth::NoMemory) {
+            self.settle(growth);
+        }
+        self.pending.push(seconds);
+    }
+
+    /// Adds the pending durations to the histogram.
+    pub(crate) fn settle(&mut self, growth: Growth) {
+        if self.pending.is_empty() {
             return;
         }
+        let (mut new, buckets_max) = (self.histogram.emptied(), self.buckets_max(SPAN_BUCKETS_MAX, growth));
+        let mut indexes: Vec<i32> = self.pending_indexes().collect();
+        indexes.sort_unstable();
+        let count = |count: usize| numbers::of_count(count as u64);
+        new.positive.reserve(indexes.len());
+        new.positive.extend(indexes.chunk_by(i32::eq).map(|run| Bucket { index: run[0], count: count(run.len()) }));
+        (new.count, new.zero_count) = (count(self.pending.len()), count(self.pending.len() - indexes.len()));
+        new.sum = self.pending.drain(..).sum();
+        basics::carry_on(self.histogram.add(&new), "both have one layout");
+        self.fit(buckets_max);
+    }
+
+    /// The buckets of the pending durations that are above the zero bucket.
+    pub(crate) fn pending_indexes(&self) -> impl Iterator<Item = i32> {
+        let (per_doubling, threshold) = (2f64.powi(self.scale().into()), self.histogram.layout.zero_threshold());
         // Unlike `exponential_index` it does not correct the rounding of the logarithm, which costs more than all else here.
-        let per_doubling = f64::from_bits(u64::from((1_023 + i32::from(self.scale())).cast_unsigned()) << 52);
         #[expect(clippy::cast_possible_truncation, reason = "at most 34 doublings of 2^20 buckets")]
-        let index = (seconds.log2() * per_doubling).ceil() as i32;
-        match self.histogram.positive.binary_search_by_key(&index, |bucket| bucket.index) {
-            Ok(place) => self.histogram.positive[place].count += 1.0,
-            Err(place) => {
-                let buckets_max = self.buckets_max(SPAN_BUCKETS_MAX, growth);
-                self.histogram.positive.insert(place, Bucket { index, count: 1.0 });
-                self.fit(buckets_max);
-            }
-        }
+        let index = move |seconds: &f64| (seconds.log2() * per_doubling).ceil() as i32;
+        self.pending.iter().filter(move |seconds| **seconds > threshold).map(index)
     }
 
     /// Keeps an exemplar, unless a better one of its doubling has not reached the history yet.
@@ -191,7 +210,8 @@ impl Native {
 
     /// Memory that it takes.
     pub(crate) fn bytes(&self) -> usize {
-        size_of::<Native>() + self.histogram.bytes() + self.exemplars.capacity() * size_of::<KeptExemplar>()
+        let lists = self.pending.capacity() * size_of::<f64>() + self.exemplars.capacity() * size_of::<KeptExemplar>();
+        size_of::<Native>() + self.histogram.bytes() + lists
     }
 
     fn buckets_max(&self, with_memory: usize, growth: Growth) -> usize {

@@ -268,7 +268,7 @@ impl<'a> SnapshotReader<'a> {
         let layout = BucketLayout::Exponential { scale, zero_threshold };
         let histogram =
             NativeHistogram { layout, count, sum, zero_count, positive, negative, ..NativeHistogram::default() };
-        Some(Native { histogram, starts, exemplars: Vec::new() })
+        Some(Native { histogram, starts, ..Native::default() })
     }
 
     fn millis(&mut self) -> Option<i64> {

@@ -342,7 +342,9 @@ impl Table {
         let Some(edge) = Edge::of(call, answer, &self.counted.names) else { return };
         let known = self.counted.edges.get(&edge).copied();
         let Some(places) = known.or_else(|| self.edge(&edge, received)) else { return };
-        self.counted.edges.insert(edge, places);
+        if known.is_none() {
+            self.counted.edges.insert(edge, places);
+        }
         self.add(places.requests, 1, received);
         // The answer to a proxy may be that of an attempt which it then repeated with success.
         let is_error = call.is_error || (call.service.proxy.is_none() && answer.is_some_and(|answer| answer.is_error));
@@ -354,7 +356,8 @@ impl Table {
     }
 
     fn edge(&mut self, edge: &Edge, received: Timestamp) -> Option<EdgePlaces> {
-        let labels = [("client", &*edge.client), ("connection_type", edge.connection), ("server", &*edge.server)];
+        let labels =
+            [("client", &*edge.client), ("connection_type", edge.connection.unwrap_or("")), ("server", &*edge.server)];
         let mut series =
             |name: &str, kind: FamilyKind, help: &str| self.counted_series(family(name, kind, help), &labels, received);
         Some(EdgePlaces {

@@ -12,7 +12,7 @@ use crate::limits::{CLASSIC_BUCKETS_MAX, CLASSIC_SCALE_MAX};
 use crate::native::Native;
 use crate::numbers;
 use crate::series::Histogram;
-use model::{HISTOGRAM_SCALES, coarser_index, exponential_bound};
+use model::{Bucket, HISTOGRAM_SCALES, coarser_index, exponential_bound};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -48,13 +48,18 @@ impl ClassicRange {
     /// Grows to hold the buckets of a series.
     pub(super) fn cover(&mut self, native: &Native) {
         let histogram = &native.histogram;
-        for (exponents, buckets) in self.exponents.iter_mut().zip([&histogram.negative, &histogram.positive]) {
-            let (Some(first), Some(last)) = (buckets.first(), buckets.last()) else { continue };
+        let ends =
+            |buckets: &[Bucket]| buckets.first().zip(buckets.last()).map(|(first, last)| (first.index, last.index));
+        let with = |ends: Option<(i32, i32)>, index: i32| {
+            Some(ends.map_or((index, index), |(first, last)| (first.min(index), last.max(index))))
+        };
+        let sides = [ends(&histogram.negative), native.pending_indexes().fold(ends(&histogram.positive), with)];
+        for (exponents, ends) in self.exponents.iter_mut().zip(sides) {
+            let Some((first, last)) = ends else { continue };
             self.scale = self.scale.min(native.scale());
             // The lower edge is rounded down, which is rounding its mirror image up.
-            let low = rescaled(first.index.saturating_neg().saturating_add(1), native.scale(), 0).saturating_neg();
-            let [low, high] =
-                [low, rescaled(last.index, native.scale(), 0)].map(|end| end.clamp(EXPONENTS.0, EXPONENTS.1));
+            let low = rescaled(first.saturating_neg().saturating_add(1), native.scale(), 0).saturating_neg();
+            let [low, high] = [low, rescaled(last, native.scale(), 0)].map(|end| end.clamp(EXPONENTS.0, EXPONENTS.1));
             *exponents = Some(exponents.map_or((low, high), |known| (known.0.min(low), known.1.max(high))));
         }
     }

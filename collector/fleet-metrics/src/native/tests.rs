@@ -1,7 +1,7 @@
 //! What the history gets of native histograms.
 
 use super::{Growth, Native};
-use crate::limits::{SPAN_BUCKETS_MAX, SPAN_SCALE};
+use crate::limits::{PENDING_DURATIONS_MAX, SPAN_BUCKETS_MAX, SPAN_SCALE};
 use crate::tests::{BEGIN, Fleet, Spanned, TENANT, exponential, head, native_point, point, spans};
 use basics::Timestamp;
 use model::{
@@ -168,11 +168,14 @@ fn durations_are_counted_in_their_buckets_until_those_are_too_many() {
     let mut native = Native::for_spans();
     let durations = [0.090, 0.125, 1e-9, 86_400.0];
     durations.iter().chain(&[0.0]).for_each(|seconds| native.observe(*seconds, Growth::Allowed));
+    native.settle(Growth::Allowed);
     let mut want = durations.map(|seconds| exponential_index(seconds, SPAN_SCALE));
     want.sort_unstable();
     assert_eq!(native.histogram.positive.iter().map(|bucket| bucket.index).collect::<Vec<_>>(), want);
     assert_eq!((native.histogram.count, native.histogram.zero_count), (5.0, 1.0));
     (0..3_000).for_each(|step| native.observe(1e-6 * 1.005f64.powi(step), Growth::Allowed));
+    assert!(native.pending.capacity() <= PENDING_DURATIONS_MAX);
+    native.settle(Growth::Allowed);
     assert_eq!((native.scale(), native.histogram.ranges().map(|range| range.count).sum()), (SPAN_SCALE - 1, 3_005.0));
     assert!(native.histogram.positive.capacity() <= SPAN_BUCKETS_MAX);
 }
