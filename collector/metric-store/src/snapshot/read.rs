@@ -101,7 +101,12 @@ impl<'a> Reading<'a> {
             }
             open.unpack(range, &mut self.slice, &mut |slice| {
                 self.series_bytes += charge(slice, 0, watch)?;
-                slice.iter().for_each(|sample| samples.push_sample(sample));
+                if [&*samples, slice].iter().all(|all| all.histograms.is_empty() && all.starts_ms.is_empty()) {
+                    samples.times_ms.extend_from_slice(&slice.times_ms);
+                    samples.values.extend_from_slice(&slice.values);
+                } else {
+                    slice.iter().for_each(|sample| samples.push_sample(sample));
+                }
                 Ok(())
             })?;
             if sorting_bytes > 0 {
