@@ -1,7 +1,7 @@
 //! Deletes the samples and exemplars of series within a range of time.
 //!
-//! A delete seals the head, and then hides the series in all parts with one tombstone. The write-ahead log is never replayed
-//! from before a seal, so deleted samples cannot come back. The merge thread rewrites the parts later.
+//! A delete finds its series, seals the head, and then hides them in all parts with one tombstone. The write-ahead log is never
+//! replayed from before a seal, so deleted samples cannot come back. The merge thread rewrites the parts later.
 
 use crate::{MetricStore, MetricStoreError};
 use basics::{TenantId, Timestamp};
@@ -53,7 +53,8 @@ impl MetricStore {
     /// Durably deletes everything that matches and was written before the call, and returns the series. After an error nothing
     /// is deleted, unless the manifest is in doubt.
     ///
-    /// `between_writes` calls its argument while no thread writes, and returns its result.
+    /// `between_writes` calls its argument while no thread writes, and returns its result. The newest values are asked for only
+    /// after the search and the limits have passed, so that is when the caller drops those of the series.
     pub fn delete(
         &self,
         delete: &SeriesDelete,
@@ -61,6 +62,8 @@ impl MetricStore {
         between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
         watch: &dyn QuestionWatch,
     ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
+        let series = self.matching(delete, watch)?;
+        self.store.check_room_to_hide(series.len())?;
         let freeze: FreezeNow<'_> =
             &|next, newest| self.store.freeze_with(next, |head| Some((head.successor(), newest())));
         // A freeze fails only while an earlier head waits for its seal.
@@ -69,7 +72,6 @@ impl MetricStore {
             self.seal()?;
         }
         self.seal()?;
-        let series = self.matching(delete, watch)?;
         let [time_min, time_max] =
             [delete.first_ms, delete.last_ms].map(|time_ms| Timestamp(time_ms.saturating_mul(1_000_000)));
         let hashes = series.iter().map(stored_hash).collect();

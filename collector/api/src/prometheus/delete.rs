@@ -22,7 +22,7 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, TenantId, error_chain};
-use metric_store::{MetricStoreError, SeriesDelete};
+use metric_store::{FreezeNow, MetricStoreError, SeriesDelete};
 use model::{LabelSet, QuestionWatch, SeriesSelection, TimeRange};
 use query::QueryGuard;
 use schemars::JsonSchema;
@@ -192,9 +192,14 @@ async fn run(state: &ApiState, access: &Access, deletion: Deletion) -> Result<Ma
     let (name, caller, peer) = (access.tenant().to_string(), access.name().to_owned(), access.peer().to_string());
     let is_dry_run = deletion.dry_run;
     let work = move |guard: &QueryGuard| {
-        let (series, notes) = deletion.apply(&shared, tenant, &guard.for_series())?;
+        let (query, (first_ms, last_ms)) = (deletion.selectors.join(" or "), deletion.range_ms);
+        let failed = |error: MetricStoreError| {
+            let (tenant, causes) = (name.as_str(), error_chain(&error));
+            tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, error = causes, "series could not be deleted");
+            refused(&error)
+        };
+        let (series, notes) = deletion.apply(&shared, tenant, &guard.for_series(), &failed)?;
         if !is_dry_run {
-            let (query, (first_ms, last_ms)) = (deletion.selectors.join(" or "), deletion.range_ms);
             let (tenant, series) = (name.as_str(), series.len());
             tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, first_ms, last_ms, series, "series deleted");
         }
@@ -213,6 +218,7 @@ impl Deletion {
         state: &ApiState,
         tenant: Option<TenantId>,
         watch: &dyn QuestionWatch,
+        failed: &dyn Fn(MetricStoreError) -> PrometheusError,
     ) -> Result<Matched, PrometheusError> {
         let (first_ms, last_ms) = self.range_ms;
         let (mut selectors, mut notes) = (Vec::new(), Vec::new());
@@ -235,15 +241,19 @@ impl Deletion {
         if self.dry_run {
             return Ok((store.matching(&delete, watch)?, notes));
         }
-        // First, because the seal of the delete saves the newest values.
-        delete.selections().for_each(|selection| fleet.forget(tenant, &selection, now));
-        Ok((store.delete(&delete, now, &|freeze| fleet.freeze(freeze), watch).map_err(refused)?, notes))
+        // The newest values are dropped as the head is frozen: no point comes between the two, and its seal saves the rest.
+        let without_deleted = |newest: &dyn Fn() -> Vec<u8>| {
+            delete.selections().for_each(|selection| fleet.forget(tenant, &selection, now));
+            newest()
+        };
+        let between_writes =
+            |freeze: FreezeNow<'_>| fleet.freeze(|next, newest| freeze(next, &|| without_deleted(newest)));
+        Ok((store.delete(&delete, now, &between_writes, watch).map_err(failed)?, notes))
     }
 }
 
-fn refused(error: MetricStoreError) -> PrometheusError {
-    tracing::warn!(target: AUDIT_TARGET, error = error_chain(&error), "series could not be deleted");
-    let (class, why) = match &error {
+fn refused(error: &MetricStoreError) -> PrometheusError {
+    let (class, why) = match error {
         MetricStoreError::Search(_) => (error.class(), error.to_string()),
         MetricStoreError::Store(StoreError::TooManyDeleted { limit, .. }) => {
             (error.class(), format!("more than {limit} series match; use narrower selectors"))

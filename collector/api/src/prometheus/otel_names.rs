@@ -57,14 +57,18 @@ impl NamedSeries<'_> {
         if &*matcher.name != NAME_LABEL || is_plain {
             return None;
         }
-        let (name, part) =
-            PARTS.into_iter().find_map(|part| Some((name.strip_suffix(part)?, part))).unwrap_or((name, ""));
-        let names = names_of(name, &(self.families)());
-        let parts = if part.is_empty() { "(_bucket|_sum|_count)?" } else { part };
-        // Names contain no characters that are special in a regular expression.
-        let pattern = Regex::new(&format!("^({}){parts}$", names.join("|"))).ok()?;
-        Some(LabelMatcher { test: LabelTest::Pattern(pattern), ..matcher.clone() })
+        Some(LabelMatcher { test: LabelTest::Pattern(pattern_of(name, &(self.families)())?), ..matcher.clone() })
     }
+}
+
+/// Matches the names that OTLP gave a metric, and the name itself, which remote write stores as it is.
+fn pattern_of(name: &str, families: &[FamilyView]) -> Option<Regex> {
+    let (stem, part) = PARTS.into_iter().find_map(|part| Some((name.strip_suffix(part)?, part))).unwrap_or((name, ""));
+    let parts = if part.is_empty() { "(_bucket|_sum|_count)?" } else { part };
+    // The metadata of remote write may have any characters.
+    let translated = names_of(stem, families).into_iter().map(|name| regex::escape(&name) + parts);
+    let names: Vec<String> = translated.chain([regex::escape(name)]).collect();
+    Regex::new(&format!("^({})$", names.join("|"))).ok()
 }
 
 /// The metrics whose name is `sent` followed only by a unit or a counter suffix.

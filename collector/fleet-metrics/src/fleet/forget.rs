@@ -35,6 +35,9 @@ impl Table {
                 self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
             }
         }
+        // The next span must begin its series again, even if a scrape delays the sweep.
+        let series = &self.series;
+        self.counted.sweep(|place| series.get(place).is_some_and(|series| series.value != SeriesValue::Ended));
     }
 
     /// Forgets `target_info`, and the metadata of metrics that are deleted by name alone.

@@ -141,3 +141,18 @@ fn services_of_one_name_in_two_namespaces_have_series_of_their_own() {
     assert_eq!(got, ["calls admin cart.admin a 2", "calls shop cart a 1", "calls shop cart.shop SPAN_KIND_CLIENT a 1"]);
     assert_eq!(short(&fleet.samples("traces_service_graph_request_total")[0]), "request cart.shop cart.admin 1");
 }
+
+#[test]
+fn spans_are_counted_again_after_their_series_were_deleted_during_a_scrape() {
+    let fleet = Fleet::new();
+    let (now, span) = (fleet.now.get(), request(&fleet, "web app server 1 0 page"));
+    (0..2).for_each(|_| fleet.metrics.count_spans(TENANT, now, &span));
+    let scrape = fleet.metrics.scrape(TENANT, crate::Format::Text, None, now);
+    let all = model::SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
+    fleet.metrics.forget(TENANT, &all, now);
+    drop(scrape);
+    fleet.metrics.count_spans(TENANT, now, &span);
+    let scraped = fleet.scrape();
+    let calls = scraped.lines().filter(|line| line.starts_with("traces_spanmetrics_calls_total{"));
+    assert_eq!(calls.map(short).collect::<Vec<_>>(), ["calls web page 1"]);
+}

@@ -134,3 +134,23 @@ fn a_delete_during_a_merge_covers_its_output_and_no_part_of_the_next_run() {
         check_all(&store, &left);
     }
 }
+
+#[test]
+fn a_delete_whose_search_is_stopped_never_reaches_the_newest_values() {
+    struct Impatient;
+    impl QuestionWatch for Impatient {
+        fn worked(&self, _: usize) -> Result<(), SeriesError> {
+            Err(SeriesError::Stopped("timed out".to_owned()))
+        }
+        fn holds(&self, _: isize) -> Result<(), SeriesError> {
+            Ok(())
+        }
+    }
+    let (store, log) = (open(&FaultyDisk::new(1)).unwrap(), [request(0, 1_000)]);
+    write(&store, &log[0]);
+    let selectors = vec![of_instance("host-0").matchers];
+    let delete = SeriesDelete { tenant: TENANTS[0], selectors, first_ms: 0, last_ms: 2_000 };
+    let stopped = store.delete(&delete, DELETED_AT, &|_| panic!("the newest values were dropped"), &Impatient);
+    assert!(matches!(stopped, Err(MetricStoreError::Search(_))));
+    check_all(&store, &log);
+}

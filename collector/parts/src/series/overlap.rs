@@ -3,7 +3,7 @@
 //! Heads, merges and queries all use these rules, so an answer does not depend on where its samples are stored.
 
 use model::limits::HISTOGRAM_BUCKETS_MAX;
-use model::{BucketLayout, Exemplar, HISTOGRAM_SCALES, NativeHistogram, ResetHint, Sample, SampleValue, Samples};
+use model::{Exemplar, NativeHistogram, ResetHint, Sample, SampleValue, Samples};
 use std::cmp::Reverse;
 use std::sync::Arc;
 
@@ -50,12 +50,7 @@ fn sum_of_deltas(earlier: SampleValue<'_>, later: SampleValue<'_>) -> Option<Nat
     }
     let mut sum = NativeHistogram::clone(earlier);
     sum.add(later).ok()?;
-    while let BucketLayout::Exponential { scale, .. } = sum.layout
-        && sum.bucket_count() > HISTOGRAM_BUCKETS_MAX
-        && scale > *HISTOGRAM_SCALES.start()
-    {
-        sum.reduce_scale(scale - 1);
-    }
+    sum.reduce_buckets(HISTOGRAM_BUCKETS_MAX);
     Some(sum).filter(|sum| sum.bucket_count() <= HISTOGRAM_BUCKETS_MAX)
 }
 

@@ -65,6 +65,11 @@ impl<K: PartKind<Part = SeriesPart>> Store<K> {
         Ok(self)
     }
 
+    /// Fails if [`Store::hide_series`] would now refuse this many series.
+    pub fn check_room_to_hide(&self, series: usize) -> Result<(), StoreError> {
+        tombstones::refuse_too_many(series, &self.state())
+    }
+
     /// Hides what the parts hold of some series from all later snapshots, also after a crash. After an error nothing is hidden,
     /// unless the manifest is in doubt.
     pub fn hide_series(&self, deleted: DeletedSeries) -> Result<(), StoreError> {
