@@ -212,39 +212,8 @@ impl OpenSamples {
     }
 
     /// The samples in order of arrival.
-    fn packed(&self) -> impl Iterator<Item = PackedSample<'_>> {
-        let mut rest = self.bytes.as_slice();
-        let (mut time_ms, mut step_ms, mut start_ms, mut value, mut exponent, mut number) =
-            (0i64, 0i64, 0i64, 0.0, 0, 0i64);
-        std::iter::from_fn(move || {
-            let head = *rest.split_off_first()?;
-            if head & HAS_TIME != 0 {
-                step_ms = step_ms.wrapping_add(take_zigzag(&mut rest));
-            }
-            (time_ms, step_ms) = (time_ms.wrapping_add(step_ms), i32::try_from(step_ms).unwrap_or(0).into());
-            if head & HAS_START != 0 {
-                start_ms = start_ms.wrapping_add(take_zigzag(&mut rest));
-            }
-            let mut histogram: &[u8] = &[];
-            match head & !(HAS_TIME | HAS_START) {
-                SAME => {}
-                DELTA => {
-                    number = number.wrapping_add(take_zigzag(&mut rest));
-                    value = unscaled(number, exponent);
-                }
-                SCALED => {
-                    exponent = take_byte(&mut rest);
-                    number = take_zigzag(&mut rest);
-                    value = unscaled(number, exponent);
-                }
-                BITS => value = take_double(&mut rest),
-                _ => {
-                    let length = take_length(&mut rest);
-                    (histogram, rest) = rest.split_at(length);
-                }
-            }
-            Some(PackedSample { time_ms, start_ms, value, histogram })
-        })
+    fn packed(&self) -> PackedSamples<'_> {
+        PackedSamples { rest: &self.bytes, ..PackedSamples::default() }
     }
 
     /// The times of all samples, in order of arrival.
@@ -261,16 +230,18 @@ impl OpenSamples {
         each: &mut dyn FnMut(&Samples) -> Result<(), E>,
     ) -> Result<(), E> {
         slice.clear();
-        let wanted = self.packed().filter(|sample| (first_ms..=last_ms).contains(&sample.time_ms));
+        let is_wanted = |sample: &PackedSample<'_>| (first_ms..=last_ms).contains(&sample.time_ms);
         let Some(extension) = &self.extension else {
-            for sample in wanted {
-                slice.times_ms.push(sample.time_ms);
-                slice.values.push(sample.value);
+            for sample in self.packed() {
+                if is_wanted(&sample) {
+                    slice.times_ms.push(sample.time_ms);
+                    slice.values.push(sample.value);
+                }
             }
             put_in_order(slice);
             return each(slice);
         };
-        let (mut wanted, mut counts): (Vec<PackedSample<'_>>, usize) = (wanted.collect(), 0);
+        let (mut wanted, mut counts): (Vec<PackedSample<'_>>, usize) = (self.packed().filter(is_wanted).collect(), 0);
         wanted.sort_by_key(|sample| sample.time_ms);
         for PackedSample { time_ms, start_ms, value, histogram } in wanted {
             if counts >= SLICE_COUNTS && slice.times_ms.last() != Some(&time_ms) {
@@ -284,6 +255,56 @@ impl OpenSamples {
             push_arrival(slice, Sample { time_ms, start_ms, value });
         }
         each(slice)
+    }
+}
+
+/// The bytes that are still to be read, and what their next sample is compared with.
+#[derive(Default)]
+struct PackedSamples<'a> {
+    rest: &'a [u8],
+    time_ms: i64,
+    step_ms: i64,
+    start_ms: i64,
+    value: f64,
+    exponent: u8,
+    number: i64,
+}
+
+impl<'a> Iterator for PackedSamples<'a> {
+    type Item = PackedSample<'a>;
+
+    // As a call for each sample it takes a quarter of a query over floats.
+    #[inline(always)]
+    fn next(&mut self) -> Option<PackedSample<'a>> {
+        let rest = &mut self.rest;
+        let head = *rest.split_off_first()?;
+        if head & HAS_TIME != 0 {
+            self.step_ms = self.step_ms.wrapping_add(take_zigzag(rest));
+        }
+        self.time_ms = self.time_ms.wrapping_add(self.step_ms);
+        self.step_ms = i32::try_from(self.step_ms).unwrap_or(0).into();
+        if head & HAS_START != 0 {
+            self.start_ms = self.start_ms.wrapping_add(take_zigzag(rest));
+        }
+        let mut histogram: &[u8] = &[];
+        match head & !(HAS_TIME | HAS_START) {
+            SAME => {}
+            DELTA => {
+                self.number = self.number.wrapping_add(take_zigzag(rest));
+                self.value = unscaled(self.number, self.exponent);
+            }
+            SCALED => {
+                self.exponent = take_byte(rest);
+                self.number = take_zigzag(rest);
+                self.value = unscaled(self.number, self.exponent);
+            }
+            BITS => self.value = take_double(rest),
+            _ => {
+                let length = take_length(rest);
+                (histogram, *rest) = rest.split_at(length);
+            }
+        }
+        Some(PackedSample { time_ms: self.time_ms, start_ms: self.start_ms, value: self.value, histogram })
     }
 }
 
@@ -311,6 +332,7 @@ fn take_double(rest: &mut &[u8]) -> f64 {
     f64::from_le_bytes(*bytes)
 }
 
+#[inline]
 fn take_zigzag(rest: &mut &[u8]) -> i64 {
     let (mut number, mut shift) = (0u64, 0);
     loop {
