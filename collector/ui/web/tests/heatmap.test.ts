@@ -71,7 +71,8 @@ test('a click on the outlier of a native histogram says what it is, and opens it
   expect(await said(page)).toContain(`${clock(END - 6 * MINUTE)} to ${clock(END - 5 * MINUTE)}, 2.83 s to 4.00 s: 3 observations`);
   // The address has the cell.
   await page.reload();
-  await page.locator('.into a').click();
+  await page.getByRole('link', { name: 'Search spans of payment that took as long' }).waitFor();
+  await page.getByRole('link', { name: /^Trace of 3.00 s at/ }).click();
   await page.waitForURL(`**/ui/trace/${TRACE}`);
   expect(troubles).toEqual([]);
   await context.close();
@@ -118,5 +119,11 @@ test('typed queries are drawn in both themes and languages and on a narrow scree
   }
   const { page, context } = await open(browser, asking('charge_duration_seconds * 0'));
   await page.getByText('Nothing was observed in this range.').waitFor();
+  await context.close();
+});
+
+test('an empty answer comes with the warning that explains it', async () => {
+  const { page, context } = await open(browser, asking('histogram_quantile(0.95, sum by (job) (rate(charge_duration_seconds_bucket[5m])))'));
+  await page.getByText('bucket label "le" is missing').waitFor();
   await context.close();
 });

@@ -10,7 +10,7 @@ import { at, ticks, type Mark } from '../../parts/scale';
 import { countIn, edgesOf, merged, PERCENTILES, quantile, strength, together, total, type Distribution } from './buckets';
 import { distinct, DRAWN, examples, nameOf, split, type Example, type Histograms, type Labels } from './calls';
 import { Chart, colourAt } from './chart';
-import { figureOf, isPerStep, reachOf, spanSearch } from './histogram-queries';
+import { figureOf, isPerStep, reachOf, secondsOf, spanSearch } from './histogram-queries';
 import { text } from './texts';
 
 /** The most traces, and the most searches, that a cell offers. */
@@ -162,7 +162,7 @@ function Behind({ query, histograms: { times, step, all }, chosen, edges, cell: 
     .flatMap(({ search, share }) => (search && share > 0 ? [search] : []));
   const searches = distinct(filling, ({ q }) => q);
   // The search goes by the time at which a span began.
-  const moments = toMoments((start - COUNTED_WITHIN - (upper < Infinity ? upper : lower)) * 1000, end * 1000);
+  const moments = toMoments((start - COUNTED_WITHIN - secondsOf(query, upper < Infinity ? upper : lower)) * 1000, end * 1000);
   const values = lower === upper ? figure(upper) : lower === -Infinity ? text().upTo(figure(upper)) : upper === Infinity ? text().above(figure(lower)) : text().between(figure(lower), figure(upper));
   return (
     <>
@@ -171,8 +171,8 @@ function Behind({ query, histograms: { times, step, all }, chosen, edges, cell: 
         <a key={trace} href={href(`/trace/${trace}`)}>{text().trace(figure(value), clock(time * 1000))}{index === 0 && <> <kbd>Enter</kbd></>}</a>
       ))}
       {traces.length > OFFERED && <span>{text().moreTraces(count(traces.length - OFFERED))}</span>}
-      {searches.slice(0, OFFERED).map(({ service, q }) => (
-        <a key={q} href={href('/traces', { ...moments, tz: param('tz'), q })}>{service ? text().searchOf(service) : text().search}</a>
+      {searches.slice(0, OFFERED).map(({ service, q, isExact }) => (
+        <a key={q} href={href('/traces', { ...moments, tz: param('tz'), q })}>{!isExact ? text().searchAlike(service) : service ? text().searchOf(service) : text().search}</a>
       ))}
       {traced.value && traces.length + searches.length === 0 && <span>{text().noTrace}</span>}
       {traced.error && <Failed error={traced.error} again={traced.again} />}

@@ -16,9 +16,15 @@ test('values have the unit of their metric', () => {
   expect([figureOf('a_seconds_bucket')(0.25), figureOf('rate(a_bytes[1m])')(2048), figureOf('a')(-0.001234), figureOf('a')(1e-9)]).toEqual(['250 ms', '2 KiB', '-0.00123', '1E-9']);
 });
 
-test('durations from spans lead to the search for those spans, and others do not', () => {
+test('durations from spans lead to the search for those spans', () => {
   const query = 'rate(traces_spanmetrics_latency{span_name="GET /",status_code!="x"}[1m])';
   expect(spanSearch(query, { service: 'cart' }, 0.125, 0.25)?.q).toBe('service=cart name="GET /" duration>125ms duration<=250ms');
   expect(spanSearch('traces_service_graph_request_server_seconds_bucket', { client: 'a', server: 'b' }, 2, Infinity)?.q).toBe('service=b duration>2000ms');
+});
+
+test('other durations lead to the spans of their job that took as long', () => {
+  expect(spanSearch('a_seconds', { job: 'shop/cart' }, 1, 2)).toEqual({ service: 'cart', q: 'service=cart duration>1000ms duration<=2000ms', isExact: false });
+  expect(spanSearch('rate(a_milliseconds_bucket{job="cart"}[1m])', {}, 250, Infinity)?.q).toBe('service=cart duration>250ms');
   expect(spanSearch('a_seconds', { service: 'cart' }, 1, 2)).toBeNull();
+  expect(spanSearch('a_bytes', { job: 'cart' }, 1, 2)).toBeNull();
 });

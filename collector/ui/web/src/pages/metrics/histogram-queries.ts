@@ -36,15 +36,21 @@ export function heatQueryOf(query: string): string | null {
   return selector && !isPerStep(query) ? heatQuery(selector.name, selector.matchers) : null;
 }
 
+/** A value of a query's histogram in seconds, if that has durations. */
+export const secondsOf = (query: string, value: number) => (value * nanosecondsOf(selectorOf(query)?.name.replace(/_bucket$/, '') ?? '')) / 1e9;
+
 /** The seconds before its time that a value is about. */
 export function reachOf(query: string, step: number): number {
   return Math.max(step, (distance(/\[\s*(\w+)\s*\]/.exec(query)?.[1] ?? '') ?? 0) / 1000);
 }
 
+/** The nanoseconds in the unit of a metric; 0 if it is not a duration. */
+const nanosecondsOf = (name: string) => (name === SPANS || name.endsWith('_seconds') ? 1e9 : name.endsWith('_milliseconds') ? 1e6 : 0);
+
 /** Writes a measured value in the unit that the name of the metric ends with. */
 export function figureOf(query: string): (value: number) => string {
   const name = selectorOf(query)?.name.replace(/_bucket$/, '') ?? '';
-  const nanoseconds = name === SPANS || name.endsWith('_seconds') ? 1e9 : name.endsWith('_milliseconds') ? 1e6 : 0;
+  const nanoseconds = nanosecondsOf(name);
   return (value) => {
     const size = Math.abs(value);
     if (value === 0) return '0';
@@ -55,16 +61,25 @@ export function figureOf(query: string): (value: number) => string {
   };
 }
 
-/** The search for the spans that a series counted between two durations; null if it does not count spans. */
-export function spanSearch(query: string, labels: Labels, lower: number, upper: number): { service: string; q: string } | null {
+export interface SpanSearch {
+  service: string;
+  q: string;
+  /** Whether the series counted these spans. Otherwise they are those of its job that took as long. */
+  isExact: boolean;
+}
+
+/** The search for the spans of a series between two durations; null if it has no durations or no service. */
+export function spanSearch(query: string, labels: Labels, lower: number, upper: number): SpanSearch | null {
   const { name = '', matchers = '' } = selectorOf(query) ?? {};
-  const serviceLabel = SERVICE_LABELS.get(name.replace(/_bucket$/, ''));
-  if (!serviceLabel) return null;
+  const family = name.replace(/_bucket$/, '');
+  const [serviceLabel, unit] = [SERVICE_LABELS.get(family), nanosecondsOf(family)];
   const asked = [...matchers.matchAll(/(\w+)\s*=\s*"([^"\\]*)"/g)].map(([, label = '', value = '']) => [label, value] as const);
   const all: Labels = { ...Object.fromEntries(asked), ...labels };
-  const service = all[serviceLabel] ?? '';
+  // A job is `namespace/name`, or the name alone.
+  const service = (serviceLabel ? all[serviceLabel] : all.job?.replace(/^[^/]*\//, '')) ?? '';
+  if (!serviceLabel && !(service && unit && upper > 0)) return null;
   // Rounded outwards, to the microsecond.
-  const [least, most] = [Math.floor(lower * 1e6) / 1e3, Math.ceil(upper * 1e6) / 1e3];
+  const [least, most] = [Math.floor(lower * (unit / 1e3)) / 1e3, Math.ceil(upper * (unit / 1e3)) / 1e3];
   const conditions = [
     service && condition('service', service),
     all.span_name && condition('name', all.span_name),
@@ -74,5 +89,5 @@ export function spanSearch(query: string, labels: Labels, lower: number, upper: 
     least > 0 && `duration>${least}ms`,
     most < Infinity && `duration<=${most}ms`,
   ];
-  return { service, q: conditions.filter(Boolean).join(' ') };
+  return { service, q: conditions.filter(Boolean).join(' '), isExact: Boolean(serviceLabel) };
 }

@@ -62,8 +62,9 @@ function Answer({ shown, traced, made, isLate }: { shown: Shown; traced: Example
   const { query, lines, histograms } = shown;
   const all = useMemo(() => [...lines, ...histograms.all], [shown]);
   const { same } = useMemo(() => split(all), [all]);
+  const notes = shown.notes.map((note) => <p key={note} class="cut">{note}</p>);
   if (all.length === 0) {
-    return <p class="said"><b>{text().empty}</b> {text().emptyThen} <a href={asking(null)}>{text().choose}</a></p>;
+    return <><p class="said"><b>{text().empty}</b> {notes.length === 0 && text().emptyThen} <a href={asking(null)}>{text().choose}</a></p>{notes}</>;
   }
   const hasHistograms = histograms.all.length > 0;
   const heat = hasHistograms || query.includes('histogram_') ? heatQueryOf(query) : null;
@@ -79,7 +80,7 @@ function Answer({ shown, traced, made, isLate }: { shown: Shown; traced: Example
         {param('view') && <> · <a href={hrefWith({ view: null })}>{text().asHeatmap}</a></>}
         {' · '}<a href={asking(null)}>{text().choose}</a>
       </p>
-      {shown.notes.map((note) => <p key={note} class="cut">{note}</p>)}
+      {notes}
       {hasHistograms && <Heat histograms={histograms} query={query} traced={traced} made={made} />}
       {lines.length > 0 && <Curves shown={shown} traced={traced} made={made} />}
     </div>
