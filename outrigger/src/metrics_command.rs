@@ -35,6 +35,8 @@ pub(crate) struct MetricsArgs {
 const WIDTH_DEFAULT: usize = 100;
 /// Most series that are drawn and listed; more would be unreadable.
 const SERIES_MAX: usize = 20;
+const NO_SERIES: &str =
+    "no series matches in that time; `outrigger metrics` lists all metrics, and a rate needs two samples in its window";
 
 /// `outrigger metrics`
 pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
@@ -52,13 +54,13 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
         percentiles = get(&connection, "/api/v1/query_range", &parameters, &parameters[0].1).await?;
     }
     print(&answer, args.json, |answer| drawn(answer, columns) + &histograms::drawn(answer, &percentiles, columns))?;
-    for told in ["warnings", "infos"].into_iter().flat_map(|key| list(&answer, key)) {
+    let notes: Vec<&Value> = ["warnings", "infos"].into_iter().flat_map(|key| list(&answer, key)).collect();
+    for told in &notes {
         note(&escaped(told.as_str().unwrap_or_default()));
     }
     match list(&answer["data"], "result").len() {
-        0 => note(
-            "no series matches in that time; `outrigger metrics` lists all metrics, and a rate needs two samples in its window",
-        ),
+        0 if !notes.is_empty() => note("the result is empty"),
+        0 => note(&mistyped(&connection, query).await.unwrap_or_else(|| NO_SERIES.to_owned())),
         count if count > SERIES_MAX && has_histograms => {
             note(&format!("{count} series match, {SERIES_MAX} are shown; 'sum({})' joins them", escaped(query)));
         }
@@ -69,6 +71,30 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
         _ => {}
     }
     Ok(())
+}
+
+/// Suggests a metric if the first one that the query names does not exist.
+async fn mistyped(connection: &Connection, query: &str) -> Option<String> {
+    let typed = first_metric(query)?;
+    let suffix = ["_bucket", "_sum", "_count"].into_iter().find(|suffix| typed.ends_with(suffix)).unwrap_or_default();
+    let family = typed.strip_suffix(suffix)?;
+    let parameters = [("q", family.to_owned()), ("kind", "metric".to_owned())];
+    let answer = get(connection, "/api/v1/names", &parameters, family).await.ok()?;
+    let hits = list(&answer, "names");
+    if !answer["cut_short"].is_null() || hits.iter().any(|hit| hit["name"] == typed) {
+        return None;
+    }
+    let nearest = hits.first()?;
+    let has_suffixes = nearest["metric_type"] == "histogram" || nearest["metric_type"] == "summary";
+    let meant = format!("{}{}", nearest["name"].as_str()?, if has_suffixes { suffix } else { "" });
+    (meant != typed).then(|| format!("no series matches `{typed}`; did you mean `{}`?", escaped(&meant)))
+}
+
+/// The name before the first matchers or range, or at the end of a query that has neither.
+fn first_metric(query: &str) -> Option<&str> {
+    let before = query.split(['{', '[']).next()?.trim_end();
+    let name = before.rsplit(|letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter)).next()?;
+    name.starts_with(|first: char| !first.is_ascii_digit()).then_some(name)
 }
 
 /// Lists all metrics with their types and help texts.
@@ -92,19 +118,37 @@ async fn names(connection: &Connection, as_json: bool) -> Result<(), Failure> {
 /// The chart of the series that have floats, and a line for each with its figures.
 fn drawn(answer: &Value, columns: usize) -> String {
     let floats = list(&answer["data"], "result").iter().filter(|series| series["values"].is_array());
-    let lines: Vec<Line> = floats.take(SERIES_MAX).map(line_of).collect();
-    if lines.is_empty() { String::new() } else { chart::drawn(&lines, columns) }
+    let floats: Vec<&Value> = floats.collect();
+    let shared = shared_labels(&floats);
+    let lines: Vec<Line> = floats.iter().take(SERIES_MAX).map(|series| line_of(series, &shared)).collect();
+    if lines.is_empty() { String::new() } else { chart::drawn(&lines, columns) + &shared_line(&shared) }
 }
 
-fn line_of(series: &Value) -> Line {
-    let labels = series["metric"].as_object().into_iter().flatten();
+/// The labels except the name, each as `name="value"`.
+fn labels_of(series: &Value) -> Vec<String> {
+    let labels = series["metric"].as_object().into_iter().flatten().filter(|(name, _)| *name != "__name__");
     let text = |value: &Value| escaped(value.as_str().unwrap_or_default());
-    let named: Vec<String> = labels
-        .clone()
-        .filter(|(name, _)| *name != "__name__")
-        .map(|(name, value)| format!("{}=\"{}\"", escaped(name), text(value)))
-        .collect();
-    let metric = text(&series["metric"]["__name__"]);
+    labels.map(|(name, value)| format!("{}=\"{}\"", escaped(name), text(value))).collect()
+}
+
+/// The labels that several series all have. They are printed once, so that a row has room for those that differ.
+fn shared_labels(all: &[&Value]) -> Vec<String> {
+    let [first, _, ..] = all else { return Vec::new() };
+    let mut shared = labels_of(first);
+    for own in all.iter().map(|series| labels_of(series)) {
+        shared.retain(|label| own.contains(label));
+    }
+    shared
+}
+
+fn shared_line(shared: &[String]) -> String {
+    if shared.is_empty() { String::new() } else { format!("all with {}\n", shared.join(", ")) }
+}
+
+fn line_of(series: &Value, shared: &[String]) -> Line {
+    let mut named = labels_of(series);
+    named.retain(|label| !shared.contains(label));
+    let metric = escaped(series["metric"]["__name__"].as_str().unwrap_or_default());
     let name =
         if named.is_empty() && !metric.is_empty() { metric } else { format!("{metric}{{{}}}", named.join(", ")) };
     let samples = list(series, "values").iter().filter_map(|sample| {

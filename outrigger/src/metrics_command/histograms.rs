@@ -1,7 +1,7 @@
 //! Shows native histograms: a chart of their percentiles, and the figures of the last value of each.
 
 use super::chart::{self, Line};
-use super::{SERIES_MAX, line_of};
+use super::{SERIES_MAX, line_of, shared_labels, shared_line};
 use crate::traces_command::list;
 use serde_json::Value;
 
@@ -25,11 +25,13 @@ pub(super) fn percentiles_query(query: &str) -> String {
 /// `percentiles` is the answer to [`percentiles_query`]. Empty if `answer` has no histograms.
 pub(super) fn drawn(answer: &Value, percentiles: &Value, columns: usize) -> String {
     let (mut lines, mut rows) = (Vec::<Line>::new(), Vec::new());
-    for series in list(&answer["data"], "result").iter().filter(|series| is_one(series)).take(SERIES_MAX) {
+    let all: Vec<&Value> = list(&answer["data"], "result").iter().filter(|series| is_one(series)).collect();
+    let shared = shared_labels(&all);
+    for series in all.into_iter().take(SERIES_MAX) {
         let Some(last) = list(series, "histograms").last() else { continue };
         let own = SHARES.map(|share| {
             let is_own = |other: &&Value| other["metric"][SHARE_LABEL] == share && is_of(other, series);
-            list(&percentiles["data"], "result").iter().find(is_own).map(line_of)
+            list(&percentiles["data"], "result").iter().find(is_own).map(|own| line_of(own, &[]))
         });
         // An empty histogram has no percentiles, and an older one must not stand in for it.
         let [p50, p95, p99] = own.each_ref().map(|line| {
@@ -37,7 +39,7 @@ pub(super) fn drawn(answer: &Value, percentiles: &Value, columns: usize) -> Stri
             last[0].as_f64().filter(|last| time >= *last).map(|_| value)
         });
         let number = |key: &str| last[1][key].as_str()?.parse::<f64>().ok().filter(|value| value.is_finite());
-        rows.push((line_of(series).name, [number("count"), number("sum"), p50, p95, p99]));
+        rows.push((line_of(series, &shared).name, [number("count"), number("sum"), p50, p95, p99]));
         lines.extend(own.into_iter().flatten());
     }
     if rows.is_empty() {
@@ -46,7 +48,8 @@ pub(super) fn drawn(answer: &Value, percentiles: &Value, columns: usize) -> Stri
     let heads = ["count", "sum", "p50", "p95", "p99"];
     let curves = chart::curves(&lines, columns);
     let title = if curves.is_empty() { "" } else { "p50, p95 and p99 over time\n" };
-    format!("{title}{curves}{}", chart::table("last value", heads, rows.into_iter(), columns))
+    let table = chart::table("last value", heads, rows.into_iter(), columns);
+    format!("{title}{curves}{table}{}", shared_line(&shared))
 }
 
 fn is_of(percentile: &Value, series: &Value) -> bool {

@@ -1,4 +1,4 @@
-use super::drawn;
+use super::{drawn, first_metric};
 use serde_json::json;
 
 #[test]
@@ -74,4 +74,21 @@ fn a_histogram_is_drawn_by_its_percentiles_and_listed_with_its_last_value() {
         ["last value count sum p50 p95 p99", "{job=\"busy\"} 30 4.500 0.100 2 3", "{job=\"idle\"} 0 4.500 - - -"];
     assert_eq!(lines[16..], want);
     assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+}
+
+#[test]
+fn rows_have_the_labels_that_differ_and_the_others_are_printed_once() {
+    let instance = "316d927e-7d64-4704-82fd-00df333a7f7d";
+    let bucket = |le: &str| json!({ "metric": { "instance": instance, "job": "pay", "le": le }, "values": [[1, "1"]] });
+    let text = drawn(&json!({ "data": { "result": [bucket("0.1"), bucket("0.2")] } }), 80);
+    let lines: Vec<&str> = text.lines().collect();
+    assert!(lines[16].starts_with("{le=\"0.1\"} ") && lines[17].starts_with("{le=\"0.2\"} "), "{text}");
+    assert_eq!(lines[18], format!("all with instance=\"{instance}\", job=\"pay\""));
+}
+
+#[test]
+fn the_first_metric_of_a_query_is_found_for_a_suggestion() {
+    assert_eq!(first_metric(" pay_duraton "), Some("pay_duraton"));
+    assert_eq!(first_metric("sum by (le) (rate(a:b_bucket{c=\"[\"}[5m]))"), Some("a:b_bucket"));
+    assert_eq!(["{job=\"a\"}", "sum(a)[5m:]", "a > 1"].map(first_metric), [None; 3]);
 }

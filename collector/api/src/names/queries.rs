@@ -7,6 +7,13 @@ use model::{Field, Filter, RecordField, Signal, Telemetry};
 const KEYWORDS: &str = "and or unless atan2 by without on ignoring group_left group_right bool offset start end inf nan sum avg \
     count min max group stddev stdvar topk bottomk count_values quantile limitk limit_ratio";
 
+/// The histograms that are counted from spans.
+const NATIVE: [&str; 3] = [
+    "traces_spanmetrics_latency",
+    "traces_service_graph_request_client_seconds",
+    "traces_service_graph_request_server_seconds",
+];
+
 /// Returns `None` where the signal cannot have such a name.
 pub(super) fn query_for(name: &Name, signal: Telemetry) -> Option<String> {
     match signal {
@@ -39,8 +46,19 @@ fn promql_for(name: &Name) -> Option<String> {
         true => format!("{text}{suffix}"),
         false => format!("{{{}}}", quoted(&format!("{text}{suffix}"))),
     };
+    // What is counted from spans has no job.
+    let (labels, matchers) = match text {
+        "traces_spanmetrics_calls_total" | "traces_spanmetrics_latency" => ("service", "{is_request!=\"false\"}"),
+        _ if text.starts_with("traces_service_graph_") => ("client, server", ""),
+        _ if text.starts_with("traces_proxy_") => ("service", ""),
+        _ => ("job", ""),
+    };
+    let rate = format!("sum by ({labels}) (rate({}{matchers}[5m]))", series(""));
+    let is_native = NATIVE.contains(&text);
     Some(match (name.kind, name.metric_type) {
-        (NameKind::Metric, "counter") => format!("sum by (job) (rate({}[5m]))", series("")),
+        (NameKind::Metric, "counter") => rate,
+        (NameKind::Metric, _) if is_native => format!("histogram_quantile(0.95, {rate})"),
+        // Native histograms answer to this too.
         (NameKind::Metric, "histogram") => {
             format!("histogram_quantile(0.95, sum by (job, le) (rate({}[5m])))", series("_bucket"))
         }

@@ -145,7 +145,9 @@ impl Parser<'_, '_> {
         for (index, argument) in arguments.iter().enumerate() {
             let (wanted, got) = (kind_name(kinds[index.min(kinds.len() - 1)]), kind_name(argument.value_kind()));
             if wanted != got {
-                return self.fail(place, format!("expected type {wanted} in call to function '{name}', got {got}"));
+                let hint = if wanted == kind_name(Range) { "; a range is written `x[5m]`" } else { "" };
+                return self
+                    .fail(place, format!("expected type {wanted} in call to function '{name}', got {got}{hint}"));
             }
         }
         Ok(arguments)
@@ -157,8 +159,8 @@ fn kind_name(kind: ValueKind) -> &'static str {
     match kind {
         Scalar => "scalar",
         Text => "string",
-        Vector => "vector",
-        Range => "matrix",
+        Vector => "instant vector",
+        Range => "range vector",
     }
 }
 

@@ -40,7 +40,10 @@ fn unknown_functions_are_named_with_the_nearest_known_one() {
 
 #[test]
 fn mistakes_of_meaning_stand_at_the_word_they_are_about() {
-    refused("1 + rate(up)", "1:5: parse error: expected type matrix in call to function 'rate', got vector");
+    refused(
+        "1 + rate(up)",
+        "1:5: parse error: expected type range vector in call to function 'rate', got instant vector; a range is written `x[5m]`",
+    );
     refused(
         "up + {job=~\".*\"}",
         "1:6: parse error: this selects every series there is: ask for a name or for one label that is not empty",

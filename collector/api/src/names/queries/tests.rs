@@ -20,3 +20,17 @@ fn unknown_service_finds_senders_without_a_name_and_those_that_call_themselves_s
     let query = search_for(&name(NameKind::Service, "unknown_service", ""), Signal::Logs).unwrap();
     assert!(query.contains("service:*") && query.contains("unknown_service"), "{query}");
 }
+
+#[test]
+fn metrics_from_spans_are_shown_by_service() {
+    let query = |text, metric_type| promql_for(&name(NameKind::Metric, text, metric_type)).unwrap();
+    assert_eq!(
+        query("traces_spanmetrics_latency", "histogram"),
+        r#"histogram_quantile(0.95, sum by (service) (rate(traces_spanmetrics_latency{is_request!="false"}[5m])))"#
+    );
+    assert_eq!(
+        query("traces_service_graph_request_total", "counter"),
+        "sum by (client, server) (rate(traces_service_graph_request_total[5m]))"
+    );
+    assert_eq!(query("orders_total", "counter"), "sum by (job) (rate(orders_total[5m]))");
+}
