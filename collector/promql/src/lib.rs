@@ -32,6 +32,7 @@ mod hash;
 mod histograms;
 mod limits;
 mod moments;
+pub mod notation;
 mod notes;
 mod number;
 mod quantile;

@@ -6,7 +6,7 @@
 //!
 //! Start at [`parse`].
 
-mod literals;
+pub(crate) mod literals;
 mod tokens;
 
 mod calls;

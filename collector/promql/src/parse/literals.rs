@@ -31,7 +31,7 @@ pub(super) fn too_long(duration: &str) -> String {
     format!("`{duration}` is longer than a thousand years")
 }
 
-fn duration_ms(mut rest: &str) -> Option<f64> {
+pub(crate) fn duration_ms(mut rest: &str) -> Option<f64> {
     let (mut units, mut total) = (UNITS.iter(), 0.0);
     while !rest.is_empty() {
         let (count, after) = rest.split_at(rest.find(|next: char| !next.is_ascii_digit())?);
@@ -43,7 +43,7 @@ fn duration_ms(mut rest: &str) -> Option<f64> {
 }
 
 /// The bytes of a text with its quotes; `None` if an escape is unknown.
-pub(super) fn unquote(quoted: &str) -> Option<Vec<u8>> {
+pub(crate) fn unquote(quoted: &str) -> Option<Vec<u8>> {
     let mut rest = quoted.get(1..quoted.len().checked_sub(1)?)?;
     let mut bytes = Vec::with_capacity(rest.len());
     while let Some((plain, escape)) = rest.split_once('\\').filter(|_| !quoted.starts_with('`')) {

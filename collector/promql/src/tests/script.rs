@@ -2,12 +2,9 @@
 //!
 //! A script loads series and evaluates queries over them. A blank line ends a command, and a comment counts as one.
 
-use super::memory::labels;
-use crate::Query;
-use crate::histograms::joined_hint;
-use crate::plan::Kind;
-use model::{Bucket, BucketLayout, LabelSet, NAME_LABEL, NativeHistogram, ResetHint, STALE};
-use std::sync::{Arc, OnceLock};
+use crate::notation;
+pub(super) use crate::notation::Item;
+use model::LabelSet;
 
 #[derive(Debug)]
 pub(super) enum Command {
@@ -24,14 +21,6 @@ pub(super) struct Load {
     pub(super) starts: Vec<(LabelSet, Vec<Option<i64>>)>,
     /// Classic histograms are there as native ones too.
     pub(super) converts_histograms: bool,
-}
-
-#[derive(Debug, Clone, PartialEq)]
-pub(super) enum Item {
-    Gap,
-    Value(f64),
-    /// A native histogram, and whether its reset hint was written.
-    Histogram(Arc<NativeHistogram>, bool),
 }
 
 #[derive(Debug, Default)]
@@ -147,7 +136,7 @@ fn expect(eval: &mut Eval, expectation: &str) {
         "no_warn" => eval.has_no_warning = true,
         "no_info" => eval.has_no_info = true,
         "ordered" => eval.is_ordered = true,
-        "string" => eval.text = Some(unquoted(rest)),
+        "string" => eval.text = Some(notation::quoted(rest).unwrap().0),
         // range vector from 0 to 5m step 1m
         "range" => {
             let words: Vec<&str> = rest.split_whitespace().collect();
@@ -173,13 +162,6 @@ pub(super) fn duration(text: &str) -> i64 {
     total
 }
 
-fn unquoted(literal: &str) -> String {
-    match &Query::parse(literal).unwrap().plan().kind {
-        Kind::Text(text) => text.clone(),
-        other => panic!("no text: {other:?}"),
-    }
-}
-
 /// The two sides of `metric{a="b"}@st _ -1mx2 -30s-1mx2`.
 fn starts((metric, words): (&str, &str)) -> (LabelSet, Vec<Option<i64>>) {
     let mut offsets = Vec::new();
@@ -198,166 +180,6 @@ fn starts((metric, words): (&str, &str)) -> (LabelSet, Vec<Option<i64>>) {
 
 /// `metric{a="b"} 1 2+1x5 _`.
 fn series(line: &str) -> (LabelSet, Vec<Item>) {
-    let mut pairs: Vec<(String, String)> = Vec::new();
-    let name_end = line.find(|next: char| next == '{' || next.is_whitespace()).unwrap_or(line.len());
-    let (name, mut rest) = line.split_at(name_end);
-    if !name.is_empty() {
-        pairs.push((NAME_LABEL.to_owned(), name.to_owned()));
-    }
-    if rest.starts_with('{') && !rest.starts_with("{{") {
-        rest = &rest[1..];
-        loop {
-            rest = rest.trim_start_matches([' ', ',']);
-            if let Some(after) = rest.strip_prefix('}') {
-                rest = after;
-                break;
-            }
-            let (name, after) = match quoted(rest) {
-                Some((name, after)) => (name, after),
-                None => {
-                    let end = rest.find(['=', ' ']).unwrap();
-                    (rest[..end].to_owned(), &rest[end..])
-                }
-            };
-            match after.trim_start().strip_prefix('=') {
-                Some(value) => {
-                    let (value, after) = quoted(value.trim_start()).unwrap();
-                    pairs.push((name, value));
-                    rest = after;
-                }
-                None => {
-                    pairs.push((NAME_LABEL.to_owned(), name));
-                    rest = after;
-                }
-            }
-        }
-    }
-    let pairs: Vec<(&str, &str)> = pairs.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
-    (labels(&pairs), items(rest))
-}
-
-fn quoted(text: &str) -> Option<(String, &str)> {
-    let quote = text.chars().next().filter(|quote| matches!(quote, '"' | '\'' | '`'))?;
-    let mut is_escaped = false;
-    for (offset, next) in text.char_indices().skip(1) {
-        if next == quote && !is_escaped {
-            let end = offset + 1;
-            return Some((unquoted(&text[..end]), &text[end..]));
-        }
-        is_escaped = next == '\\' && !is_escaped;
-    }
-    None
-}
-
-fn items(text: &str) -> Vec<Item> {
-    let mut items = Vec::new();
-    let mut rest = text.trim_start();
-    while !rest.is_empty() {
-        if rest.starts_with("{{") {
-            rest = histograms(rest, &mut items).trim_start();
-            continue;
-        }
-        let end = rest.find(char::is_whitespace).unwrap_or(rest.len());
-        sequence(&rest[..end], &mut items);
-        rest = rest[end..].trim_start();
-    }
-    items
-}
-
-/// Reads `{{..}}`, `{{..}}x4` or `{{..}}+{{..}}x4`, and returns the text after it.
-fn histograms<'t>(text: &'t str, items: &mut Vec<Item>) -> &'t str {
-    let (first, mut rest) = text[2..].split_once("}}").unwrap();
-    let (mut value, mut step) = (histogram(first), None);
-    let is_falling = rest.starts_with('-');
-    if rest.starts_with("+{{") || rest.starts_with("-{{") {
-        let (second, after) = rest[3..].split_once("}}").unwrap();
-        (step, rest) = (Some(histogram(second)), after);
-    }
-    let has_hint = text[..text.len() - rest.len()].contains("counter_reset_hint");
-    let (repeats, rest) = rest.split_at(rest.find(char::is_whitespace).unwrap_or(rest.len()));
-    for _ in 0..=repeats.strip_prefix('x').map_or(0, |count| count.parse().unwrap()) {
-        items.push(Item::Histogram(Arc::new(value.clone()), has_hint));
-        if let Some(step) = &step {
-            if is_falling { value.subtract(step) } else { value.add(step) }.unwrap();
-            value.reset_hint = joined_hint(value.reset_hint, step.reset_hint);
-        }
-    }
-    rest
-}
-
-/// `schema:0 sum:5 count:4 buckets:[1 2 1]`.
-fn histogram(text: &str) -> NativeHistogram {
-    let pattern = || regex::Regex::new(r"(\w+):\s*(?:\[(.*?)\]|(\S+))").unwrap();
-    static FIELD: OnceLock<regex::Regex> = OnceLock::new();
-    let fields: Vec<[&str; 2]> =
-        FIELD.get_or_init(pattern).captures_iter(text).map(|found| found.extract().1).collect();
-    let field = |key: &str| fields.iter().find(|[name, _]| *name == key).map(|[_, value]| *value);
-    let list = |key: &str| field(key).unwrap_or("").split_whitespace().map(|word| number(word).unwrap());
-    let figure = |key: &str| list(key).next().unwrap_or(0.0);
-    let buckets = |key: &str, offset: &str| {
-        let indexes = field(offset).map_or(0, |offset| offset.parse().unwrap())..;
-        indexes
-            .zip(list(key))
-            .map(|(index, count)| Bucket { index, count })
-            .filter(|bucket| bucket.count != 0.0)
-            .collect()
-    };
-    NativeHistogram {
-        reset_hint: match field("counter_reset_hint") {
-            None | Some("unknown") => ResetHint::Unknown,
-            Some("reset") => ResetHint::Reset,
-            Some("not_reset") => ResetHint::NotReset,
-            Some("gauge") => ResetHint::Gauge,
-            // Only our own scripts have it.
-            Some("delta") => ResetHint::Delta,
-            Some(other) => panic!("unknown hint {other:?}"),
-        },
-        layout: match field("schema").map_or(0, |schema| schema.parse().unwrap()) {
-            -53 => BucketLayout::Custom(list("custom_values").collect()),
-            scale => BucketLayout::Exponential { scale, zero_threshold: figure("z_bucket_w") },
-        },
-        count: figure("count"),
-        sum: figure("sum"),
-        zero_count: figure("z_bucket"),
-        positive: buckets("buckets", "offset"),
-        negative: buckets("n_buckets", "n_offset"),
-    }
-}
-
-fn sequence(word: &str, items: &mut Vec<Item>) {
-    if let Some(gaps) = word.strip_prefix('_') {
-        let count = gaps.strip_prefix('x').map_or(1, |count| count.parse().unwrap());
-        items.extend(std::iter::repeat_n(Item::Gap, count));
-        return;
-    }
-    if word == "stale" {
-        items.push(Item::Value(STALE));
-        return;
-    }
-    if let Ok(value) = number(word) {
-        items.push(Item::Value(value));
-        return;
-    }
-    let (values, count) = word.rsplit_once('x').unwrap_or_else(|| panic!("unknown item {word:?}"));
-    let count: usize = count.parse().unwrap();
-    if let Ok(value) = number(values) {
-        items.extend(std::iter::repeat_n(Item::Value(value), count + 1));
-        return;
-    }
-    // The sign of the step is the last one that does not belong to an exponent.
-    let places = values.char_indices().skip(1).filter(|&(place, next)| {
-        matches!(next, '+' | '-') && !matches!(values.as_bytes()[place - 1], b'e' | b'E' | b'+' | b'-')
-    });
-    let (place, _) = places.last().unwrap_or_else(|| panic!("unknown item {word:?}"));
-    let (start, step) = (number(&values[..place]).unwrap(), number(&values[place..]).unwrap());
-    let mut value = start;
-    for _ in 0..=count {
-        items.push(Item::Value(value));
-        value += step;
-    }
-}
-
-fn number(text: &str) -> Result<f64, std::num::ParseFloatError> {
-    // Signs may be doubled: `1--2x3`.
-    text.replace("--", "").replace("+-", "-").parse()
+    let (labels, values) = notation::labels(line).unwrap_or_else(|| panic!("no series: {line}"));
+    (labels, notation::items(values).unwrap())
 }
