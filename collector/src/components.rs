@@ -237,9 +237,11 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         history: metrics.history.clone(),
         store_dir: metrics::STORE_DIR,
     };
+    let alert_file = RulesRunner::state_file(disk.clone(), &settings.data_dir);
     let backup = Arc::new(DataBackup::new(disk, settings.data_dir, log.clone(), places.into(), metric_source));
     let book = Arc::new(RuleBook::new(settings.rules.tenant.clone()));
     let places = RulesResources {
+        alert_file,
         fleet: metrics.fleet.clone(),
         history: metrics.history.clone(),
         ingest: metrics.ingest.clone(),

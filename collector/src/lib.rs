@@ -38,6 +38,7 @@ pub use lifecycle::{Collector, Prepared};
 pub use listeners::Addresses;
 pub use metrics::Metric;
 pub use openapi::openapi_document;
+pub use rules_file::{RulesReport, check_rules};
 pub use signals::{PartId, RebuildReport, StoreCheck};
 
 #[cfg(test)]

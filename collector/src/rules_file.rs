@@ -1,172 +1,133 @@
-//! Rule files in the Prometheus format. All errors in a file are reported at once, each with its location.
+//! Finds and reads rule files and their unit tests, for the runner and for `outrigger check`.
 
-use rules::{AlertRule, Group, Rule, RuleKind, Template};
-use schemars::JsonSchema;
-use serde::Deserialize;
-use service::config::{Check, Config, ConfigDuration};
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use regex::Regex;
+use rules::{RuleFile, TestFile};
+use std::io::Read;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Largest file: a few thousand rules.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
-/// A file.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-#[derive(Default)]
-struct RulesFile {
-    /// The rule groups.
-    groups: Vec<GroupText>,
+/// What `outrigger check` found in rule files and unit tests.
+#[derive(Debug, Default)]
+pub struct RulesReport {
+    /// A line for each file, each mistake, each warning and each failed test.
+    pub text: String,
+    /// Mistakes and failed tests.
+    pub mistakes: usize,
 }
 
-/// Rules that are evaluated one after the other.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct GroupText {
-    /// Unique in the file.
-    #[schemars(length(min = 1))]
-    name: String,
-    /// The time between evaluations.
-    #[serde(default)]
-    #[schemars(extend("x-least" = "1s"))]
-    interval: Option<ConfigDuration>,
-    /// How far in the past the rules are evaluated.
-    #[serde(default)]
-    query_offset: Option<ConfigDuration>,
-    /// Most series per rule; 0 means no limit.
-    #[serde(default)]
-    limit: usize,
-    /// Added to the series of all rules.
-    #[serde(default)]
-    labels: BTreeMap<String, String>,
-    /// In the order of evaluation.
-    #[serde(default)]
-    rules: Vec<RuleText>,
-}
-
-/// One rule.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct RuleText {
-    /// The metric that is written.
-    #[serde(default)]
-    record: Option<String>,
-    /// Or the name of the alert.
-    #[serde(default)]
-    alert: Option<String>,
-    /// The query, in PromQL.
-    #[schemars(length(min = 1))]
-    expr: String,
-    /// How long the query must return a series before the alert fires.
-    #[serde(default, rename = "for")]
-    hold: Option<ConfigDuration>,
-    /// How long the alert keeps firing after the query stops returning the series.
-    #[serde(default)]
-    keep_firing_for: Option<ConfigDuration>,
-    /// Added to each series.
-    #[serde(default)]
-    labels: BTreeMap<String, String>,
-    /// Descriptive texts, such as a summary.
-    #[serde(default)]
-    annotations: BTreeMap<String, String>,
-}
-
-impl Config for RulesFile {
-    fn check(&self, check: &mut Check<'_>) {
-        let mut names = BTreeSet::new();
-        for (number, group) in self.groups.iter().enumerate() {
-            let at = format!("groups[{number}]");
-            if !names.insert(&group.name) {
-                check.refuse(
-                    &[&format!("{at}.name")],
-                    format!("{:?} stands twice", group.name),
-                    "a different name for each group",
-                );
-            }
-            for (number, rule) in group.rules.iter().enumerate() {
-                let at = format!("{at}.rules[{number}]");
-                if let Err((key, message, allowed)) = rule_of(rule, &BTreeMap::new()) {
-                    check.refuse(&[&format!("{at}.{key}"), &at], message, allowed);
-                }
-            }
-        }
-    }
-}
-
-/// Reads a file.
-///
-/// # Errors
-/// All errors in the file, as readable text.
-pub(crate) fn load(path: &Path, interval: Duration) -> Result<Vec<Group>, String> {
-    let name = path.display().to_string();
-    // A relative path depends on the working directory, which may not be the one the operator expects.
-    let cannot = |error: std::io::Error| {
-        let whole = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-        format!("cannot read {}: {error}", whole.display())
-    };
-    if std::fs::metadata(path).map_err(cannot)?.len() > FILE_BYTES_MAX {
-        return Err(format!("{name} has more than {FILE_BYTES_MAX} bytes"));
-    }
-    // In rule files `${` belongs to the replacement of a regular expression, and is not an environment variable.
-    let text = std::fs::read_to_string(path).map_err(cannot)?.replace("${", "$${");
-    let file: RulesFile = service::config::parse(&name, &text, &|_| None).map_err(|mistakes| mistakes.to_string())?;
-    let groups = file.groups.iter().map(|group| {
-        // All of them were checked a moment ago.
-        let rules = group.rules.iter().filter_map(|rule| rule_of(rule, &group.labels).ok()).collect();
-        let interval = group.interval.as_ref().map_or(interval, |interval| interval.0);
-        let mut made = Group::new(group.name.clone(), name.clone(), interval, rules);
-        made.offset = group.query_offset.as_ref().map_or(Duration::ZERO, |offset| offset.0);
-        made.limit = group.limit;
-        made
-    });
-    Ok(groups.collect())
-}
-
-/// The invalid key, what is wrong with it, and what is allowed.
-type RuleMistake = (String, String, &'static str);
-
-fn rule_of(rule: &RuleText, of_group: &BTreeMap<String, String>) -> Result<Rule, RuleMistake> {
-    let query = promql::Query::parse(&rule.expr)
-        .map_err(|error| ("expr".to_owned(), error.to_string(), "a query in PromQL"))?;
-    let texts = |key: &str, texts: &BTreeMap<String, String>| {
-        let one = |(name, text): (&String, &String)| match Template::parse(text) {
-            Ok(template) => Ok((name.clone(), template)),
-            Err(error) => {
-                Err((format!("{key}.{name}"), error.to_string(), "a text with placeholders such as {{ $labels.job }}"))
-            }
+/// Checks rule files, and runs those files that are unit tests. A path may be a pattern.
+pub fn check_rules(patterns: &[PathBuf]) -> RulesReport {
+    let mut report = RulesReport::default();
+    for path in report.expand(patterns) {
+        let name = path.display().to_string();
+        let Some(tests) = read(&path).ok().and_then(|text| TestFile::parse(&name, &text)) else {
+            report.load(&path);
+            continue;
         };
-        texts.iter().map(one).collect::<Result<Vec<_>, RuleMistake>>()
-    };
-    let mut labels = texts("labels", of_group)?;
-    labels.extend(texts("labels", &rule.labels)?);
-    let kind = match (&rule.record, &rule.alert) {
-        (Some(record), None) => {
-            let is_name = |first: bool, letter: char| {
-                letter.is_ascii_alphabetic() || "_:".contains(letter) || (!first && letter.is_ascii_digit())
-            };
-            if record.is_empty() || !record.chars().enumerate().all(|(place, letter)| is_name(place == 0, letter)) {
-                return Err((
-                    "record".to_owned(),
-                    format!("{record:?} is not a valid metric name"),
-                    "letters, digits, _ and :",
-                ));
-            }
-            if rule.hold.is_some() || rule.keep_firing_for.is_some() || !rule.annotations.is_empty() {
-                let message = "`for`, `keep_firing_for` and `annotations` belong to alerts".to_owned();
-                return Err(("record".to_owned(), message, "`alert` instead of `record`, or neither of these"));
-            }
-            RuleKind::Record(record.clone())
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let patterns: Vec<PathBuf> = tests.rule_files().into_iter().map(|pattern| folder.join(pattern)).collect();
+        let files: Vec<RuleFile> = report.expand(&patterns).iter().map(|path| report.load(path)).collect();
+        let outcome = tests.run(&files);
+        report.text.extend(outcome.failures.iter().map(|failure| format!("{failure}\n")));
+        report.text.push_str(&format!("{name}: tests: {} passed, {} failed\n", outcome.passed, outcome.failures.len()));
+        report.mistakes += outcome.failures.len();
+    }
+    report
+}
+
+impl RulesReport {
+    fn expand(&mut self, patterns: &[PathBuf]) -> Vec<PathBuf> {
+        for pattern in patterns.iter().filter(|pattern| matching(pattern).is_empty()) {
+            self.text.push_str(&format!("{}: warning: no file matches\n", pattern.display()));
         }
-        (None, Some(alert)) => RuleKind::Alert(AlertRule {
-            name: alert.clone(),
-            hold: rule.hold.as_ref().map_or(Duration::ZERO, |hold| hold.0),
-            keep_firing: rule.keep_firing_for.as_ref().map_or(Duration::ZERO, |keep| keep.0),
-            annotations: texts("annotations", &rule.annotations)?,
-        }),
-        _ => return Err(("expr".to_owned(), "a rule records or alerts".to_owned(), "either `record` or `alert`")),
-    };
-    Ok(Rule { query, labels, kind })
+        expand(patterns)
+    }
+
+    fn load(&mut self, path: &Path) -> RuleFile {
+        let file = load(path, Duration::from_secs(60));
+        self.text.extend(file.problems.iter().map(|problem| format!("{problem}\n")));
+        self.text.push_str(&format!("{}: valid rules: {}\n", file.name, file.rule_count()));
+        self.mistakes += file.problems.iter().filter(|problem| !problem.is_warning).count();
+        file
+    }
+}
+
+/// Reads a rule file. `interval` is for groups that set none.
+pub(crate) fn load(path: &Path, interval: Duration) -> RuleFile {
+    let name = path.display().to_string();
+    match read(path) {
+        Ok(text) => RuleFile::parse(&name, &text, interval),
+        Err(reason) => RuleFile::unreadable(&name, reason, interval),
+    }
+}
+
+/// Opens a file, or says why it cannot be opened.
+pub(crate) fn open(path: &Path) -> Result<std::fs::File, String> {
+    std::fs::File::open(path).map_err(|error| cannot_read(path, &error))
+}
+
+fn read(path: &Path) -> Result<String, String> {
+    let mut text = String::new();
+    open(path)?.take(FILE_BYTES_MAX + 1).read_to_string(&mut text).map_err(|error| cannot_read(path, &error))?;
+    if text.len() as u64 > FILE_BYTES_MAX {
+        return Err(format!("the file has more than {FILE_BYTES_MAX} bytes; split it"));
+    }
+    Ok(text)
+}
+
+fn cannot_read(path: &Path, error: &std::io::Error) -> String {
+    // A relative path depends on the working directory, which may not be the one the operator expects.
+    format!("cannot read {}: {error}", std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display())
+}
+
+/// The files that paths and patterns name, each once. A path without wildcards is listed even if it does not exist.
+pub(crate) fn expand(patterns: &[PathBuf]) -> Vec<PathBuf> {
+    let mut seen = std::collections::BTreeSet::new();
+    patterns.iter().flat_map(|pattern| matching(pattern)).filter(|path| seen.insert(path.clone())).collect()
+}
+
+/// Whether a path has one of the wildcards `*`, `?` and `[a-z]`.
+pub(crate) fn is_pattern(path: &Path) -> bool {
+    path.to_string_lossy().contains(['*', '?', '['])
+}
+
+fn matching(pattern: &Path) -> Vec<PathBuf> {
+    if !is_pattern(pattern) || pattern.exists() {
+        return vec![pattern.to_owned()];
+    }
+    let mut paths = vec![PathBuf::new()];
+    for part in pattern {
+        let Some(regex) = is_pattern(part.as_ref()).then(|| regex_of(&part.to_string_lossy())).flatten() else {
+            paths.iter_mut().for_each(|path| path.push(part));
+            continue;
+        };
+        let entries = paths.iter().flat_map(|folder| {
+            let entries = std::fs::read_dir(Path::new(".").join(folder)).into_iter().flatten().flatten();
+            let names = entries.map(|entry| entry.file_name());
+            names.filter(|name| regex.is_match(&name.to_string_lossy())).map(|name| folder.join(name))
+        });
+        paths = entries.collect();
+    }
+    paths.retain(|path| path.is_file());
+    paths.sort();
+    paths
+}
+
+fn regex_of(pattern: &str) -> Option<Regex> {
+    let (mut text, mut is_in_class) = (String::new(), false);
+    for letter in pattern.chars() {
+        match (letter, is_in_class) {
+            ('*', false) => text.push_str(".*"),
+            ('?', false) => text.push('.'),
+            ('[', false) | (']' | '-' | '^', true) => text.push(letter),
+            _ => text.push_str(&regex::escape(&letter.to_string())),
+        }
+        is_in_class = letter == '[' || (is_in_class && letter != ']');
+    }
+    Regex::new(&format!("^{text}$")).ok()
 }
 
 #[cfg(test)]

@@ -1,31 +1,40 @@
 //! Runs rules: a thread evaluates them over the history of metrics, and a task sends the alerts.
+//!
+//! Always true: a change in the state of alerts is synced before its notification leaves. If the disk fails, the
+//! notification leaves anyway, because it may be the one about that disk.
 
 use crate::maintenance::StopFlag;
 use crate::rules_file;
 use api::{AlertNews, AlertSender, RuleBook};
-use basics::{Clock, MemoryBudget, TenantId};
+use basics::{Clock, Disk, MemoryBudget, StateFile, TenantId, error_chain};
 use fleet_metrics::FleetMetrics;
 use ingest::{Ingest, TenantDirectory};
 use metric_store::MetricStore;
+use model::LabelSet;
 use promql::{Answer, Engine, PromqlError, Query, Settings};
 use query::QueryGuard;
-use rules::{Asker, Group};
-use std::path::PathBuf;
+use rules::{ALERT_STATE_FORMAT, Alert, Asker, External, RuleFile, RuleSet};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, SystemTime};
 use tokio::sync::mpsc;
 
+/// The file of alerts in the data directory.
+const STATE_FILE: &str = "alerts";
 /// How often to check whether a group is due.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How often to check whether a file has changed.
 const FILES_INTERVAL: Duration = Duration::from_secs(10);
-/// Longest evaluation of one rule.
+/// Longest query of a rule or of a template.
 const RULE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Rules share this part of the memory budget, which queries cannot take.
 const MEMORY_SHARE_OF_BUDGET: u64 = 8;
 /// Notifications waiting to be sent. Further ones are dropped and repeated a minute later.
-const NEWS_MAX: usize = 64;
+const NEWS_MAX: usize = 256;
+
+/// A path, and the modification time and length of its file.
+type FileVersion = (PathBuf, Option<(SystemTime, u64)>);
 
 /// The settings for evaluating rules.
 pub(crate) struct RulesSettings {
@@ -34,6 +43,7 @@ pub(crate) struct RulesSettings {
     pub(crate) tenant: basics::TenantName,
     pub(crate) alertmanagers: Vec<String>,
     pub(crate) webhooks: Vec<String>,
+    pub(crate) external: External,
 }
 
 /// The thread that evaluates rules.
@@ -47,14 +57,22 @@ pub(crate) struct RulesRunner {
     memory: MemoryBudget,
     book: Arc<RuleBook>,
     news: mpsc::Sender<AlertNews>,
-    groups: Vec<(Group, Duration)>,
-    /// The modification times of the files when they were last read.
-    read: Vec<Option<SystemTime>>,
+    rules: RuleSet,
+    /// When each group is evaluated next.
+    due: Vec<Duration>,
+    alert_file: StateFile,
+    /// The file is behind the state in memory.
+    is_unsaved: bool,
+    is_save_failing: bool,
+    /// The files when they were last read.
+    read: Option<Vec<FileVersion>>,
     check_files_at: Duration,
 }
 
 /// The stores and services that rules use.
 pub(crate) struct RulesResources {
+    /// From [`RulesRunner::state_file`].
+    pub(crate) alert_file: StateFile,
     pub(crate) fleet: Arc<FleetMetrics>,
     pub(crate) history: Arc<MetricStore>,
     /// The admission of metrics.
@@ -65,6 +83,11 @@ pub(crate) struct RulesResources {
 }
 
 impl RulesRunner {
+    /// Names the file that keeps the state of alerts.
+    pub(crate) fn state_file(disk: Arc<dyn Disk>, data_dir: &Path) -> StateFile {
+        StateFile::new(disk, data_dir.join(STATE_FILE), ALERT_STATE_FORMAT)
+    }
+
     /// Returns the thread's body, and the task that sends alerts.
     pub(crate) fn new(
         settings: RulesSettings,
@@ -73,7 +96,7 @@ impl RulesRunner {
     ) -> (RulesRunner, AlertSender) {
         let (news, receiver) = mpsc::channel(NEWS_MAX);
         let sender = AlertSender::new(&settings.alertmanagers, &settings.webhooks, receiver);
-        let RulesResources { fleet, history, ingest, tenants, clock, budget } = resources;
+        let RulesResources { alert_file, fleet, history, ingest, tenants, clock, budget } = resources;
         let memory = budget.share(budget.limit_bytes() / MEMORY_SHARE_OF_BUDGET);
         let runner = RulesRunner {
             settings,
@@ -85,90 +108,137 @@ impl RulesRunner {
             memory,
             book,
             news,
-            groups: Vec::new(),
-            read: Vec::new(),
+            rules: RuleSet::default(),
+            due: Vec::new(),
+            alert_file,
+            is_unsaved: false,
+            is_save_failing: false,
+            read: None,
             check_files_at: Duration::ZERO,
         };
         (runner, sender)
     }
 
     pub(crate) fn run(mut self, stop: &StopFlag) {
+        self.restore();
         while !stop.wait(POLL_INTERVAL) {
             let now = self.clock.monotonic();
             if now >= self.check_files_at {
                 self.check_files_at = now + FILES_INTERVAL;
                 self.read_files(now);
             }
-            // During the replay, missing data would raise false alerts, and pending alerts could not be restored.
+            // During the replay, missing data would raise false alerts and resolve true ones.
             if !self.ingest.is_replaying() {
                 self.evaluate(now, stop);
             }
         }
     }
 
-    /// Reloads the files when one has changed. After an error the old rules stay in effect.
+    fn restore(&mut self) {
+        let saved = self.alert_file.read().map_err(|error| error_chain(&error));
+        let decode =
+            |bytes: Option<Vec<u8>>| RuleSet::decode(&bytes.unwrap_or_default()).ok_or("it is malformed".to_owned());
+        match saved.and_then(decode) {
+            Ok(rules) => self.rules = rules,
+            Err(error) => {
+                tracing::error!(error, "the saved state of alerts cannot be read; all alerts start over");
+                self.is_unsaved = true;
+            }
+        }
+    }
+
+    fn save(&mut self) {
+        let saved = self.alert_file.write(&self.rules.encode());
+        if let (Err(error), false) = (&saved, self.is_save_failing) {
+            tracing::error!(error = error_chain(error), "the state of alerts cannot be saved; alerts are still sent");
+        }
+        (self.is_unsaved, self.is_save_failing) = (saved.is_err(), saved.is_err());
+    }
+
+    /// Reloads the files when one has changed, appeared or disappeared.
     fn read_files(&mut self, now: Duration) {
-        let changed = |path: &PathBuf| std::fs::metadata(path).and_then(|facts| facts.modified()).ok();
-        let read: Vec<Option<SystemTime>> = self.settings.files.iter().map(changed).collect();
+        let stamp = |path: &Path| std::fs::metadata(path).and_then(|facts| Ok((facts.modified()?, facts.len()))).ok();
+        let paths = rules_file::expand(&self.settings.files);
+        let read = Some(paths.iter().map(|path| (path.clone(), stamp(path))).collect());
         if read == self.read {
             return;
         }
         self.read = read;
-        let interval = self.settings.interval;
-        let groups =
-            self.settings.files.iter().map(|file| rules_file::load(file, interval)).collect::<Result<Vec<_>, _>>();
-        match groups {
-            Ok(groups) => {
-                // Alerts survive a reload, because their state is in the history.
-                self.groups = groups.into_iter().flatten().map(|group| (group, now)).collect();
-                let count: usize = self.groups.iter().map(|(group, _)| group.view().rules.len()).sum();
-                tracing::info!(rules = count, groups = self.groups.len(), "rules read");
-                self.show();
+        let files: Vec<RuleFile> = paths.iter().map(|path| rules_file::load(path, self.settings.interval)).collect();
+        for problem in files.iter().flat_map(|file| &file.problems) {
+            let (at, message) = (&*problem.location, &*problem.message);
+            if problem.is_warning {
+                tracing::warn!(at, problem = message, "a rule may not work as intended");
+            } else {
+                tracing::error!(at, problem = message, "a rule file has a mistake; the other rules are in effect");
             }
-            Err(mistakes) => tracing::error!("rules are not reloaded, because a file has mistakes:\n{mistakes}"),
         }
+        if !self.settings.files.is_empty() {
+            let rules: usize = files.iter().map(RuleFile::rule_count).sum();
+            tracing::info!(rules, files = files.len(), "rules read");
+        }
+        self.rules.replace(files, &self.settings.external);
+        self.due = vec![now; self.rules.groups().len()];
+        self.is_unsaved |= self.rules.has_alerts();
+        self.book.set(self.rules.views());
     }
 
     fn evaluate(&mut self, now: Duration, stop: &StopFlag) {
         // A tenant without an id has no metrics, and nothing can be written for it.
         let Some(tenant) = self.tenants.find(&self.settings.tenant) else { return };
-        let (clock, memory) = (&self.clock, &self.memory);
-        let asker = HistoryAsker { history: &self.history, tenant, clock, memory, is_given_up: stop.flag() };
         let mut has_run = false;
-        for (group, due) in &mut self.groups {
-            if now < *due || stop.is_set() {
+        for place in 0..self.due.len() {
+            if now < self.due[place] || stop.is_set() {
                 continue;
             }
             // Advance by whole intervals, so a late evaluation does not shift the later ones.
-            while *due <= now {
-                *due += group.interval;
+            while self.due[place] <= now {
+                self.due[place] += self.rules.groups()[place].interval;
             }
-            let (fleet, history) = (&self.fleet, &self.history);
-            let begun = self.clock.monotonic();
-            let evaluated = group.evaluate(self.clock.now().0.div_euclid(1_000_000), &asker, &mut |work| {
-                fleet.still(|| history.write(tenant, |sink| work(sink)));
-            });
-            group.note_duration(self.clock.monotonic().saturating_sub(begun));
+            self.evaluate_group(place, tenant, stop);
             has_run = true;
-            // A cancelled query does not count as a failure of its rule.
-            let failed = if stop.is_set() { Vec::new() } else { evaluated.failed };
-            for (rule, error) in failed {
-                tracing::warn!(group = &*group.name, rule = &*rule, error = &*error, "a rule could not be evaluated");
-            }
-            if !evaluated.told.is_empty() {
-                let news = AlertNews { alerts: evaluated.told, patience: group.patience() };
-                if self.news.try_send(news).is_err() {
-                    tracing::warn!("too many alerts are waiting for their receivers; they are sent again in a minute");
-                }
-            }
         }
         if has_run {
-            self.show();
+            self.book.set(self.rules.views());
         }
     }
 
-    fn show(&self) {
-        self.book.set(self.groups.iter().map(|(group, _)| group.view()).collect());
+    fn evaluate_group(&mut self, place: usize, tenant: TenantId, stop: &StopFlag) {
+        let (fleet, history, clock, memory) = (&self.fleet, &self.history, &self.clock, &self.memory);
+        let asker = HistoryAsker { history, tenant, clock, memory, is_given_up: stop.flag() };
+        let begun = clock.monotonic();
+        let evaluated = self.rules.evaluate(place, clock.now().0.div_euclid(1_000_000), &asker, &mut |work| {
+            fleet.still(|| history.write(tenant, |sink| work(sink)));
+        });
+        // Cancelled queries are no failures, and their results are neither saved nor sent.
+        if stop.is_set() {
+            return;
+        }
+        let group = &mut self.rules.groups()[place];
+        group.note_duration(clock.monotonic().saturating_sub(begun));
+        for (rule, error) in evaluated.failed {
+            tracing::warn!(group = &*group.name, rule = &*rule, error = &*error, "a rule could not be evaluated");
+        }
+        for (rule, error) in evaluated.failed_templates {
+            tracing::warn!(group = &*group.name, rule = &*rule, error = &*error, "a template could not be expanded");
+        }
+        let patience = group.patience();
+        if evaluated.is_changed || self.is_unsaved {
+            self.save();
+        }
+        let External { labels: external, url } = &self.settings.external;
+        let labelled = |mut alert: Alert| {
+            alert.labels = LabelSet::new(external.iter().chain(alert.labels.iter()).cloned().collect());
+            alert
+        };
+        let news = AlertNews {
+            alerts: evaluated.told.into_iter().map(labelled).collect(),
+            patience,
+            external_url: url.clone(),
+        };
+        if !news.alerts.is_empty() && self.news.try_send(news).is_err() {
+            tracing::warn!("too many alerts are waiting for their receivers; they are sent again in a minute");
+        }
     }
 }
 
@@ -182,14 +252,15 @@ struct HistoryAsker<'a> {
 }
 
 impl Asker for HistoryAsker<'_> {
-    fn ask(&self, query: &Query, time_ms: i64, lookback: Option<Duration>) -> Result<Answer, PromqlError> {
+    fn monotonic(&self) -> Duration {
+        self.clock.monotonic()
+    }
+
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
         let deadline = self.clock.monotonic() + RULE_TIMEOUT;
         let guard = QueryGuard::new(self.clock.clone(), deadline, self.is_given_up.clone(), self.memory.clone());
         let limits = guard.for_series();
-        let mut settings = Settings::default();
-        if let Some(lookback) = lookback {
-            settings.lookback_ms = i64::try_from(lookback.as_millis()).unwrap_or(i64::MAX);
-        }
+        let settings = Settings::default();
         let stored = self.history.snapshot(self.tenant);
         let source = metric_store::ClassicView::of(&stored);
         Engine { source: &source, watch: &limits, workers: &limits, settings: &settings }.instant(query, time_ms)

@@ -3,6 +3,7 @@
 pub(crate) mod tips;
 
 use crate::cache_command::CacheCommand;
+use crate::check_command::CheckArgs;
 use crate::data_command::{BackupArgs, CheckDataArgs};
 use crate::delete_command::DeleteArgs;
 use crate::demo_command::DemoArgs;
@@ -89,8 +90,8 @@ pub(crate) enum Command {
     Delete(DeleteCommand),
     /// Check the machine, the configuration and incoming telemetry, with advice for each problem
     Doctor(DoctorArgs),
-    /// Check a configuration without starting; all mistakes are listed at once
-    Check(ConfigArgs),
+    /// Check a configuration or rule files, or run unit tests for rules; all mistakes are listed at once
+    Check(CheckArgs),
     /// Maintain the data directory: check, backup, rebuild-index
     #[command(subcommand)]
     Data(DataCommand),

@@ -30,6 +30,11 @@ impl Failure {
         Failure::with(ExitCode::Unavailable, message)
     }
 
+    /// A file of the operator has mistakes.
+    pub(crate) fn invalid(message: String) -> Failure {
+        Failure::with(ExitCode::of(ErrorClass::Invalid), message)
+    }
+
     /// Stored data is damaged.
     pub(crate) fn corrupt(message: String) -> Failure {
         Failure::with(ExitCode::of(ErrorClass::Corrupt), message)

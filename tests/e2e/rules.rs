@@ -116,6 +116,7 @@ fn an_alert_reaches_alertmanager_and_a_webhook_and_so_does_its_end() {
         let known = get(manager, "/api/v2/alerts", NETWORK_DEADLINE).unwrap().json().unwrap();
         if known[0]["labels"]["alertname"] == "QueueLong" {
             assert_eq!(known[0]["status"]["state"], "active", "{known}");
+            assert_eq!(known[0]["fingerprint"], alert["fingerprint"]);
             break;
         }
         assert!(begun.elapsed() < PATIENCE, "{known}");
@@ -134,6 +135,42 @@ fn an_alert_reaches_alertmanager_and_a_webhook_and_so_does_its_end() {
     let over = received.recv_timeout(PATIENCE).unwrap();
     assert_eq!((&over["status"], &over["alerts"][0]["status"]), (&json!("resolved"), &json!("resolved")), "{over}");
     assert!(process.terminate(PATIENCE).unwrap().success());
+}
+
+#[test]
+fn an_alert_keeps_its_start_across_a_kill_and_ends_when_its_rule_is_gone() {
+    let dir = tempfile::tempdir().unwrap();
+    let (hook, received) = webhook(0);
+    let rules = dir.path().join("shop.rules");
+    let pattern = json!(dir.path().join("*.rules"));
+    let collector_yaml = format!(
+        "  rules: {{ files: [{pattern}], webhooks: [\"http://{hook}\"], external_labels: {{ region: eu }} }}\n"
+    );
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+    let start = |text: &str| {
+        fs::write(&rules, text).unwrap();
+        OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap()
+    };
+    let next = || received.recv_timeout(PATIENCE).unwrap()["alerts"][0].take();
+    let process = start(RULES);
+    send(&process, 17);
+    let first = next();
+    process.kill().unwrap();
+    assert_eq!((&first["status"], &first["labels"]["region"]), (&json!("firing"), &json!("eu")));
+
+    // A rule with a mistake prevents neither the start nor the other rules.
+    let process = start(&format!("{RULES}      - {{ alert: Broken, expr: \"sum(\" }}\n"));
+    assert_eq!(next(), first);
+    let listed = get(process.web, "/api/v1/rules", NETWORK_DEADLINE).unwrap().json().unwrap();
+    let broken = &listed["data"]["groups"][0]["rules"][2];
+    assert_eq!((&broken["name"], &broken["health"]), (&json!("Broken"), &json!("err")), "{listed}");
+    assert!(process.printed().contains("shop.rules:13:"), "{}", process.printed());
+    process.kill().unwrap();
+
+    let _process = start("groups: []");
+    let last = next();
+    assert_eq!(last["status"], "resolved");
+    assert_eq!((&last["startsAt"], &last["fingerprint"]), (&first["startsAt"], &first["fingerprint"]));
 }
 
 #[test]

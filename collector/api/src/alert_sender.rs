@@ -5,11 +5,11 @@
 //! - the newest state of an alert is sent, including its resolution, however long the receiver was unreachable;
 //! - a receiver that permanently refuses one alert still gets the others. That alert is kept ([`refused`]).
 //!
-//! The lists are in memory. After a restart, alerts that still fire are sent again.
+//! The lists are in memory. After a restart, the rules send their firing and recently resolved alerts again.
 
 pub(crate) mod refused;
 
-use crate::json::{Time, labels_of, text_pairs};
+use crate::json::{Labels, Time, labels_of, text_pairs};
 use basics::error_chain;
 use bytes::Bytes;
 use http::header::CONTENT_TYPE;
@@ -48,6 +48,8 @@ pub struct AlertNews {
     pub alerts: Vec<Alert>,
     /// How long a firing alert stays valid without an update.
     pub patience: Duration,
+    /// The address at which people reach this collector; may be empty.
+    pub external_url: String,
 }
 
 /// The task that sends alerts.
@@ -100,6 +102,9 @@ struct UnsentAlerts {
     alerts: BTreeMap<LabelSet, Alert>,
     /// How long a firing alert stays valid at the receiver.
     patience: Duration,
+    external_url: String,
+    /// The name of the alerts in the last message to a webhook. Names take turns, so one that fails delays no other.
+    last_name: String,
     /// No more rules are evaluated.
     is_last: bool,
     refused: Refused,
@@ -119,6 +124,7 @@ impl UnsentAlerts {
     /// Queues alerts, replacing older states of the same ones. Returns how many were dropped.
     fn add(&mut self, news: &AlertNews) -> u64 {
         self.patience = news.patience;
+        self.external_url.clone_from(&news.external_url);
         let mut dropped = 0;
         for alert in &news.alerts {
             if self.alerts.len() >= UNSENT_MAX && !self.alerts.contains_key(&alert.labels) {
@@ -129,6 +135,15 @@ impl UnsentAlerts {
         }
         self.counts.dropped += dropped;
         dropped
+    }
+
+    /// The alerts of the next message to a webhook: those of one name.
+    fn next_group(&mut self) -> Vec<Alert> {
+        let names = || self.alerts.keys().map(|labels| labels.get("alertname"));
+        let next = names().filter(|name| **name > *self.last_name).min().or_else(|| names().min());
+        self.last_name = next.unwrap_or_default().to_owned();
+        let group = self.alerts.values().filter(|alert| alert.labels.get("alertname") == self.last_name);
+        group.take(MESSAGE_ALERTS_MAX).cloned().collect()
     }
 
     /// Removes the alerts that were sent, unless they have a newer state.
@@ -224,8 +239,12 @@ impl Receiver {
         let (mut pause, mut is_away) = (PAUSE.0, false);
         loop {
             let (alerts, patience, is_last) = {
-                let unsent = self.unsent();
-                let alerts: Vec<Alert> = unsent.alerts.values().take(MESSAGE_ALERTS_MAX).cloned().collect();
+                let mut unsent = self.unsent();
+                let alerts = if self.is_webhook {
+                    unsent.next_group()
+                } else {
+                    unsent.alerts.values().take(MESSAGE_ALERTS_MAX).cloned().collect()
+                };
                 (alerts, unsent.patience, unsent.is_last)
             };
             if alerts.is_empty() {
@@ -319,7 +338,9 @@ impl Receiver {
     }
 
     async fn send(&self, alerts: &[Alert], patience: Duration) -> SendOutcome {
-        let body = if self.is_webhook { for_webhook(alerts) } else { for_alertmanager(alerts, patience) };
+        let external_url = self.unsent().external_url.clone();
+        let body =
+            if self.is_webhook { for_webhook(alerts, &external_url) } else { for_alertmanager(alerts, patience) };
         let request = Request::post(&self.url)
             .header(CONTENT_TYPE, "application/json")
             .body(Full::new(Bytes::from(body.to_string())));
@@ -381,8 +402,8 @@ fn for_alertmanager(alerts: &[Alert], patience: Duration) -> Value {
     alerts.iter().map(one).collect()
 }
 
-/// Builds the body that Alertmanager itself sends to a webhook, version 4.
-fn for_webhook(alerts: &[Alert]) -> Value {
+/// Builds the body that Alertmanager itself sends to a webhook, version 4, with `group_by: [alertname]`.
+fn for_webhook(alerts: &[Alert], external_url: &str) -> Value {
     let one = |alert: &Alert| {
         let (status, end) = match alert.state {
             AlertState::Resolved { at_ms } => ("resolved", json!(Time::of_unix_ms(at_ms))),
@@ -390,13 +411,24 @@ fn for_webhook(alerts: &[Alert]) -> Value {
         };
         json!({
             "status": status, "labels": labels_of(&alert.labels), "annotations": text_pairs(&alert.annotations),
-            "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": end, "generatorURL": "", "fingerprint": "",
+            "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": end,
+            "generatorURL": external_url, "fingerprint": format!("{:016x}", alert.fingerprint()),
         })
     };
     let is_firing = alerts.iter().any(|alert| alert.state == AlertState::Firing);
+    let name = alerts.first().map_or("", |alert| alert.labels.get("alertname"));
+    let common = |pairs_of: fn(&Alert) -> Labels<'_>| {
+        let shared = alerts.iter().map(pairs_of).reduce(|mut shared, pairs| {
+            shared.retain(|name, value| pairs.get(name) == Some(value));
+            shared
+        });
+        shared.unwrap_or_default()
+    };
     json!({
-        "version": "4", "groupKey": "outrigger", "truncatedAlerts": 0, "status": if is_firing { "firing" } else { "resolved" },
-        "receiver": "outrigger", "groupLabels": {}, "commonLabels": {}, "commonAnnotations": {}, "externalURL": "",
+        "version": "4", "groupKey": format!("{{}}:{{alertname={name:?}}}"), "truncatedAlerts": 0, "status": if is_firing { "firing" } else { "resolved" },
+        "receiver": "outrigger", "groupLabels": { "alertname": name }, "externalURL": external_url,
+        "commonLabels": common(|alert| labels_of(&alert.labels)),
+        "commonAnnotations": common(|alert| text_pairs(&alert.annotations)),
         "alerts": alerts.iter().map(one).collect::<Vec<_>>(),
     })
 }

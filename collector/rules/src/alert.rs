@@ -25,7 +25,7 @@ pub struct Alert {
 }
 
 /// The state of an alert.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum AlertState {
     /// The series is there, and not yet for long enough.
     Pending,
@@ -60,6 +60,13 @@ impl Alert {
         self.told_ms.unwrap_or(self.active_ms)
     }
 
+    /// Identifies it by its labels, as Alertmanager does: FNV-1a over names and values, each followed by the byte 255.
+    pub fn fingerprint(&self) -> u64 {
+        let texts = self.labels.iter().flat_map(|(name, value)| [name, value]);
+        let bytes = texts.flat_map(|text| text.bytes().chain([0xff]));
+        bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
+    }
+
     pub(crate) fn is_active(&self) -> bool {
         !matches!(self.state, AlertState::Resolved { .. })
     }
@@ -85,22 +92,19 @@ impl Alert {
                 }
                 true
             }
-            AlertState::Resolved { at_ms } => now_ms.saturating_sub(at_ms) < END_TOLD_MS,
+            // After a restart it is unknown whether the end was delivered, so it is sent once more however old it is.
+            AlertState::Resolved { at_ms } => self.told_ms.is_none() || now_ms.saturating_sub(at_ms) < END_TOLD_MS,
         }
     }
 
-    /// Whether it must be sent now. If so, it is noted as sent.
-    pub(crate) fn is_due(&mut self, now_ms: i64) -> bool {
+    /// Whether it must be sent now.
+    pub(crate) fn is_due(&self, now_ms: i64) -> bool {
         let is_told_lately = self.told_ms.is_some_and(|told| now_ms.saturating_sub(told) < TOLD_AGAIN_MS);
-        let is_due = match self.state {
+        match self.state {
             AlertState::Pending => false,
             AlertState::Firing => !is_told_lately,
             AlertState::Resolved { at_ms } => self.told_ms.is_some_and(|told| told < at_ms) || !is_told_lately,
-        };
-        if is_due {
-            self.told_ms = Some(now_ms);
         }
-        is_due
     }
 }
 

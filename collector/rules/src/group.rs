@@ -2,27 +2,34 @@
 
 use crate::alert::{Alert, AlertState, TOLD_AGAIN_MS, millis};
 use crate::rule::{AlertRule, Rule, RuleKind};
-use crate::template::{Context, Template};
+use crate::template::{Expander, External, Template};
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{LabelSet, NAME_LABEL, NativeHistogram, STALE, Sample, SampleValue, SeriesSink};
 use promql::{Answer, Point, PromqlError, Query, Value};
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
 const ALERTS: &str = "ALERTS";
 const ACTIVE_SINCE: &str = "ALERTS_FOR_STATE";
-/// How long a process may have been down for its alerts to continue.
-const AWAY_MAX: Duration = Duration::from_secs(3_600);
+/// A restored alert that should have fired this long ago starts over: the process was down for at least that long.
+const AWAY_MAX_MS: i64 = 3_600_000;
+/// Senders need time to deliver again after a restart. Restored alerts wait this long for their series, or two
+/// intervals if that is shorter.
+const GRACE_MAX: Duration = Duration::from_secs(120);
 
 /// Answers queries.
 pub trait Asker {
-    /// The value of a query at a time in milliseconds. A series keeps its last value for `lookback`.
-    fn ask(&self, query: &Query, time_ms: i64, lookback: Option<Duration>) -> Result<Answer, PromqlError>;
+    /// The value of a query at a time in milliseconds.
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError>;
+
+    /// A clock that never goes back, for the time limit of templates.
+    fn monotonic(&self) -> Duration;
 }
 
 /// Rules that share an interval.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Group {
     /// Unique in its file.
     pub name: String,
@@ -34,20 +41,35 @@ pub struct Group {
     pub offset: Duration,
     /// Most series of a rule; 0 means all.
     pub limit: usize,
-    rules: Vec<RuleState>,
-    is_restored: bool,
+    /// For the templates of its alerts.
+    pub external: External,
+    pub(crate) rules: Vec<RuleState>,
+    /// Its rules are in no file any more, so their answers are empty.
+    pub(crate) is_removed: bool,
     evaluated_ms: i64,
     took: Duration,
 }
 
 /// A rule and its latest result.
-#[derive(Debug)]
-struct RuleState {
-    rule: Rule,
-    alerts: BTreeMap<LabelSet, Alert>,
-    /// Series that the last evaluation wrote: those that are not written again end.
-    written: BTreeSet<LabelSet>,
+#[derive(Debug, Clone)]
+pub(crate) struct RuleState {
+    pub(crate) rule: Rule,
+    pub(crate) history: History,
     error: Option<String>,
+    /// Why a template failed in the last evaluation.
+    template_error: Option<String>,
+}
+
+/// The part of a rule's state that passes to its successor when files are reloaded.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct History {
+    pub(crate) alerts: BTreeMap<LabelSet, Alert>,
+    /// Series that the last evaluation wrote: those that are not written again end.
+    pub(crate) written: BTreeSet<LabelSet>,
+    /// The alerts are from the previous run, and the rule has not been evaluated since.
+    is_restored: bool,
+    /// Until then, an alert whose series is missing stays as it is.
+    grace_until_ms: Option<i64>,
 }
 
 /// The result of an evaluation.
@@ -57,6 +79,10 @@ pub struct Evaluated {
     pub told: Vec<Alert>,
     /// Rules that could not be evaluated: their names, and why. Only new failures are listed.
     pub failed: Vec<(String, String)>,
+    /// Like `failed`, for rules whose alerts have an error text in place of a label or an annotation.
+    pub failed_templates: Vec<(String, String)>,
+    /// An alert began, ended or changed its state. Save the state before sending.
+    pub is_changed: bool,
 }
 
 /// Lends a sink for samples to a callback.
@@ -71,6 +97,10 @@ pub struct GroupView {
     pub file: String,
     /// From one evaluation to the next.
     pub interval: Duration,
+    /// Most series of a rule; 0 means all.
+    pub limit: usize,
+    /// How long the last evaluation took.
+    pub took: Duration,
     /// When it was evaluated last, in milliseconds; 0 for never.
     pub evaluated_ms: i64,
     /// Its rules in their order.
@@ -91,7 +121,10 @@ pub struct RuleView {
 impl Group {
     /// Rules in the order of their file.
     pub fn new(name: String, file: String, interval: Duration, rules: Vec<Rule>) -> Group {
-        let state = |rule| RuleState { rule, alerts: BTreeMap::new(), written: BTreeSet::new(), error: None };
+        let state = |rule: Rule| {
+            let error = rule.query.as_ref().err().map(|invalid| invalid.reason.clone());
+            RuleState { rule, history: History::default(), error, template_error: None }
+        };
         Group {
             name,
             file,
@@ -99,7 +132,8 @@ impl Group {
             offset: Duration::ZERO,
             limit: 0,
             rules: rules.into_iter().map(state).collect(),
-            is_restored: false,
+            external: External::default(),
+            is_removed: false,
             evaluated_ms: 0,
             took: Duration::ZERO,
         }
@@ -108,35 +142,67 @@ impl Group {
     /// Evaluates all rules at one time, passes their samples to `sink`, and returns the alerts to send.
     pub fn evaluate(&mut self, now_ms: i64, asker: &dyn Asker, sink: &mut LendSink<'_>) -> Evaluated {
         let asked_ms = now_ms - millis(self.offset);
-        let mut evaluated = Evaluated::default();
+        let (mut evaluated, before) = (Evaluated::default(), self.digest());
         for state in &mut self.rules {
-            let answer = asker.ask(&state.rule.query, asked_ms, None).map_err(|error| error.to_string());
-            let points = answer.and_then(|answer| points_of(answer, self.limit));
-            let taken = points.and_then(|points| state.take(points, now_ms));
-            let is_new = taken.as_ref().err().is_some_and(|error| state.error.as_ref() != Some(error));
-            match taken {
-                Ok(mut samples) => {
-                    state.error = None;
-                    if !self.is_restored && state.restore(now_ms, asker) {
-                        samples = samples_of(&state.alerts);
-                    }
-                    // A later rule may ask for them at once.
-                    state.write(samples, asked_ms, sink);
+            let points = match &state.rule.query {
+                _ if self.is_removed => Ok(Vec::new()),
+                Ok(query) => asker.ask(query, asked_ms).map_err(|error| error.to_string()).and_then(points_of),
+                Err(invalid) => Err(invalid.reason.clone()),
+            };
+            let mut expander = Expander::new(asker, &self.external, asked_ms);
+            let samples = points.and_then(|points| {
+                if self.limit > 0 && points.len() > self.limit {
+                    return Err(format!("{} series, and the group's limit is {}", points.len(), self.limit));
                 }
-                Err(error) => {
-                    if is_new {
-                        evaluated.failed.push((state.rule.name().to_owned(), error.clone()));
-                    }
-                    state.error = Some(error);
+                if !self.is_removed {
+                    state.resume(now_ms, self.interval);
                 }
+                state.take(points, now_ms, &mut expander)
+            });
+            // A later rule may ask for them at once.
+            let error = samples.map(|samples| state.write(samples, asked_ms, sink)).err();
+            let name = state.rule.name();
+            if let Some(error) = error.as_ref().filter(|error| state.error.as_ref() != Some(error)) {
+                evaluated.failed.push((name.to_owned(), error.clone()));
             }
-            evaluated
-                .told
-                .extend(state.alerts.values_mut().filter_map(|alert| alert.is_due(now_ms).then(|| alert.clone())));
+            if let (Some(error), None) = (&expander.failure, &state.template_error) {
+                evaluated.failed_templates.push((name.to_owned(), error.clone()));
+            }
+            (state.error, state.template_error) = (error, expander.failure);
         }
-        self.is_restored = true;
+        evaluated.told = self.take_due(now_ms);
+        evaluated.is_changed = self.digest() != before;
         self.evaluated_ms = now_ms;
         evaluated
+    }
+
+    /// The alerts to send. Firing alerts of the same name go along, because a webhook takes a message for the whole
+    /// state of its group.
+    fn take_due(&mut self, now_ms: i64) -> Vec<Alert> {
+        let due = self.alerts().filter(|alert| alert.is_due(now_ms));
+        let names: BTreeSet<String> = due.map(|alert| alert.labels.get("alertname").to_owned()).collect();
+        let mut told = Vec::new();
+        for state in self.rules.iter_mut().filter(|state| names.contains(state.rule.name())) {
+            for alert in state.history.alerts.values_mut() {
+                if alert.state == AlertState::Firing || alert.is_due(now_ms) {
+                    alert.told_ms = Some(now_ms);
+                    told.push(alert.clone());
+                }
+            }
+        }
+        told
+    }
+
+    pub(crate) fn alerts(&self) -> impl Iterator<Item = &Alert> {
+        self.rules.iter().flat_map(|state| state.history.alerts.values())
+    }
+
+    /// Changes when the state must be saved. Values and annotations change all the time, and do not count.
+    fn digest(&self) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        self.alerts()
+            .for_each(|alert| (&alert.labels, alert.state, alert.active_ms, alert.missing_ms).hash(&mut hasher));
+        hasher.finish()
     }
 
     /// Notes how long the last evaluation took.
@@ -148,13 +214,15 @@ impl Group {
     pub fn view(&self) -> GroupView {
         let rule = |state: &RuleState| RuleView {
             rule: state.rule.clone(),
-            alerts: state.alerts.values().filter(|alert| alert.is_active()).cloned().collect(),
+            alerts: state.history.alerts.values().filter(|alert| alert.is_active()).cloned().collect(),
             error: state.error.clone(),
         };
         GroupView {
             name: self.name.clone(),
             file: self.file.clone(),
             interval: self.interval,
+            limit: self.limit,
+            took: self.took,
             evaluated_ms: self.evaluated_ms,
             rules: self.rules.iter().map(rule).collect(),
         }
@@ -166,8 +234,8 @@ impl Group {
     }
 }
 
-fn points_of(answer: Answer, limit: usize) -> Result<Vec<Point>, String> {
-    let points = match answer.value {
+pub(crate) fn points_of(answer: Answer) -> Result<Vec<Point>, String> {
+    Ok(match answer.value {
         Value::Vector(points) => points,
         Value::Scalar { time_ms, value } => {
             vec![Point { labels: LabelSet::default(), time_ms, value, histogram: None }]
@@ -175,11 +243,7 @@ fn points_of(answer: Answer, limit: usize) -> Result<Vec<Point>, String> {
         Value::Text { .. } | Value::Matrix(_) => {
             return Err("a rule needs a number or one value for each series".to_owned());
         }
-    };
-    if limit > 0 && points.len() > limit {
-        return Err(format!("{} series, and the group's limit is {limit}", points.len()));
-    }
-    Ok(points)
+    })
 }
 
 /// What an evaluation writes: labels, and a number or a histogram in its place.
@@ -195,17 +259,71 @@ fn recorded(histogram: &Arc<NativeHistogram>) -> Arc<NativeHistogram> {
 }
 
 /// The `$value` of a series; for a histogram, the number of its observations.
-fn number_of(point: &Point) -> f64 {
+pub(crate) fn number_of(point: &Point) -> f64 {
     point.histogram.as_ref().map_or(point.value, |histogram| histogram.count)
 }
 
+impl History {
+    /// The alerts of the previous run.
+    pub(crate) fn restored(alerts: BTreeMap<LabelSet, Alert>) -> History {
+        let written = samples_of(&alerts).into_iter().map(|(labels, _)| labels).collect();
+        History { alerts, written, is_restored: true, grace_until_ms: None }
+    }
+
+    /// Ends the wait for series after a restart.
+    pub(crate) fn end_grace(&mut self) {
+        self.grace_until_ms = None;
+    }
+
+    fn update(&mut self, rule: &AlertRule, seen: BTreeMap<LabelSet, (f64, Vec<(String, String)>)>, now_ms: i64) {
+        let is_in_grace = self.grace_until_ms.is_some_and(|until| now_ms < until);
+        self.alerts.retain(|labels, alert| {
+            if seen.contains_key(labels) {
+                return true;
+            }
+            if is_in_grace && alert.is_active() {
+                // It may have ended during the downtime, so it is not announced again yet.
+                alert.told_ms = alert.fired_ms.and(alert.told_ms.or(Some(now_ms)));
+                return true;
+            }
+            alert.miss(rule, now_ms)
+        });
+        for (labels, (value, annotations)) in seen {
+            let known = self.alerts.remove(&labels).filter(Alert::is_active);
+            let mut alert = known.unwrap_or_else(|| Alert {
+                labels: labels.clone(),
+                annotations: Vec::new(),
+                value,
+                state: AlertState::Pending,
+                active_ms: now_ms,
+                fired_ms: None,
+                missing_ms: None,
+                told_ms: None,
+            });
+            (alert.value, alert.annotations) = (value, annotations);
+            alert.see(rule, now_ms);
+            self.alerts.insert(labels, alert);
+        }
+    }
+}
+
 impl RuleState {
-    fn take(&mut self, points: Vec<Point>, now_ms: i64) -> Result<Samples, String> {
+    /// Prepares restored alerts for their first evaluation.
+    fn resume(&mut self, now_ms: i64, interval: Duration) {
+        let (RuleKind::Alert(rule), true) = (&self.rule.kind, std::mem::take(&mut self.history.is_restored)) else {
+            return;
+        };
+        self.history.grace_until_ms = Some(now_ms + millis(GRACE_MAX.min(2 * interval)));
+        let oldest_ms = now_ms - AWAY_MAX_MS - millis(rule.hold);
+        self.history.alerts.retain(|_, alert| alert.state != AlertState::Pending || alert.active_ms >= oldest_ms);
+    }
+
+    fn take(&mut self, points: Vec<Point>, now_ms: i64, expander: &mut Expander<'_>) -> Result<Samples, String> {
         match &self.rule.kind {
             RuleKind::Record(name) => {
                 let mut samples = BTreeMap::new();
                 for point in points {
-                    let labels = with(&point, &self.rule.labels, (NAME_LABEL, name))?;
+                    let labels = with(&point, &self.rule.labels, (NAME_LABEL, name), expander);
                     if samples.insert(labels.clone(), (point.value, point.histogram.as_ref().map(recorded))).is_some() {
                         return Err(format!("two series become one: {labels:?}"));
                     }
@@ -215,49 +333,25 @@ impl RuleState {
             RuleKind::Alert(rule) => {
                 let mut seen = BTreeMap::new();
                 for point in points {
-                    let labels = with(&point, &self.rule.labels, ("alertname", &rule.name))?;
-                    let context = Context { labels: &point.labels, value: number_of(&point) };
-                    let text = |(name, template): &(String, Template)| Ok((name.clone(), template.expand(&context)?));
-                    let annotations = rule.annotations.iter().map(text).collect::<Result<Vec<_>, String>>()?;
-                    if seen.insert(labels.clone(), (context.value, annotations)).is_some() {
+                    let labels = with(&point, &self.rule.labels, ("alertname", &rule.name), expander);
+                    let value = number_of(&point);
+                    let text = |(name, template): &(String, Template)| {
+                        (name.clone(), expander.expand(&rule.name, template, &point.labels, value))
+                    };
+                    if seen.insert(labels.clone(), (value, rule.annotations.iter().map(text).collect())).is_some() {
                         return Err(format!("two series become one alert: {labels:?}"));
                     }
                 }
-                update(&mut self.alerts, rule, seen, now_ms);
-                Ok(samples_of(&self.alerts))
+                self.history.update(rule, seen, now_ms);
+                Ok(samples_of(&self.history.alerts))
             }
         }
-    }
-
-    /// Restores the alerts of the previous run from their recorded start times. The downtime does not count. True if
-    /// there were any.
-    fn restore(&mut self, now_ms: i64, asker: &dyn Asker) -> bool {
-        let RuleKind::Alert(rule) = &self.rule.kind else { return false };
-        if rule.hold.is_zero() || self.alerts.is_empty() {
-            return false;
-        }
-        let text = format!("{ACTIVE_SINCE}{{alertname={:?}}}", rule.name);
-        let Ok(query) = Query::parse(&text) else { return false };
-        let Ok(answer) = asker.ask(&query, now_ms, Some(AWAY_MAX)) else { return false };
-        let Value::Vector(points) = answer.value else { return false };
-        let mut is_found = false;
-        for point in points {
-            let named = point.labels.iter().filter(|(name, _)| **name != *NAME_LABEL).cloned().collect();
-            let Some(alert) = self.alerts.get_mut(&LabelSet::new(named)) else { continue };
-            let since_ms = seconds_to_millis(point.value);
-            if since_ms < alert.active_ms {
-                alert.active_ms = since_ms;
-                alert.see(rule, now_ms);
-                is_found = true;
-            }
-        }
-        is_found
     }
 
     fn write(&mut self, samples: Samples, time_ms: i64, sink: &mut LendSink<'_>) {
         sink(&mut |sink| {
             let now: BTreeSet<LabelSet> = samples.iter().map(|(labels, _)| labels.clone()).collect();
-            let ended = self.written.difference(&now).map(|labels| (labels, SampleValue::Float(STALE)));
+            let ended = self.history.written.difference(&now).map(|labels| (labels, SampleValue::Float(STALE)));
             let values = samples.iter().map(|(labels, (value, histogram))| {
                 (labels, histogram.as_ref().map_or(SampleValue::Float(*value), SampleValue::Histogram))
             });
@@ -266,33 +360,8 @@ impl RuleState {
                     sink.append_sample(series, Sample { time_ms, start_ms: 0, value });
                 }
             }
-            self.written = now;
+            self.history.written = now;
         });
-    }
-}
-
-fn update(
-    alerts: &mut BTreeMap<LabelSet, Alert>,
-    rule: &AlertRule,
-    seen: BTreeMap<LabelSet, (f64, Vec<(String, String)>)>,
-    now_ms: i64,
-) {
-    alerts.retain(|labels, alert| seen.contains_key(labels) || alert.miss(rule, now_ms));
-    for (labels, (value, annotations)) in seen {
-        let known = alerts.remove(&labels).filter(Alert::is_active);
-        let mut alert = known.unwrap_or_else(|| Alert {
-            labels: labels.clone(),
-            annotations: Vec::new(),
-            value,
-            state: AlertState::Pending,
-            active_ms: now_ms,
-            fired_ms: None,
-            missing_ms: None,
-            told_ms: None,
-        });
-        (alert.value, alert.annotations) = (value, annotations);
-        alert.see(rule, now_ms);
-        alerts.insert(labels, alert);
     }
 }
 
@@ -312,22 +381,15 @@ fn samples_of(alerts: &BTreeMap<LabelSet, Alert>) -> Samples {
 }
 
 /// The labels of a series without its name, with those of the rule, and one that no rule can change.
-fn with(point: &Point, added: &[(String, Template)], last: (&str, &str)) -> Result<LabelSet, String> {
-    let context = Context { labels: &point.labels, value: number_of(point) };
+fn with(point: &Point, added: &[(String, Template)], last: (&str, &str), expander: &mut Expander<'_>) -> LabelSet {
     let mut labels: Vec<(Arc<str>, Arc<str>)> =
         point.labels.iter().filter(|(name, _)| **name != *NAME_LABEL).cloned().collect();
     for (name, template) in added {
-        labels.push((Arc::from(&**name), template.expand(&context)?.into()));
+        labels.push((Arc::from(&**name), expander.expand(last.1, template, &point.labels, number_of(point)).into()));
     }
     labels.push((last.0.into(), last.1.into()));
-    Ok(LabelSet::new(labels))
-}
-
-#[allow(clippy::cast_possible_truncation)]
-fn seconds_to_millis(seconds: f64) -> i64 {
-    // The cast stops at the ends of its range.
-    (seconds * 1_000.0) as i64
+    LabelSet::new(labels)
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -2,18 +2,29 @@
 //!
 //! Always true:
 //! - rules of a group see what those before them have recorded at the same moment;
+//! - an invalid rule, or a template that fails, affects no other rule and loses no alert;
 //! - a firing alert is resent until it is received, and so is its end;
-//! - after a restart a pending alert continues to wait, and does not start over;
+//! - an alert keeps its start across reloads and restarts;
 //! - nothing here reads a clock, sends anything or opens a file: time, answers and the sink for samples are passed in.
 //!
-//! Start at [`Group::evaluate`].
+//! Start at [`RuleFile::parse`], [`RuleSet`] and [`Group::evaluate`].
+
+mod file;
+mod rule;
+mod yaml;
 
 mod alert;
 mod group;
-mod rule;
+mod rule_set;
 mod template;
 
+mod limits;
+mod unit_test;
+
 pub use alert::{Alert, AlertState};
+pub use file::{Problem, RuleFile};
 pub use group::{Asker, Evaluated, Group, GroupView, RuleView};
-pub use rule::{AlertRule, Rule, RuleKind};
-pub use template::{Template, TemplateError};
+pub use rule::{AlertRule, InvalidRule, Rule, RuleKind};
+pub use rule_set::{ALERT_STATE_FORMAT, RuleSet};
+pub use template::{External, Template, TemplateError};
+pub use unit_test::{TestFile, TestReport};

@@ -7,12 +7,21 @@ use std::time::Duration;
 /// A query that is evaluated periodically.
 #[derive(Debug, Clone)]
 pub struct Rule {
-    /// The query.
-    pub query: Query,
+    /// The query, or why the rule cannot be evaluated.
+    pub query: Result<Query, InvalidRule>,
     /// Added to each series of the answer.
     pub labels: Vec<(String, Template)>,
     /// What is done with the answer.
     pub kind: RuleKind,
+}
+
+/// A rule with a mistake. It is listed with its error, and keeps the alerts that it had before the mistake was made.
+#[derive(Debug, Clone)]
+pub struct InvalidRule {
+    /// Its query as it was written.
+    pub query: String,
+    /// The mistake and its location.
+    pub reason: String,
 }
 
 /// What is done with an answer.
@@ -38,6 +47,11 @@ pub struct AlertRule {
 }
 
 impl Rule {
+    /// The query as it was written.
+    pub fn query_text(&self) -> &str {
+        self.query.as_ref().map_or_else(|invalid| invalid.query.as_str(), Query::text)
+    }
+
     /// The name of the metric or of the alert.
     pub fn name(&self) -> &str {
         match &self.kind {

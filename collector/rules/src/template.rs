@@ -1,65 +1,68 @@
-//! Texts with placeholders for labels and values, as alert rules have them: `{{ $labels.job }} is down for {{
-//! humanizeDuration $value }}`.
+//! The labels and annotations of alerts: Go's `text/template` language with the functions and variables of Prometheus.
 //!
-//! This is the part of Go's templates that alert rules use: values, functions, pipes, and `if`. Everything else
-//! (`range`, `query`, named templates) is refused when the rule is read, not when the alert fires.
+//! Always true:
+//! - a syntax error, an unknown function and an undefined variable are found when the rule is read;
+//! - an expansion always yields a text: after a failure it is `<error expanding template: …>`, as in Prometheus;
+//! - steps, recursion, queries, memory and length are bounded by [`crate::limits`].
 //!
-//! Start at [`Template::parse`].
+//! Start at [`Template::parse`] and [`Expander::expand`].
 
-mod functions;
+mod lex;
 mod parse;
+mod value;
 
+mod execute;
+
+mod builtins;
+mod functions;
+mod humanize;
+mod printf;
+mod time;
+
+use crate::group::Asker;
+use crate::limits::{RULE_TEXT_BYTES_MAX, RULE_TEXT_TIME_MAX};
 use model::LabelSet;
+use regex::Regex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use value::{Data, Value};
 
-/// A text with placeholders.
-#[derive(Debug, Clone, PartialEq)]
+/// A text with actions in `{{ }}`.
+#[derive(Debug, Clone)]
 pub struct Template {
-    text: String,
-    pieces: Vec<TemplatePiece>,
+    text: Arc<str>,
+    /// `None` for a text that stands for itself.
+    program: Option<Arc<parse::Program>>,
 }
 
 /// What is wrong with a text.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct TemplateError(pub(crate) String);
+pub struct TemplateError(String);
 
-#[derive(Debug, Clone, PartialEq)]
-enum TemplatePiece {
-    Text(String),
-    Value(Expression),
-    If { condition: Expression, then: Vec<TemplatePiece>, otherwise: Vec<TemplatePiece> },
-}
-
-#[derive(Debug, Clone, PartialEq)]
-enum Expression {
-    Text(String),
-    Number(f64),
-    Label(String),
-    Value,
-    Call { name: String, arguments: Vec<Expression> },
-}
-
-/// The data that a template can use.
-pub(crate) struct Context<'a> {
-    pub(crate) labels: &'a LabelSet,
-    pub(crate) value: f64,
-}
-
-/// What an expression gives.
-#[derive(Debug, Clone, PartialEq)]
-enum Given {
-    Text(String),
-    Number(f64),
-    Truth(bool),
+/// How others know this installation.
+#[derive(Debug, Clone, Default)]
+pub struct External {
+    /// `$externalLabels`.
+    pub labels: LabelSet,
+    /// `$externalURL`.
+    pub url: String,
 }
 
 impl Template {
     /// Reads a text.
     ///
     /// # Errors
-    /// What in it is not understood.
+    /// The first syntax error, unknown function or undefined variable.
     pub fn parse(text: &str) -> Result<Template, TemplateError> {
-        Ok(Template { text: text.to_owned(), pieces: parse::pieces(text)? })
+        let program = text.contains("{{").then(|| parse::program(text)).transpose().map_err(TemplateError)?;
+        Ok(Template { text: text.into(), program: program.map(Arc::new) })
+    }
+
+    /// A text that is never expanded, such as a label of a recording rule.
+    pub fn literal(text: &str) -> Template {
+        Template { text: text.into(), program: None }
     }
 
     /// As it was written.
@@ -67,66 +70,52 @@ impl Template {
         &self.text
     }
 
-    /// Fills in the labels and the value.
-    pub(crate) fn expand(&self, context: &Context<'_>) -> Result<String, String> {
-        let mut out = String::new();
-        write(&self.pieces, context, &mut out)?;
-        Ok(out)
+    /// Whether an action prints the alert's value. A value that only chooses a branch does not count.
+    pub(crate) fn prints_value(&self) -> bool {
+        self.program.as_ref().is_some_and(|program| program.prints_value)
     }
 }
 
-fn write(pieces: &[TemplatePiece], context: &Context<'_>, out: &mut String) -> Result<(), String> {
-    for piece in pieces {
-        match piece {
-            TemplatePiece::Text(text) => out.push_str(text),
-            TemplatePiece::Value(expression) => out.push_str(&value_of(expression, context)?.text()),
-            TemplatePiece::If { condition, then, otherwise } => {
-                let chosen = if value_of(condition, context)?.is_true() { then } else { otherwise };
-                write(chosen, context, out)?;
-            }
-        }
-    }
-    Ok(())
+/// Expands the templates of one evaluation of one rule, which share an allowance of time and bytes.
+pub(crate) struct Expander<'a> {
+    asker: &'a dyn Asker,
+    external: &'a External,
+    time_ms: i64,
+    deadline: Duration,
+    bytes_left: usize,
+    regexes: BTreeMap<String, Regex>,
+    /// The first failure.
+    pub(crate) failure: Option<String>,
 }
 
-fn value_of(expression: &Expression, context: &Context<'_>) -> Result<Given, String> {
-    Ok(match expression {
-        Expression::Text(text) => Given::Text(text.clone()),
-        Expression::Number(number) => Given::Number(*number),
-        // A label that is not there is an empty text.
-        Expression::Label(name) => Given::Text(context.labels.get(name).to_owned()),
-        Expression::Value => Given::Number(context.value),
-        Expression::Call { name, arguments } => {
-            let arguments =
-                arguments.iter().map(|argument| value_of(argument, context)).collect::<Result<Vec<_>, _>>()?;
-            functions::call(name, &arguments)?
-        }
-    })
-}
-
-impl Given {
-    fn text(&self) -> String {
-        match self {
-            Given::Text(text) => text.clone(),
-            Given::Number(number) => functions::plain(*number),
-            Given::Truth(truth) => truth.to_string(),
-        }
+impl<'a> Expander<'a> {
+    /// `time_ms` is the time of `query` and `now`.
+    pub(crate) fn new(asker: &'a dyn Asker, external: &'a External, time_ms: i64) -> Expander<'a> {
+        let (deadline, bytes_left) = (asker.monotonic() + RULE_TEXT_TIME_MAX, RULE_TEXT_BYTES_MAX);
+        Expander { asker, external, time_ms, deadline, bytes_left, regexes: BTreeMap::new(), failure: None }
     }
 
-    fn number(&self) -> Result<f64, String> {
-        match self {
-            Given::Number(number) => Ok(*number),
-            Given::Text(text) => text.trim().parse().map_err(|_| format!("{text:?} is not a number")),
-            Given::Truth(_) => Err("true and false are not numbers".to_owned()),
-        }
+    /// The text for one series of the rule `name`.
+    pub(crate) fn expand(&mut self, name: &str, template: &Template, labels: &LabelSet, value: f64) -> String {
+        let Some(program) = &template.program else { return template.text.to_string() };
+        let data = Value::Data(Arc::new(Data { labels: labels.clone(), external: self.external.clone(), value }));
+        let expanded = execute::run(program, &data, self).and_then(|text| {
+            let left = self.bytes_left.checked_sub(text.len());
+            self.bytes_left = left.ok_or(format!("the texts of this rule exceed {RULE_TEXT_BYTES_MAX} bytes"))?;
+            Ok(text)
+        });
+        expanded.unwrap_or_else(|reason| {
+            let text = format!("<error expanding template: error executing template __alert_{name}: {reason}>");
+            self.failure.get_or_insert(reason);
+            text
+        })
     }
 
-    fn is_true(&self) -> bool {
-        match self {
-            Given::Text(text) => !text.is_empty(),
-            Given::Number(number) => *number != 0.0,
-            Given::Truth(truth) => *truth,
+    fn check_deadline(&self) -> Result<(), String> {
+        if self.asker.monotonic() > self.deadline {
+            return Err(format!("the templates of this rule take more than {} s", RULE_TEXT_TIME_MAX.as_secs()));
         }
+        Ok(())
     }
 }
 

@@ -3,9 +3,12 @@
 use crate::rules_file;
 use crate::rules_runner::RulesSettings;
 use basics::TenantName;
+use model::LabelSet;
+use rules::External;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigDuration};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -15,8 +18,8 @@ const KEY: &str = "collector.rules";
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RulesConfig {
-    /// Rule files. They are reloaded when they change; if one has an error, the error is logged and the old rules stay
-    /// in effect.
+    /// Rule files, or patterns such as `rules/*.yml`. They are reloaded when they change. A rule with a mistake is
+    /// reported, and the others are evaluated.
     pub files: Vec<PathBuf>,
     /// The evaluation interval of groups that set none.
     #[schemars(extend("x-least" = "1s"))]
@@ -28,6 +31,10 @@ pub struct RulesConfig {
     pub alertmanagers: Vec<String>,
     /// URLs that receive alerts by POST, in the format of Alertmanager's webhooks.
     pub webhooks: Vec<String>,
+    /// Labels for every alert that is sent, unless it has them already; `$externalLabels` in templates.
+    pub external_labels: BTreeMap<String, String>,
+    /// The address at which people reach this collector; `$externalURL` in templates.
+    pub external_url: String,
 }
 
 impl Default for RulesConfig {
@@ -38,6 +45,8 @@ impl Default for RulesConfig {
             tenant: "default".to_owned(),
             alertmanagers: Vec::new(),
             webhooks: Vec::new(),
+            external_labels: BTreeMap::new(),
+            external_url: String::new(),
         }
     }
 }
@@ -51,7 +60,10 @@ impl RulesConfig {
 
     /// The checked settings.
     pub(crate) fn settings(&self) -> RulesSettings {
+        let labels = self.external_labels.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into()));
+        let url = self.external_url.trim_end_matches('/').to_owned();
         RulesSettings {
+            external: External { labels: LabelSet::new(labels.collect()), url },
             files: self.files.clone(),
             interval: self.interval.0,
             tenant: self.tenant().unwrap_or_else(TenantName::default_tenant),
@@ -60,12 +72,11 @@ impl RulesConfig {
         }
     }
 
-    /// Reports invalid rule files and invalid addresses.
+    /// Reports missing rule files and invalid addresses. Mistakes inside of a rule file do not prevent a start.
     pub(super) fn check(&self, check: &mut Check<'_>) {
-        for (index, file) in self.files.iter().enumerate() {
-            if let Err(mistakes) = rules_file::load(file, self.interval.0) {
-                let key = format!("{KEY}.files[{index}]");
-                check.refuse(&[&key], mistakes.trim_end().to_owned(), "a rule file in the Prometheus format");
+        for (index, file) in self.files.iter().enumerate().filter(|(_, file)| !rules_file::is_pattern(file)) {
+            if let Err(reason) = rules_file::open(file) {
+                check.refuse(&[&format!("{KEY}.files[{index}]")], reason, "a rule file in the Prometheus format");
             }
         }
         for (list, urls) in [("alertmanagers", &self.alertmanagers), ("webhooks", &self.webhooks)] {

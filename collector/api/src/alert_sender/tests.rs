@@ -15,7 +15,11 @@ const MESSAGES_MAX: usize = 10_000;
 struct Down(&'static [&'static str]);
 
 impl Asker for Down {
-    fn ask(&self, _: &Query, time_ms: i64, _: Option<Duration>) -> Result<Answer, PromqlError> {
+    fn monotonic(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    fn ask(&self, _: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
         let point = |job: &&str| {
             let labels = [("job", *job), (NAME_LABEL, "up")].map(|(name, value)| (name.into(), value.into()));
             Point { labels: LabelSet::new(labels.into()), time_ms, value: f64::NAN, histogram: None }
@@ -28,11 +32,11 @@ impl Asker for Down {
 fn news(jobs: &'static [&'static str]) -> AlertNews {
     let alert =
         AlertRule { name: "Down".to_owned(), hold: Duration::ZERO, keep_firing: Duration::ZERO, annotations: vec![] };
-    let query = Query::parse("up").unwrap();
+    let query = Ok(Query::parse("up").unwrap());
     let rule = Rule { query, labels: vec![], kind: RuleKind::Alert(alert) };
     let mut group = Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule]);
     let told = group.evaluate(60_000, &Down(jobs), &mut |_: &mut dyn FnMut(&mut dyn SeriesSink)| ()).told;
-    AlertNews { alerts: told, patience: Duration::from_secs(240) }
+    AlertNews { alerts: told, patience: Duration::from_secs(240), external_url: String::new() }
 }
 
 /// A webhook that tells what it has taken, and answers 400 to messages that name a poisoned job.
@@ -105,6 +109,19 @@ fn tell(urls: Vec<String>, all: Vec<AlertNews>) -> std::thread::JoinHandle<()> {
             AlertSender::new(&[], &urls, receiver).run(Shutdown::new()).await;
         });
     })
+}
+
+#[test]
+fn a_message_to_a_webhook_holds_one_group_and_says_what_its_alerts_share() {
+    let mut news = news(&["cart", "stock", "other"]);
+    news.alerts[1].labels = LabelSet::new(vec![("alertname".into(), "Slow".into())]);
+    let mut unsent = UnsentAlerts::default();
+    unsent.add(&news);
+    let message = for_webhook(&unsent.next_group(), "");
+    assert_eq!(message["groupKey"], "{}:{alertname=\"Down\"}");
+    assert_eq!([&message["groupLabels"], &message["commonLabels"]], [&json!({ "alertname": "Down" }); 2]);
+    assert_eq!(message["alerts"].as_array().unwrap().len(), 2);
+    assert_eq!(for_webhook(&unsent.next_group(), "")["groupLabels"]["alertname"], "Slow");
 }
 
 #[test]

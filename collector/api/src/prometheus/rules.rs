@@ -22,14 +22,14 @@ pub(super) struct RuleGroups<'a> {
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 struct RuleGroup<'a> {
-    /// Always 0.
-    evaluation_time: u32,
+    /// In seconds.
+    evaluation_time: f64,
     file: &'a str,
     /// In seconds.
     interval: f64,
     last_evaluation: Time,
-    /// Always 0.
-    limit: u32,
+    /// Most series of a rule; 0 means no limit.
+    limit: usize,
     name: &'a str,
     rules: Vec<Rule<'a>>,
 }
@@ -104,11 +104,11 @@ fn shown_rules(question: &Question<'_>, params: &Params, tenant: &TenantName) ->
     };
     let groups = question.state.rules.as_ref().map(|book| book.groups(tenant)).unwrap_or_default();
     let groups = groups.iter().map(|group| RuleGroup {
-        evaluation_time: 0,
+        evaluation_time: group.took.as_secs_f64(),
         file: &group.file,
         interval: group.interval.as_secs_f64(),
         last_evaluation: Time::of_unix_ms(group.evaluated_ms),
-        limit: 0,
+        limit: group.limit,
         name: &group.name,
         rules: group.rules.iter().filter(is_meant).map(|rule| shown(rule, group.evaluated_ms)).collect(),
     });
@@ -154,7 +154,7 @@ fn shown(view: &RuleView, evaluated_ms: i64) -> Rule<'_> {
         last_error: view.error.as_deref(),
         last_evaluation: Time::of_unix_ms(evaluated_ms),
         name: view.rule.name(),
-        query: view.rule.query.text(),
+        query: view.rule.query_text(),
         details,
     }
 }

@@ -7,24 +7,23 @@ const MINUTE: i64 = 60_000;
 
 /// Gives the same answer to each question until it is changed.
 #[derive(Default)]
-struct Answers {
-    points: RefCell<Vec<(&'static str, f64)>>,
-    /// What was written down before the process began.
-    earlier: RefCell<Vec<(&'static str, f64)>>,
+pub(crate) struct Answers {
+    pub(crate) points: RefCell<Vec<(&'static str, f64)>>,
     /// The value of all points, if there is one.
     histogram: Option<Arc<NativeHistogram>>,
 }
 
 impl Asker for Answers {
-    fn ask(&self, query: &Query, time_ms: i64, _: Option<Duration>) -> Result<Answer, PromqlError> {
-        let is_earlier = query.text().starts_with(ACTIVE_SINCE);
-        let points = if is_earlier { &self.earlier } else { &self.points };
+    fn monotonic(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    fn ask(&self, _: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
         let labels = |job: &str| {
-            let alert: &[_] = if is_earlier { &[("alertname", "Down"), ("severity", "page")] } else { &[] };
-            let pairs = [("job", job), ("__name__", "up")].into_iter().chain(alert.iter().copied());
-            LabelSet::new(pairs.map(|(name, value)| (name.into(), value.into())).collect())
+            LabelSet::new([("job", job), ("__name__", "up")].map(|(name, value)| (name.into(), value.into())).into())
         };
-        let points = points
+        let points = self
+            .points
             .borrow()
             .iter()
             .map(|(job, value)| Point {
@@ -69,7 +68,7 @@ fn down(hold: Duration, keep_firing: Duration) -> Group {
         keep_firing,
         annotations: vec![("summary".to_owned(), text("{{ $labels.job }} has {{ $value }}"))],
     };
-    let query = Query::parse("up == 0").unwrap();
+    let query = Ok(Query::parse("up == 0").unwrap());
     let rule = Rule { query, labels: vec![("severity".to_owned(), text("page"))], kind: RuleKind::Alert(alert) };
     Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule])
 }
@@ -119,17 +118,16 @@ fn an_alert_that_is_to_last_goes_on_when_its_series_is_gone_for_a_moment() {
 }
 
 #[test]
-fn an_alert_that_waited_goes_on_to_wait_after_a_restart() {
+fn a_template_that_fails_loses_no_alert_and_is_reported_once() {
     let (answers, mut written) = (Answers::default(), Written::default());
-    let mut group = down(Duration::from_secs(600), Duration::ZERO);
+    let mut group = down(Duration::ZERO, Duration::ZERO);
+    let RuleKind::Alert(rule) = &mut group.rules[0].rule.kind else { panic!() };
+    rule.annotations[0].1 = Template::parse("{{ humanize $labels.job }}").unwrap();
     answers.points.replace(vec![("cart", 0.0)]);
-    // It began in minute 91.
-    answers.earlier.replace(vec![("cart", 91.0 * 60.0)]);
-    assert_eq!(evaluate(&mut group, 100, &answers, &mut written), []);
-    // The next restart finds the same beginning.
-    let since = written.0.iter().find(|(labels, ..)| labels.get("__name__") == ACTIVE_SINCE).unwrap();
-    assert!((since.2 - 91.0 * 60.0).abs() < 0.001, "{since:?}");
-    assert_eq!(evaluate(&mut group, 101, &answers, &mut written).len(), 1);
+    let evaluated = group.evaluate(MINUTE, &answers, &mut |work| work(&mut written));
+    assert!(evaluated.told[0].annotations[0].1.starts_with("<error expanding template: "));
+    assert_eq!((evaluated.failed.len(), evaluated.failed_templates.len()), (0, 1));
+    assert!(group.evaluate(2 * MINUTE, &answers, &mut |work| work(&mut written)).failed_templates.is_empty());
 }
 
 #[test]
@@ -153,12 +151,12 @@ fn wide_delta() -> Answers {
         positive: (1..=6_000).map(|index| Bucket { index, count: 1.0 }).collect(),
         ..NativeHistogram::default()
     };
-    Answers { points: vec![("cart", f64::NAN)].into(), histogram: Some(histogram.into()), ..Answers::default() }
+    Answers { points: vec![("cart", f64::NAN)].into(), histogram: Some(histogram.into()) }
 }
 
 #[test]
 fn a_histogram_is_recorded_within_the_bucket_limit_and_never_as_a_delta() {
-    let query = Query::parse("sum by (job) (latency)").unwrap();
+    let query = Ok(Query::parse("sum by (job) (latency)").unwrap());
     let rule = Rule { query, labels: Vec::new(), kind: RuleKind::Record("job:latency:sum".to_owned()) };
     let mut group = Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule]);
     let (answers, mut written) = (wide_delta(), Written::default());

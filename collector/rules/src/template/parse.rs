@@ -1,227 +1,320 @@
-//! Parses a template into pieces.
+//! The syntax tree of a template, and its parser.
 
-use super::functions::ARGUMENTS;
-use super::{Expression, TemplateError, TemplatePiece};
+use super::lex::{self, Kind, Token};
+use super::value::Value;
+use super::{builtins, functions};
+use crate::limits::DEPTH_MAX;
+use std::collections::BTreeMap;
 
-/// Deepest nesting of `if` and of parentheses.
-const DEPTH_MAX: usize = 16;
+/// The variables that Prometheus defines, and the fields of the data that they hold.
+pub(super) const VARIABLES: [(&str, &str); 4] = [
+    ("$labels", "Labels"),
+    ("$externalLabels", "ExternalLabels"),
+    ("$externalURL", "ExternalURL"),
+    ("$value", "Value"),
+];
+/// Characters of a command that an error message quotes.
+const QUOTED_MAX: usize = 80;
 
-pub(super) fn pieces(text: &str) -> Result<Vec<TemplatePiece>, TemplateError> {
-    let mut rest = text;
-    let (pieces, end) = until(&mut rest, 0)?;
-    match end {
-        End::Text => Ok(pieces),
-        End::Else | End::Block => Err(wrong("an else or end without an if")),
-    }
+#[derive(Debug, Default)]
+pub(super) struct Program {
+    pub(super) main: Vec<Node>,
+    /// Templates from `define` and `block`.
+    pub(super) named: BTreeMap<String, Vec<Node>>,
+    pub(super) prints_value: bool,
 }
 
-fn wrong(what: impl Into<String>) -> TemplateError {
-    TemplateError(what.into())
+#[derive(Debug)]
+pub(super) enum Node {
+    Text(String),
+    Action(Pipeline),
+    If(Branch),
+    With(Branch),
+    Range(Branch),
+    Template(String, Option<Pipeline>),
+    Break,
+    Continue,
 }
 
-/// What a list of pieces ended with.
+#[derive(Debug)]
+pub(super) struct Branch {
+    pub(super) pipeline: Pipeline,
+    pub(super) then: Vec<Node>,
+    pub(super) otherwise: Vec<Node>,
+}
+
+#[derive(Debug)]
+pub(super) struct Pipeline {
+    /// The variables before `:=` or `=`.
+    pub(super) variables: Vec<String>,
+    pub(super) is_assignment: bool,
+    pub(super) commands: Vec<Command>,
+}
+
+/// A value, or a function or method and its arguments.
+#[derive(Debug)]
+pub(super) struct Command {
+    pub(super) source: String,
+    pub(super) head: Operand,
+    pub(super) arguments: Vec<Operand>,
+}
+
+#[derive(Debug)]
+pub(super) struct Operand {
+    pub(super) term: Term,
+    pub(super) fields: Vec<String>,
+}
+
+#[derive(Debug)]
+pub(super) enum Term {
+    Dot,
+    Constant(Value),
+    Variable(String),
+    Function(String),
+    Pipeline(Pipeline),
+}
+
+/// What ends a list of nodes.
 #[derive(PartialEq)]
-enum End {
-    Text,
+enum Ending {
+    Template,
+    End,
     Else,
-    Block,
 }
 
-fn until(rest: &mut &str, depth: usize) -> Result<(Vec<TemplatePiece>, End), TemplateError> {
-    if depth > DEPTH_MAX {
-        return Err(wrong("ifs are nested too deeply"));
+struct Parser<'t> {
+    text: &'t str,
+    tokens: &'t [Token<'t>],
+    /// Where the token before `tokens` ends.
+    end: usize,
+    variables: Vec<&'t str>,
+    depth: usize,
+    is_in_range: bool,
+    value_uses: usize,
+    program: Program,
+}
+
+pub(super) fn program(text: &str) -> Result<Program, String> {
+    let tokens = &lex::tokens(text)?;
+    let (variables, program) = (VARIABLES.iter().map(|(name, _)| *name).chain(["$"]).collect(), Program::default());
+    let mut parser = Parser { text, tokens, end: 0, variables, depth: 0, is_in_range: false, value_uses: 0, program };
+    match parser.list()? {
+        (main, Ending::Template) => Ok(Program { main, ..parser.program }),
+        (_, Ending::End) => Err("unexpected {{end}}".to_owned()),
+        (_, Ending::Else) => Err("unexpected {{else}}".to_owned()),
     }
-    let mut pieces = Vec::new();
-    loop {
-        let Some((before, behind)) = rest.split_once("{{") else {
-            push_text(&mut pieces, rest);
-            *rest = "";
-            return Ok((pieces, End::Text));
-        };
-        let (action, after) = behind.split_once("}}").ok_or_else(|| wrong("a {{ without its }}"))?;
-        // A minus beside the braces takes the space there away.
-        let (before, action) = match action.strip_prefix("- ") {
-            Some(action) => (before.trim_end(), action),
-            None => (before, action),
-        };
-        let (action, after) = match action.strip_suffix(" -") {
-            Some(action) => (action, after.trim_start()),
-            None => (action, after),
-        };
-        push_text(&mut pieces, before);
-        *rest = after;
-        let action = action.trim();
-        let (word, behind) = action.split_once(char::is_whitespace).unwrap_or((action, ""));
-        match word {
-            "end" => return Ok((pieces, End::Block)),
-            "else" if behind.is_empty() => return Ok((pieces, End::Else)),
-            "if" => {
-                let condition = expression(behind)?;
-                let (then, end) = until(rest, depth + 1)?;
-                let (otherwise, end) = if end == End::Else { until(rest, depth + 1)? } else { (Vec::new(), end) };
-                if end != End::Block {
-                    return Err(wrong("an if without its end"));
-                }
-                pieces.push(TemplatePiece::If { condition, then, otherwise });
-            }
-            "else" | "range" | "with" | "define" | "template" | "block" => {
-                return Err(wrong(format!("{word:?} is not understood here; there are if, else and end")));
-            }
-            _ if action.starts_with("/*") => {}
-            _ => pieces.push(TemplatePiece::Value(expression(action)?)),
+}
+
+impl<'t> Parser<'t> {
+    fn peek(&self, ahead: usize) -> Option<&'t Kind<'t>> {
+        self.tokens.get(ahead).map(|token| &token.kind)
+    }
+
+    fn advance(&mut self) {
+        if let Some(token) = self.tokens.split_off_first() {
+            self.end = token.end;
         }
     }
-}
 
-fn push_text(pieces: &mut Vec<TemplatePiece>, text: &str) {
-    if !text.is_empty() {
-        pieces.push(TemplatePiece::Text(text.to_owned()));
+    fn accept(&mut self, kind: &Kind<'_>) -> bool {
+        let is_next = self.peek(0) == Some(kind);
+        if is_next {
+            self.advance();
+        }
+        is_next
     }
-}
 
-#[derive(Debug, Clone, PartialEq)]
-enum Token {
-    Word(String),
-    Text(String),
-    Number(f64),
-    Open,
-    Close,
-    Pipe,
-}
+    fn expect(&mut self, sign: &str) -> Result<(), String> {
+        if self.accept(&Kind::Sign(sign)) { Ok(()) } else { Err(self.unexpected(sign)) }
+    }
 
-fn tokens(text: &str) -> Result<Vec<Token>, TemplateError> {
-    let mut tokens = Vec::new();
-    let mut letters = text.chars().peekable();
-    while let Some(letter) = letters.next() {
-        match letter {
-            space if space.is_whitespace() => {}
-            '(' => tokens.push(Token::Open),
-            ')' => tokens.push(Token::Close),
-            '|' => tokens.push(Token::Pipe),
-            '`' => tokens.push(Token::Text(letters.by_ref().take_while(|letter| *letter != '`').collect())),
-            '"' => {
-                let mut text = String::new();
-                loop {
-                    match letters.next() {
-                        Some('"') => break,
-                        Some('\\') => match letters.next() {
-                            Some('n') => text.push('\n'),
-                            Some('t') => text.push('\t'),
-                            Some(other) => text.push(other),
-                            None => return Err(wrong("a quote is not closed")),
-                        },
-                        Some(other) => text.push(other),
-                        None => return Err(wrong("a quote is not closed")),
+    fn unexpected(&self, wanted: &str) -> String {
+        let found = self.tokens.first().map_or("", |token| self.text[token.start..token.end].trim());
+        format!("expected {wanted}, found {found:?}")
+    }
+
+    fn nested<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T, String>) -> Result<T, String> {
+        self.depth += 1;
+        if self.depth > DEPTH_MAX {
+            return Err(format!("blocks and parentheses are nested more than {DEPTH_MAX} deep"));
+        }
+        let parsed = parse(self);
+        self.depth -= 1;
+        parsed
+    }
+
+    fn list(&mut self) -> Result<(Vec<Node>, Ending), String> {
+        let mut nodes = Vec::new();
+        while let Some(kind) = self.peek(0) {
+            match kind {
+                Kind::Text(text) => {
+                    self.advance();
+                    nodes.extend((!text.is_empty()).then(|| Node::Text((*text).to_owned())));
+                }
+                Kind::Word(word @ ("end" | "else" | "break" | "continue" | "define" | "block" | "template"))
+                | Kind::Word(word @ ("if" | "with" | "range")) => {
+                    self.advance();
+                    match *word {
+                        "end" => return self.expect("}}").map(|()| (nodes, Ending::End)),
+                        "else" => return Ok((nodes, Ending::Else)),
+                        _ => nodes.extend(self.nested(|parser| parser.control(word))?),
                     }
                 }
-                tokens.push(Token::Text(text));
-            }
-            first => {
-                let mut word = String::from(first);
-                while let Some(next) = letters.next_if(|next| !next.is_whitespace() && !"()|\"`".contains(*next)) {
-                    word.push(next);
+                _ => {
+                    let uses = self.value_uses;
+                    let pipeline = self.pipeline("}}", 1)?;
+                    self.program.prints_value |= self.value_uses > uses && pipeline.variables.is_empty();
+                    nodes.push(Node::Action(pipeline));
                 }
-                let is_number = first.is_ascii_digit() || (first == '-' && word.len() > 1);
-                tokens.push(match word.parse() {
-                    Ok(number) if is_number => Token::Number(number),
-                    Ok(_) | Err(_) => Token::Word(word),
-                });
             }
         }
+        Ok((nodes, Ending::Template))
     }
-    Ok(tokens)
-}
 
-fn expression(text: &str) -> Result<Expression, TemplateError> {
-    let tokens = tokens(text)?;
-    let mut left = &tokens[..];
-    let found = pipeline(&mut left, 0)?;
-    if left.is_empty() { Ok(found) } else { Err(wrong(format!("{text:?} has a parenthesis too many"))) }
-}
-
-/// Commands with pipes between them: each gets what came before it as its last argument.
-fn pipeline(left: &mut &[Token], depth: usize) -> Result<Expression, TemplateError> {
-    if depth > DEPTH_MAX {
-        return Err(wrong("parentheses are nested too deeply"));
+    fn list_to_end(&mut self, keyword: &str) -> Result<Vec<Node>, String> {
+        match self.list()? {
+            (nodes, Ending::End) => Ok(nodes),
+            _ => Err(format!("{{{{{keyword}}}}} lacks its {{{{end}}}}")),
+        }
     }
-    let mut before = None;
-    loop {
-        let found = command(left, before, depth)?;
-        match left.first() {
-            Some(Token::Pipe) => {
-                *left = &left[1..];
-                before = Some(found);
+
+    /// The rest of an action that began with a keyword.
+    fn control(&mut self, keyword: &str) -> Result<Option<Node>, String> {
+        Ok(Some(match keyword {
+            "if" => Node::If(self.branch(keyword)?),
+            "with" => Node::With(self.branch(keyword)?),
+            "range" => Node::Range(self.branch(keyword)?),
+            "break" | "continue" if !self.is_in_range => {
+                return Err(format!("{{{{{keyword}}}}} outside {{{{range}}}}"));
             }
-            _ => return Ok(found),
-        }
-    }
-}
-
-fn command(left: &mut &[Token], before: Option<Expression>, depth: usize) -> Result<Expression, TemplateError> {
-    let mut parts = Vec::new();
-    let mut function = None;
-    while let Some((token, rest)) = left.split_first() {
-        if matches!(token, Token::Pipe | Token::Close) {
-            break;
-        }
-        *left = rest;
-        parts.push(match token {
-            Token::Text(text) => Expression::Text(text.clone()),
-            Token::Number(number) => Expression::Number(*number),
-            Token::Open => {
-                let inside = pipeline(left, depth + 1)?;
-                *left = match left.split_first() {
-                    Some((Token::Close, rest)) => rest,
-                    _ => return Err(wrong("a parenthesis is not closed")),
+            "break" => self.expect("}}").map(|()| Node::Break)?,
+            "continue" => self.expect("}}").map(|()| Node::Continue)?,
+            "define" if self.depth > 1 => return Err("{{define}} inside another block".to_owned()),
+            _ => {
+                let Some(Kind::Constant(Value::Text(name))) = self.peek(0) else {
+                    return Err(self.unexpected("the name of a template in quotes"));
                 };
-                inside
-            }
-            Token::Word(word) => match value(word) {
-                Some(value) => value,
-                None if parts.is_empty() && function.is_none() => {
-                    function = Some(word.clone());
-                    continue;
+                self.advance();
+                let pipeline = match keyword {
+                    "define" => self.expect("}}").map(|()| None)?,
+                    "template" if self.accept(&Kind::Sign("}}")) => None,
+                    _ => Some(self.pipeline("}}", 1)?),
+                };
+                if keyword != "template" {
+                    self.definition(keyword, name)?;
                 }
-                None => return Err(unknown(word)),
-            },
-            Token::Pipe | Token::Close => break,
-        });
+                return Ok((keyword != "define").then(|| Node::Template(name.to_string(), pipeline)));
+            }
+        }))
     }
-    let Some(name) = function else {
-        return match (parts.len(), before) {
-            (1, None) => Ok(parts.remove(0)),
-            (0, _) => Err(wrong("the braces are empty")),
-            _ => Err(wrong("values are written side by side without a function before them")),
-        };
-    };
-    parts.extend(before);
-    match ARGUMENTS.iter().find(|(known, ..)| *known == name) {
-        None => Err(unknown(&name)),
-        Some((_, least, most)) if !(*least..=*most).contains(&parts.len()) => {
-            Err(wrong(format!("{name} takes {least} to {most} values, not {}", parts.len())))
-        }
-        Some(_) => Ok(Expression::Call { name, arguments: parts }),
-    }
-}
 
-/// A label or the value; `None` for the name of a function.
-fn value(word: &str) -> Option<Expression> {
-    match word {
-        "$value" | ".Value" => Some(Expression::Value),
-        // Always empty: these belong to servers that forward to others.
-        "$externalURL" | ".ExternalURL" => Some(Expression::Text(String::new())),
-        _ => {
-            let label = ["$labels.", ".Labels."].iter().find_map(|front| word.strip_prefix(front));
-            let external = ["$externalLabels.", ".ExternalLabels."].iter().any(|front| word.starts_with(front));
-            match label {
-                Some(label) => Some(Expression::Label(label.to_owned())),
-                None => external.then(|| Expression::Text(String::new())),
+    fn definition(&mut self, keyword: &str, name: &str) -> Result<(), String> {
+        let outer = (std::mem::replace(&mut self.variables, vec!["$"]), std::mem::take(&mut self.is_in_range));
+        let body = self.list_to_end(keyword)?;
+        (self.variables, self.is_in_range) = outer;
+        let is_blank =
+            |nodes: &[Node]| nodes.iter().all(|node| matches!(node, Node::Text(text) if text.trim().is_empty()));
+        if self.program.named.get(name).is_none_or(|known| is_blank(known)) {
+            self.program.named.insert(name.to_owned(), body);
+        } else if !is_blank(&body) {
+            return Err(format!("multiple definition of template {name:?}"));
+        }
+        Ok(())
+    }
+
+    fn branch(&mut self, keyword: &str) -> Result<Branch, String> {
+        let (scope, was_in_range, is_range) = (self.variables.len(), self.is_in_range, keyword == "range");
+        let pipeline = self.pipeline("}}", if is_range { 2 } else { 1 })?;
+        self.is_in_range |= is_range;
+        let (then, ending) = self.list()?;
+        self.is_in_range = was_in_range;
+        let otherwise = match ending {
+            Ending::Template => return Err(format!("{{{{{keyword}}}}} lacks its {{{{end}}}}")),
+            Ending::End => Vec::new(),
+            // `else if` and `else with` share the end of the first branch.
+            Ending::Else if !is_range && self.accept(&Kind::Word(keyword)) => {
+                self.nested(|parser| parser.control(keyword))?.into_iter().collect()
+            }
+            Ending::Else => self.expect("}}").and_then(|()| self.list_to_end(keyword))?,
+        };
+        self.variables.truncate(scope);
+        Ok(Branch { pipeline, then, otherwise })
+    }
+
+    fn pipeline(&mut self, closing: &str, variables_max: usize) -> Result<Pipeline, String> {
+        let mut pipeline = Pipeline { variables: Vec::new(), is_assignment: false, commands: Vec::new() };
+        while let (Some(Kind::Variable(name)), Some(Kind::Sign(sign @ (":=" | "=" | ",")))) =
+            (self.peek(0), self.peek(1))
+        {
+            self.advance();
+            self.advance();
+            pipeline.variables.push((*name).to_owned());
+            self.variables.push(name);
+            pipeline.is_assignment = *sign == "=";
+            if *sign != "," {
+                break;
+            }
+            if pipeline.variables.len() == variables_max {
+                return Err("too many variables are declared at once".to_owned());
+            }
+        }
+        loop {
+            let command = self.command()?;
+            let is_value = matches!(command.head.term, Term::Constant(_) | Term::Dot) && command.head.fields.is_empty();
+            if is_value && !pipeline.commands.is_empty() {
+                return Err(format!("{} follows a | and is not a function", command.source));
+            }
+            pipeline.commands.push(command);
+            if !self.accept(&Kind::Sign("|")) || self.peek(0) == Some(&Kind::Sign(closing)) {
+                return self.expect(closing).map(|()| pipeline);
             }
         }
     }
-}
 
-fn unknown(word: &str) -> TemplateError {
-    let names: Vec<&str> = ARGUMENTS.iter().map(|(name, ..)| *name).collect();
-    wrong(format!("{word:?} is not known; there are $labels.NAME, $value and the functions {}", names.join(", ")))
+    fn command(&mut self) -> Result<Command, String> {
+        let start = self.tokens.first().map_or(self.end, |token| token.start);
+        let (head, mut arguments) = (self.operand()?, Vec::new());
+        while let Some(next) = self.tokens.first().filter(|next| !matches!(next.kind, Kind::Sign("|" | ")" | "}}"))) {
+            if next.start == self.end {
+                return Err(self.unexpected("a space"));
+            }
+            arguments.push(self.operand()?);
+        }
+        Ok(Command { source: self.text[start..self.end].chars().take(QUOTED_MAX).collect(), head, arguments })
+    }
+
+    fn operand(&mut self) -> Result<Operand, String> {
+        let mut fields = Vec::new();
+        let term = match self.peek(0) {
+            Some(Kind::Sign(".")) => Term::Dot,
+            Some(Kind::Field(name)) => {
+                fields.push((*name).to_owned());
+                Term::Dot
+            }
+            Some(Kind::Constant(value)) => Term::Constant(value.clone()),
+            Some(Kind::Variable(name)) if self.variables.contains(name) => Term::Variable((*name).to_owned()),
+            Some(Kind::Variable(name)) => return Err(format!("undefined variable {name:?}")),
+            Some(Kind::Word(name)) if builtins::NAMES.contains(name) || functions::NAMES.contains(name) => {
+                Term::Function((*name).to_owned())
+            }
+            Some(Kind::Word(name)) => return Err(format!("function {name:?} not defined")),
+            Some(Kind::Sign("(")) => {
+                self.advance();
+                Term::Pipeline(self.nested(|parser| parser.pipeline(")", 1))?)
+            }
+            _ => return Err(self.unexpected("a value or a function")),
+        };
+        if !matches!(term, Term::Pipeline(_)) {
+            self.advance();
+        }
+        while let Some(Token { kind: Kind::Field(name), start, .. }) = self.tokens.first()
+            && *start == self.end
+        {
+            fields.push((*name).to_owned());
+            self.advance();
+        }
+        let is_value = matches!(&term, Term::Variable(name) if name == "$value") || fields == ["Value"];
+        self.value_uses += usize::from(is_value);
+        Ok(Operand { term, fields })
+    }
 }

@@ -1,48 +1,75 @@
-use super::{Context, Template};
-use model::LabelSet;
+use super::*;
+use crate::unit_test::store::TestStore;
+use promql::{Answer, PromqlError, Query};
+use std::cell::Cell;
 
-fn expanded(text: &str, value: f64) -> String {
-    let labels = [("job", "cart"), ("instance", "db-1.eu.example:5432"), ("path", "/a")];
-    let labels = LabelSet::new(labels.into_iter().map(|(name, value)| (name.into(), value.into())).collect());
-    Template::parse(text).unwrap().expand(&Context { labels: &labels, value }).unwrap()
+/// Answers queries that select no series. Each takes `query_time`.
+#[derive(Default)]
+struct NoSeries {
+    query_time: Duration,
+    now: Cell<Duration>,
 }
 
-#[test]
-fn texts_of_known_rules_read_as_in_prometheus() {
-    let cases = [
-        ("{{ $labels.job }} is down", 0.0, "cart is down"),
-        ("no label: [{{ $labels.nothing }}]", 0.0, "no label: []"),
-        ("{{ .Labels.job }} {{ .Value }}", 0.5, "cart 0.5"),
-        ("{{ $value | humanize }}B", 1_234_567.0, "1.235MB"),
-        ("{{ humanize1024 $value }}B", 2_048.0, "2kiB"),
-        ("{{ $value | humanizePercentage }}", 0.123_456, "12.35%"),
-        ("{{ humanizeDuration $value }}", 93_784.0, "1d 2h 3m 4s"),
-        ("{{ humanizeDuration $value }}", 0.25, "250ms"),
-        ("{{ printf \"%.2f\" $value }}%", 2.34567, "2.35%"),
-        ("{{ $value | printf \"%.1f%%\" }}", 2.34567, "2.3%"),
-        ("{{ reReplaceAll \":(.*)\" \" port $1\" $labels.instance }}", 0.0, "db-1.eu.example port 5432"),
-        ("{{ stripPort $labels.instance }} {{ stripDomain $labels.instance }}", 0.0, "db-1.eu.example db-1:5432"),
-        ("{{ if gt $value 10.0 }}much{{ else }}little{{ end }}", 11.0, "much"),
-        ("{{ if and (eq $labels.job \"cart\") (lt $value 1.0) -}}  yes {{- end }}", 0.0, "yes"),
-        ("{{ $labels.job | toUpper | printf \"%q\" }}", 0.0, "\"CART\""),
-        ("{{ $value }}", 1e21, "1e+21"),
-    ];
-    for (text, value, expected) in cases {
-        assert_eq!(expanded(text, value), expected, "{text}");
+impl Asker for NoSeries {
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
+        self.now.set(self.now.get() + self.query_time);
+        TestStore::new(60_000).ask(query, time_ms)
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.now.get()
     }
 }
 
+fn expanded_by(asker: &NoSeries, text: &str) -> String {
+    let labels =
+        |pairs: &[(&str, &str)]| LabelSet::new(pairs.iter().map(|&(name, text)| (name.into(), text.into())).collect());
+    let external = External { labels: labels(&[("region", "eu")]), url: "http://example.org/p".to_owned() };
+    let template = Template::parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
+    let labels = labels(&[("job", "cart"), ("instance", "db-1.eu.example:5432")]);
+    Expander::new(asker, &external, 90_500).expand("A", &template, &labels, 1_234_567.5)
+}
+
+fn expanded(text: &str) -> String {
+    expanded_by(&NoSeries::default(), text)
+}
+
+fn cases() -> Vec<[&'static str; 2]> {
+    include_str!("../../test_data/templates.txt").lines().skip(1).collect::<Vec<_>>().as_chunks().0.to_vec()
+}
+
 #[test]
-fn what_is_not_understood_is_said_when_the_rule_is_read() {
+fn templates_expand_as_in_prometheus() {
+    let differences = cases().into_iter().filter_map(|[text, expected]| {
+        let found = expanded(text);
+        let is_right = match promql::notation::quoted(expected) {
+            Some((expected, _)) => found == expected,
+            None => found.starts_with("<error expanding template: error executing template __alert_A: "),
+        };
+        (!is_right).then(|| format!("{text}\n{expected}\n{found:?}\n\n"))
+    });
+    let differences: String = differences.collect();
+    assert!(differences.is_empty(), "{differences}");
+    assert_eq!(expanded("{{ now }}"), "90.5");
+}
+
+#[test]
+fn mistakes_are_found_when_the_rule_is_read() {
+    let deep = format!("{{{{ {}1{} }}}}", "(".repeat(10_000), ")".repeat(10_000));
     let cases = [
-        ("{{ $labels.job", "without its }}"),
-        ("{{ range query \"up\" }}{{ end }}", "\"range\" is not understood"),
-        ("{{ humanise $value }}", "\"humanise\" is not known"),
-        ("{{ if $value }}", "without its end"),
-        ("{{ end }}", "without an if"),
-        ("{{ humanize }}", "takes 1 to 1 values, not 0"),
-        ("{{ $value $value }}", "side by side"),
-        ("{{ (humanize $value }}", "not closed"),
+        ("{{ $labels.job", "unclosed action"),
+        ("{{ humanise $value }}", "function \"humanise\" not defined"),
+        ("{{ $label.job }}", "undefined variable \"$label\""),
+        ("{{ if 1 }}{{ $x := 1 }}{{ end }}{{ $x }}", "undefined variable"),
+        ("{{ define \"a\" }}{{ $value }}{{ end }}", "undefined variable"),
+        ("{{ if $value }}", "{{if}} lacks its {{end}}"),
+        ("{{ end }}", "unexpected {{end}}"),
+        ("{{ break }}", "outside {{range}}"),
+        ("{{ (humanize $value }}", "expected )"),
+        ("{{ $value | 1 }}", "not a function"),
+        ("{{ $labels.a-b }}", "bad number syntax"),
+        ("{{ }}", "expected a value"),
+        (&deep, "nested more than"),
     ];
     for (text, expected) in cases {
         let error = Template::parse(text).unwrap_err().to_string();
@@ -51,10 +78,39 @@ fn what_is_not_understood_is_said_when_the_rule_is_read() {
 }
 
 #[test]
-fn a_text_that_replaces_itself_ends_before_it_is_long() {
-    let longer = "reReplaceAll `.` `$0$0$0$0$0$0$0$0$0$0`";
-    let text = format!("{{{{ $labels.job | {} }}}}", [longer; 9].join(" | "));
-    let labels = LabelSet::new(vec![("job".into(), "api".into())]);
-    let expanded = Template::parse(&text).unwrap().expand(&Context { labels: &labels, value: 1.0 });
-    assert_eq!(expanded.unwrap_err(), "a text becomes longer than 65536 bytes");
+fn a_runaway_template_ends_at_a_limit() {
+    let longer = ["reReplaceAll `.` `$0$0$0$0$0$0$0$0$0$0`"; 9].join(" | ");
+    let cases = [
+        (&*format!("{{{{ $labels.job | {longer} }}}}"), "longer than 65536 bytes"),
+        ("{{ range 100000 }}0123456789{{ end }}", "longer than 65536 bytes"),
+        ("{{ $x := `a` }}{{ range 99 }}{{ $x = print $x $x }}{{ end }}", "longer than 65536 bytes"),
+        ("{{ range 9999999999 }}{{ end }}", "steps"),
+        ("{{ range 9999 }}{{ $x := printf `%9999s` `` }}{{ end }}", "handles more than"),
+        ("{{ $x := 1 }}{{ range 60 }}{{ $x = args $x $x }}{{ end }}", "handles more than"),
+        ("{{ $x := 1 }}{{ range 9999 }}{{ $x = args $x }}{{ end }}", "nested more than"),
+        ("{{ define `a` }}{{ template `a` }}{{ end }}{{ template `a` }}", "depth"),
+        ("{{ define `a` }}{{ tmpl `a` 1 }}{{ end }}{{ tmpl `a` 1 }}", "depth"),
+        ("{{ range 999 }}{{ $x := query `1` }}{{ end }}", "100 queries"),
+    ];
+    for (text, expected) in cases {
+        let found = expanded(text);
+        assert!(found.starts_with("<error") && found.contains(expected), "{text}: {found}");
+    }
+    let slow = NoSeries { query_time: Duration::from_secs(4), ..NoSeries::default() };
+    assert!(expanded_by(&slow, "{{ range 9 }}{{ query `1` }}{{ end }}").contains("more than 10 s"));
+    assert_eq!(slow.now.get(), Duration::from_secs(12));
+}
+
+#[test]
+fn no_damaged_template_panics() {
+    for [text, _] in cases().into_iter().filter(|[text, _]| !text.contains("query") && !text.contains("reReplace")) {
+        for (place, letter) in text.char_indices() {
+            for inserted in ["", "é", "9"] {
+                let damaged = format!("{}{inserted}{}", &text[..place], &text[place + letter.len_utf8()..]);
+                if Template::parse(&damaged).is_ok() {
+                    expanded(&damaged);
+                }
+            }
+        }
+    }
 }

@@ -7425,8 +7425,8 @@ export interface components {
         });
         RuleGroup: {
             /**
-             * Format: uint32
-             * @description Always 0.
+             * Format: double
+             * @description In seconds.
              */
             evaluationTime: number;
             file: string;
@@ -7438,8 +7438,8 @@ export interface components {
             /** Format: date-time */
             lastEvaluation: string;
             /**
-             * Format: uint32
-             * @description Always 0.
+             * Format: uint
+             * @description Most series of a rule; 0 means no limit.
              */
             limit: number;
             name: string;

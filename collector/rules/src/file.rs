@@ -1,0 +1,233 @@
+//! Rule files in the Prometheus format, and Kubernetes manifests of the kind `PrometheusRule`.
+//!
+//! Reading never fails. A rule with a mistake becomes an [`InvalidRule`], and so does a mistake in a group or in the
+//! file, under the name of that group or file. That is how the API lists all of them.
+//!
+//! Start at [`RuleFile::parse`].
+
+use crate::group::Group;
+use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind};
+use crate::template::Template;
+use crate::yaml::{self, Mistake, Node};
+use promql::Query;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+/// The group that lists the mistakes of a file as a whole.
+pub(crate) const UNREADABLE_GROUP: &str = "(file)";
+/// Shorter intervals are raised to this.
+const INTERVAL_MIN: Duration = Duration::from_secs(1);
+
+/// The content of a rule file.
+#[derive(Debug, Clone)]
+pub struct RuleFile {
+    /// Its path.
+    pub name: String,
+    /// Its mistakes and warnings.
+    pub problems: Vec<Problem>,
+    pub(crate) groups: Vec<Group>,
+    /// None of its rules are known.
+    pub(crate) is_unreadable: bool,
+}
+
+/// A mistake or a warning.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Problem {
+    /// `FILE:LINE:COLUMN`, or only the file.
+    pub location: String,
+    /// The rule or group, and what is wrong.
+    pub message: String,
+    /// The rule is evaluated, but probably not as it was meant.
+    pub is_warning: bool,
+}
+
+impl Problem {
+    pub(crate) fn of(file: &str, Mistake { line, column, message }: Mistake) -> Problem {
+        Problem { location: format!("{file}:{line}:{column}"), message, is_warning: false }
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}: {}{}", self.location, if self.is_warning { "warning: " } else { "" }, self.message)
+    }
+}
+
+impl RuleFile {
+    /// Reads a text. `interval` is for groups that set none.
+    pub fn parse(name: &str, text: &str, interval: Duration) -> RuleFile {
+        let groups = yaml::documents(text).and_then(|documents| {
+            let mut groups = Vec::new();
+            documents.iter().try_for_each(|document| collect_groups(document, &mut groups)).map(|()| groups)
+        });
+        let groups = match groups {
+            Ok(groups) => groups,
+            Err(mistake) => return RuleFile::with_problem(name, Problem::of(name, mistake), interval),
+        };
+        let mut file =
+            RuleFile { name: name.to_owned(), problems: Vec::new(), groups: Vec::new(), is_unreadable: false };
+        for siblings in &groups {
+            let mut names = std::collections::BTreeSet::new();
+            for node in siblings {
+                let is_repeated = !names.insert(node.text_of("name").unwrap_or_default());
+                let repeated = is_repeated.then(|| node.mistake("another group in this file has the same name"));
+                file.add_group(node, interval, repeated);
+            }
+        }
+        file
+    }
+
+    /// Stands for a file whose text is not available.
+    pub fn unreadable(name: &str, reason: String, interval: Duration) -> RuleFile {
+        RuleFile::with_problem(
+            name,
+            Problem { location: name.to_owned(), message: reason, is_warning: false },
+            interval,
+        )
+    }
+
+    /// The number of its valid rules.
+    pub fn rule_count(&self) -> usize {
+        self.groups.iter().flat_map(|group| &group.rules).filter(|state| state.rule.query.is_ok()).count()
+    }
+
+    fn with_problem(name: &str, problem: Problem, interval: Duration) -> RuleFile {
+        let rule = invalid(RuleKind::Record(name.to_owned()), "", &problem);
+        let groups = vec![Group::new(UNREADABLE_GROUP.to_owned(), name.to_owned(), interval, vec![rule])];
+        RuleFile { name: name.to_owned(), problems: vec![problem], groups, is_unreadable: true }
+    }
+
+    fn note(&mut self, subject: &str, mistake: Mistake) -> &mut Problem {
+        let message = format!("{subject}: {}", mistake.message);
+        self.problems.push(Problem::of(&self.name, Mistake { message, ..mistake }));
+        self.problems.last_mut().expect("it was pushed in the line above")
+    }
+
+    /// An invalid setting of a group is reported and has its default.
+    fn add_group(&mut self, node: &Node, default_interval: Duration, repeated: Option<Mistake>) {
+        fn or_default<T: Default>(result: Result<T, Mistake>, mistakes: &mut Vec<Mistake>) -> T {
+            result.map_err(|mistake| mistakes.push(mistake)).unwrap_or_default()
+        }
+        let mut mistakes = Vec::from_iter(repeated);
+        // Thanos adds the last key, and the schema of PrometheusRule has it.
+        let keys = ["name", "interval", "query_offset", "limit", "labels", "rules", "partial_response_strategy"];
+        or_default(node.allow_keys(&keys), &mut mistakes);
+        let name = node.text_of("name").unwrap_or_default();
+        mistakes.extend(name.is_empty().then(|| node.mistake("a group needs a name")));
+        let interval =
+            Some(or_default(node.duration_of("interval"), &mut mistakes)).filter(|interval| !interval.is_zero());
+        let offset = or_default(node.duration_of("query_offset"), &mut mistakes);
+        let limit = node.get("limit").map_or(Ok(0), |limit| {
+            limit.text()?.parse().map_err(|_| limit.mistake("limit: expected a number of series, or 0 for no limit"))
+        });
+        let (limit, labels) = (or_default(limit, &mut mistakes), or_default(node.map_of("labels"), &mut mistakes));
+        let nodes = or_default(node.list_of("rules"), &mut mistakes);
+        let subject = format!("group {name:?}");
+        let mut rules: Vec<Rule> = (mistakes.into_iter())
+            .map(|mistake| invalid(RuleKind::Record(name.to_owned()), "", self.note(&subject, mistake)))
+            .collect();
+        rules.extend(nodes.iter().map(|node| self.rule(node, &labels)));
+        let interval = interval.unwrap_or(default_interval).max(INTERVAL_MIN);
+        let mut group = Group::new(name.to_owned(), self.name.clone(), interval, rules);
+        (group.offset, group.limit) = (offset, limit);
+        self.groups.push(group);
+    }
+
+    fn rule(&mut self, node: &Node, group_labels: &BTreeMap<&str, &Node>) -> Rule {
+        let text = |key| node.text_of(key).unwrap_or_default();
+        let (subject, kind) = match (text("alert"), text("record")) {
+            ("", name) => (format!("rule {name:?}"), RuleKind::Record(name.to_owned())),
+            (name, _) => {
+                let (hold, keep_firing) = (Duration::ZERO, Duration::ZERO);
+                let alert = AlertRule { name: name.to_owned(), hold, keep_firing, annotations: Vec::new() };
+                (format!("alert {name:?}"), RuleKind::Alert(alert))
+            }
+        };
+        let rule = match valid_rule(node, kind.clone(), group_labels) {
+            Ok(rule) => rule,
+            Err(mistake) => return invalid(kind, text("expr"), self.note(&subject, mistake)),
+        };
+        let RuleKind::Alert(alert) = &rule.kind else { return rule };
+        for (name, _) in rule.labels.iter().filter(|(_, template)| template.prints_value()) {
+            let result = if alert.hold.is_zero() {
+                "is resolved and fires anew"
+            } else {
+                "starts its `for` anew and may never fire"
+            };
+            let message = format!(
+                "the label {name:?} contains $value, so the alert {result} whenever the value changes; move it to the annotations"
+            );
+            let label = node.get("labels").and_then(|labels| labels.get(name)).unwrap_or(node);
+            self.note(&subject, label.mistake(message)).is_warning = true;
+        }
+        rule
+    }
+}
+
+fn invalid(kind: RuleKind, query: &str, problem: &Problem) -> Rule {
+    Rule { query: Err(InvalidRule { query: query.to_owned(), reason: problem.to_string() }), labels: Vec::new(), kind }
+}
+
+/// Adds the list of groups of a rule file, or of each `PrometheusRule` in a manifest. Other objects have none.
+fn collect_groups(document: &Node, lists: &mut Vec<Vec<Node>>) -> Result<(), Mistake> {
+    match document.text_of("kind")? {
+        "" => {
+            // Other keys may hold anchors, but without `groups` they are more likely a misspelling.
+            if document.get("groups").is_none() {
+                document.allow_keys(&["groups"])?;
+            }
+            lists.push(document.list_of("groups")?.to_vec());
+        }
+        "PrometheusRule" => document.get("spec").into_iter().try_for_each(|spec| collect_groups(spec, lists))?,
+        "List" | "PrometheusRuleList" => {
+            document.list_of("items")?.iter().try_for_each(|item| collect_groups(item, lists))?
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+fn valid_rule(node: &Node, mut kind: RuleKind, group_labels: &BTreeMap<&str, &Node>) -> Result<Rule, Mistake> {
+    node.allow_keys(&["alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations"])?;
+    if node.text_of("alert")?.is_empty() == node.text_of("record")?.is_empty() {
+        return Err(node.mistake("a rule needs either `alert` or `record`"));
+    }
+    let expr = node.get("expr").ok_or_else(|| node.mistake("a rule needs a query in `expr`"))?;
+    let query = Query::parse(expr.text()?).map_err(|error| expr.mistake(format!("expr: {error}")))?;
+    let (hold, keep_firing) = (node.duration_of("for")?, node.duration_of("keep_firing_for")?);
+    let (mut labels, annotations) = (group_labels.clone(), node.map_of("annotations")?);
+    labels.extend(node.map_of("labels")?);
+    if let Some((name, label)) = labels.iter().find(|(name, _)| matches!(**name, "" | model::NAME_LABEL)) {
+        return Err(label.mistake(format!("labels: a rule cannot set the label {name:?}")));
+    }
+    let labels = match &mut kind {
+        RuleKind::Alert(alert) => {
+            (alert.hold, alert.keep_firing) = (hold, keep_firing);
+            alert.annotations = templates("annotations", &annotations)?;
+            templates("labels", &labels)?
+        }
+        RuleKind::Record(name) if name.contains(['{', '}']) => {
+            return Err(node.mistake("`record` takes the name of a metric; its labels go under `labels`"));
+        }
+        RuleKind::Record(_) if !hold.is_zero() || !keep_firing.is_zero() || !annotations.is_empty() => {
+            return Err(node.mistake("`for`, `keep_firing_for` and `annotations` belong to alerts"));
+        }
+        RuleKind::Record(_) => {
+            let literal = |(name, node): (&&str, &&Node)| Ok(((*name).to_owned(), Template::literal(node.text()?)));
+            labels.iter().map(literal).collect::<Result<_, Mistake>>()?
+        }
+    };
+    Ok(Rule { query: Ok(query), labels, kind })
+}
+
+fn templates(key: &str, texts: &BTreeMap<&str, &Node>) -> Result<Vec<(String, Template)>, Mistake> {
+    let parse = |(name, node): (&&str, &&Node)| match Template::parse(node.text()?) {
+        Ok(template) => Ok(((*name).to_owned(), template)),
+        Err(error) => Err(node.mistake(format!("{key}.{name}: {error}"))),
+    };
+    texts.iter().map(parse).collect()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,115 @@
+use super::*;
+
+fn parsed(text: &str) -> RuleFile {
+    RuleFile::parse("r.yml", text, Duration::from_secs(60))
+}
+
+fn problems(text: &str) -> Vec<String> {
+    parsed(text).problems.iter().map(Problem::to_string).collect()
+}
+
+#[test]
+fn a_file_of_prometheus_is_read_as_it_is() {
+    let file = parsed(
+        r#"
+groups:
+  - name: shop
+    interval: 30s
+    query_offset: 1m
+    limit: 7
+    labels: { team: checkout, severity: low }
+    rules:
+      - record: short
+        expr: label_replace(up, "host", "${1}", "instance", "(.*):.*")
+        labels: { raw: "{{ not a template" }
+      - &slow
+        alert: Slow
+        expr: 1
+        for: 1w
+        keep_firing_for: 1h30m
+        labels: { severity: 1 }
+      - { <<: *slow, alert: Fast, for: 0 }
+  - name: empty
+    rules:
+"#,
+    );
+    assert_eq!((&file.problems, file.rule_count(), file.groups.len()), (&vec![], 3, 2));
+    let group = &file.groups[0];
+    assert_eq!((group.interval.as_secs(), group.offset.as_secs(), group.limit), (30, 60, 7));
+    assert!(group.rules[0].rule.query_text().contains("\"${1}\""));
+    for (state, hold) in group.rules[1..].iter().zip([604_800, 0]) {
+        let RuleKind::Alert(alert) = &state.rule.kind else { panic!() };
+        assert_eq!((alert.hold.as_secs(), alert.keep_firing.as_secs()), (hold, 5_400));
+        let labels: Vec<_> = state.rule.labels.iter().map(|(name, text)| (&**name, text.text())).collect();
+        assert_eq!(labels, [("severity", "1"), ("team", "checkout")]);
+    }
+    assert_eq!(problems("# nothing\n"), [""; 0]);
+}
+
+#[test]
+fn the_rules_of_kubernetes_manifests_are_read() {
+    let rule = "{ kind: PrometheusRule, spec: { groups: [{ name: g, rules: [{ alert: A, expr: up }] }] } }";
+    let file = parsed(&format!("{rule}\n---\nkind: Service\n---\nkind: List\nitems: [{rule}]\n---\n"));
+    assert_eq!((file.rule_count(), file.problems), (2, vec![]));
+}
+
+#[test]
+fn each_mistake_is_named_with_its_place_and_costs_only_its_rule() {
+    let text = r#"
+groups:
+  - name: a
+    rules:
+      - alert: X
+        expr: sum(
+      - { record: "x{a='b'}", expr: up }
+      - { record: y, alert: y, expr: up }
+      - { alert: Z, expr: up, annotations: { summary: "{{ range }}" } }
+      - { alert: Typo, expr: up, fro: 5m }
+      - { alert: Long, expr: up, for: 5 minutes }
+      - { alert: Good, expr: up }
+  - name: a
+    interval: often
+    rules: [{ alert: AlsoGood, expr: up }]
+"#;
+    let expected = [
+        "r.yml:6:15: alert \"X\": expr: ",
+        "r.yml:7:9: rule \"x{a='b'}\": `record` takes",
+        "r.yml:8:9: alert \"y\": a rule needs either",
+        "r.yml:9:55: alert \"Z\": annotations.summary: ",
+        "r.yml:10:34: alert \"Typo\": unknown key \"fro\"",
+        "r.yml:11:39: alert \"Long\": for: ",
+        "r.yml:13:5: group \"a\": another group",
+        "r.yml:14:15: group \"a\": interval: ",
+    ];
+    let (file, found) = (parsed(text), problems(text));
+    assert!(
+        found.len() == 8 && found.iter().zip(expected).all(|(found, start)| found.starts_with(start)),
+        "{found:#?}"
+    );
+    assert_eq!(file.rule_count(), 2);
+    let listed: Vec<String> =
+        file.groups.iter().flat_map(|group| group.view().rules).filter_map(|rule| rule.error).collect();
+    assert_eq!(listed, found);
+}
+
+#[test]
+fn the_value_in_a_label_gets_a_warning_unless_it_only_chooses_a_text() {
+    let with = |label| {
+        problems(&format!(
+            "groups: [{{ name: g, rules: [{{ alert: A, expr: up, for: 1m, labels: {{ l: '{label}' }} }}] }}]"
+        ))
+    };
+    for label in ["{{ $value }}", "{{ .Value | humanize }}", "{{ printf `%.0f` ($value) }}"] {
+        assert!(with(label)[0].contains("warning: alert \"A\": the label \"l\" contains $value"), "{label}");
+    }
+    assert_eq!(with("{{ if gt $value 9.0 }}page{{ end }}"), [""; 0]);
+}
+
+#[test]
+fn a_text_that_is_no_rule_file_is_one_mistake() {
+    let laughs = (1..30).map(|level| format!("a{level}: &a{level} [*a{0}, *a{0}]\n", level - 1));
+    let laughs = format!("a0: &a0 x\n{}", laughs.collect::<String>());
+    for text in ["groups: [", "group: []", "groups: 1", "- a", "groups: &a [*a]", &laughs, &"- ".repeat(200)] {
+        assert!(parsed(text).is_unreadable && problems(text).len() == 1, "{text}");
+    }
+}

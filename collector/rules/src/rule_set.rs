@@ -1,0 +1,140 @@
+//! All groups of a collector, and how their alerts pass from one version of the rule files to the next.
+//!
+//! A restart is a reload: the saved state is read as rules that have alerts and no query, and the rules in the files
+//! take over from them.
+//!
+//! Always true:
+//! - a rule takes over the alerts of the most similar old rule of its name, even from another group or file;
+//! - the alerts of a rule without a successor are resolved;
+//! - a file that cannot be read leaves its previous rules in effect.
+//!
+//! Start at [`RuleSet::replace`].
+
+mod saved;
+
+use crate::file::{RuleFile, UNREADABLE_GROUP};
+use crate::group::{Asker, Evaluated, Group, GroupView, LendSink, RuleState};
+use crate::rule::RuleKind;
+use crate::template::External;
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+pub use saved::ALERT_STATE_FORMAT;
+
+/// How often the ends of removed rules' alerts are checked for resending.
+const REMOVED_INTERVAL: Duration = Duration::from_secs(60);
+/// Which of file, group, labels and query must be equal, in the order in which successors are sought.
+const SIMILARITIES: [[bool; 4]; 5] = [
+    [true, true, true, true],
+    [false, false, true, true],
+    [false, true, true, false],
+    [false, false, true, false],
+    [false, false, false, false],
+];
+
+/// The groups of all rule files.
+#[derive(Debug, Default)]
+pub struct RuleSet {
+    groups: Vec<Group>,
+}
+
+impl RuleSet {
+    /// Puts the rules of these files in effect.
+    pub fn replace(&mut self, files: Vec<RuleFile>, external: &External) {
+        let mut old = std::mem::take(&mut self.groups);
+        let mut kept = Vec::new();
+        for file in files {
+            if file.is_unreadable {
+                let is_kept = |group: &mut Group| group.file == file.name && group.name != UNREADABLE_GROUP;
+                kept.extend(old.extract_if(.., is_kept));
+            }
+            self.groups.extend(file.groups);
+        }
+        let mut removed = Group::new(String::new(), String::new(), REMOVED_INTERVAL, Vec::new());
+        removed.is_removed = true;
+        removed.rules = hand_over(old, &mut self.groups);
+        for state in &mut removed.rules {
+            state.history.end_grace();
+            if let RuleKind::Alert(rule) = &mut state.rule.kind {
+                rule.keep_firing = Duration::ZERO;
+            }
+        }
+        self.groups.extend(kept);
+        self.groups.push(removed);
+        self.groups.iter_mut().for_each(|group| group.external = external.clone());
+    }
+
+    /// The groups, followed by one that ends the alerts of removed rules.
+    pub fn groups(&mut self) -> &mut [Group] {
+        &mut self.groups
+    }
+
+    /// Whether there is any alert to save.
+    pub fn has_alerts(&self) -> bool {
+        self.groups.iter().any(|group| group.alerts().next().is_some())
+    }
+
+    /// Evaluates the group at a place of [`RuleSet::groups`].
+    pub fn evaluate(&mut self, place: usize, now_ms: i64, asker: &dyn Asker, sink: &mut LendSink<'_>) -> Evaluated {
+        let (earlier, [group, ..]) = self.groups.split_at_mut(place) else { return Evaluated::default() };
+        if group.is_removed {
+            group.rules.retain(|state| !state.history.alerts.is_empty() || !state.history.written.is_empty());
+            // Another rule may yield the same alerts and series; those have not ended.
+            for ended in &mut group.rules {
+                let others = earlier.iter().flat_map(|group| &group.rules);
+                for live in others.filter(|live| live.rule.name() == ended.rule.name()).map(|live| &live.history) {
+                    ended
+                        .history
+                        .alerts
+                        .retain(|labels, _| live.alerts.get(labels).is_none_or(|alert| !alert.is_active()));
+                    ended.history.written.retain(|labels| !live.written.contains(labels));
+                }
+            }
+        }
+        group.evaluate(now_ms, asker, sink)
+    }
+
+    /// A snapshot of the groups in the files.
+    pub fn views(&self) -> Vec<GroupView> {
+        self.groups.iter().filter(|group| !group.is_removed).map(Group::view).collect()
+    }
+}
+
+/// A rule's kind and name, and its file, group, labels and query.
+struct Identity(bool, String, [String; 4]);
+
+impl Identity {
+    fn all_of(groups: &[Group]) -> Vec<Identity> {
+        let of = |group: &Group, RuleState { rule, .. }: &RuleState| {
+            let labels: Vec<_> = rule.labels.iter().map(|(name, template)| (name, template.text())).collect();
+            let details = [group.file.clone(), group.name.clone(), format!("{labels:?}"), rule.query_text().to_owned()];
+            Identity(matches!(rule.kind, RuleKind::Alert(_)), rule.name().to_owned(), details)
+        };
+        groups.iter().flat_map(|group| group.rules.iter().map(move |state| of(group, state))).collect()
+    }
+
+    fn key(&self, similarity: [bool; 4]) -> (bool, &str, [&str; 4]) {
+        (self.0, &self.1, std::array::from_fn(|place| if similarity[place] { &*self.2[place] } else { "" }))
+    }
+}
+
+/// Moves the history of each old rule to its successor. Returns the old rules that have none.
+fn hand_over(old: Vec<Group>, new: &mut [Group]) -> Vec<RuleState> {
+    let (old_identities, new_identities) = (Identity::all_of(&old), Identity::all_of(new));
+    let mut old: Vec<Option<RuleState>> = old.into_iter().flat_map(|group| group.rules).map(Some).collect();
+    let mut heirs: Vec<_> = new.iter_mut().flat_map(|group| &mut group.rules).zip(&new_identities).collect();
+    for similarity in SIMILARITIES {
+        let mut unclaimed = BTreeMap::<_, VecDeque<_>>::new();
+        for (state, identity) in old.iter_mut().zip(&old_identities).filter(|(state, _)| state.is_some()) {
+            unclaimed.entry(identity.key(similarity)).or_default().push_back(state);
+        }
+        heirs.retain_mut(|(heir, identity)| {
+            let found = unclaimed.get_mut(&identity.key(similarity)).and_then(|states| states.pop_front()?.take());
+            found.map(|state| heir.history = state.history).is_none()
+        });
+    }
+    old.into_iter().flatten().collect()
+}
+
+#[cfg(test)]
+mod tests;

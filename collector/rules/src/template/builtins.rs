@@ -1,0 +1,132 @@
+//! The functions that are built into Go's templates. `and` and `or` evaluate lazily, so they are in `execute`.
+
+use super::printf::{self, push};
+use super::value::Value;
+use std::cmp::Ordering;
+
+pub(super) const NAMES: &[&str] = &[
+    "and", "call", "eq", "ge", "gt", "html", "index", "js", "le", "len", "lt", "ne", "not", "or", "print", "printf",
+    "println", "slice", "urlquery",
+];
+
+pub(super) fn call(name: &str, arguments: &[Value]) -> Result<Value, String> {
+    let is_less = |one, other| Ok::<_, String>(order(one, other)? == Some(Ordering::Less));
+    let is_at_most = |one, other| Ok::<_, String>(order(one, other)?.is_some_and(Ordering::is_le));
+    Ok(match (name, arguments) {
+        ("not", [value]) => Value::Bool(!value.is_true()),
+        ("eq", [one, others @ ..]) if !others.is_empty() => {
+            let decisive = others.iter().map(|other| is_equal(one, other)).find(|result| *result != Ok(false));
+            Value::Bool(decisive.unwrap_or(Ok(false))?)
+        }
+        ("ne", [one, other]) => Value::Bool(!is_equal(one, other)?),
+        ("lt", [one, other]) => Value::Bool(is_less(one, other)?),
+        ("le", [one, other]) => Value::Bool(is_at_most(one, other)?),
+        // As in Go, NaN is greater than every number.
+        ("gt", [one, other]) => Value::Bool(!is_at_most(one, other)?),
+        ("ge", [one, other]) => Value::Bool(!is_less(one, other)?),
+        ("len", [value]) => {
+            let length = value.length().ok_or_else(|| format!("len of type {}", value.type_name()))?;
+            Value::Int(i64::try_from(length).unwrap_or(i64::MAX))
+        }
+        ("index", [value, keys @ ..]) => keys.iter().try_fold(value.clone(), |value, key| index(&value, key))?,
+        ("slice", [value, bounds @ ..]) => slice(value, bounds)?,
+        ("call", [value, ..]) => return Err(format!("non-function of type {}", value.type_name())),
+        ("print", _) => Value::text(&printf::print(arguments)?),
+        ("println", _) => Value::text(&printf::println(arguments)?),
+        ("printf", [format, values @ ..]) => Value::text(&printf::printf(format.as_text()?, values)?),
+        ("html", _) => Value::text(&escaped(&printf::print(arguments)?, html)?),
+        ("js", _) => Value::text(&escaped(&printf::print(arguments)?, javascript)?),
+        ("urlquery", _) => Value::text(&url_query(&printf::print(arguments)?)?),
+        _ => return Err(wrong_count(name, arguments)),
+    })
+}
+
+pub(super) fn wrong_count(name: &str, arguments: &[Value]) -> String {
+    format!("wrong number of args for {name}: got {}", arguments.len())
+}
+
+fn incompatible(one: &Value, other: &Value) -> String {
+    format!("incompatible types for comparison: {} and {}", one.type_name(), other.type_name())
+}
+
+fn is_equal(one: &Value, other: &Value) -> Result<bool, String> {
+    match (one, other) {
+        (Value::Nil, _) | (_, Value::Nil) => Ok(one == other),
+        _ if one.type_name() != other.type_name() => Err(incompatible(one, other)),
+        (Value::Labels(_) | Value::Arguments(_) | Value::Samples(_) | Value::Data(_), _) => {
+            Err(format!("non-comparable type {}", one.type_name()))
+        }
+        _ => Ok(one == other),
+    }
+}
+
+fn order(one: &Value, other: &Value) -> Result<Option<Ordering>, String> {
+    match (one, other) {
+        (Value::Int(one), Value::Int(other)) | (Value::Duration(one), Value::Duration(other)) => {
+            Ok(Some(one.cmp(other)))
+        }
+        (Value::Float(one), Value::Float(other)) => Ok(one.partial_cmp(other)),
+        (Value::Text(one), Value::Text(other)) => Ok(Some(one.cmp(other))),
+        _ if one.type_name() == other.type_name() => Err("invalid type for comparison".to_owned()),
+        _ => Err(incompatible(one, other)),
+    }
+}
+
+/// An index below `end`.
+fn place(index: &Value, end: usize) -> Result<usize, String> {
+    let Value::Int(index) = index else { return Err(format!("cannot index with type {}", index.type_name())) };
+    usize::try_from(*index).ok().filter(|place| *place < end).ok_or_else(|| format!("index out of range: {index}"))
+}
+
+fn index(value: &Value, key: &Value) -> Result<Value, String> {
+    match value {
+        Value::Labels(_) | Value::Arguments(_) => Ok(value.field(key.as_text()?).unwrap_or(Value::Nil)),
+        Value::Samples(samples) => Ok(samples[place(key, samples.len())?].clone()),
+        Value::Text(text) => Ok(Value::Int(text.as_bytes()[place(key, text.len())?].into())),
+        _ => Err(format!("can't index item of type {}", value.type_name())),
+    }
+}
+
+fn slice(value: &Value, bounds: &[Value]) -> Result<Value, String> {
+    let length = value.length().unwrap_or(0);
+    let bounds = bounds.iter().map(|bound| place(bound, length + 1)).collect::<Result<Vec<_>, _>>()?;
+    if !bounds.is_sorted() {
+        return Err(format!("invalid slice indexes: {bounds:?}"));
+    }
+    let range = bounds.first().copied().unwrap_or(0)..bounds.get(1).copied().unwrap_or(length);
+    match value {
+        Value::Text(text) if bounds.len() <= 2 => Ok(Value::text(&String::from_utf8_lossy(&text.as_bytes()[range]))),
+        Value::Samples(samples) if bounds.len() <= 3 => Ok(Value::Samples(samples[range].into())),
+        _ => Err(format!("can't slice item of type {} with {} indexes", value.type_name(), bounds.len())),
+    }
+}
+
+fn escaped(text: &str, escape: fn(char) -> Option<String>) -> Result<String, String> {
+    let mut out = String::new();
+    for letter in text.chars() {
+        push(&mut out, &escape(letter).unwrap_or_else(|| letter.to_string()))?;
+    }
+    Ok(out)
+}
+
+fn html(letter: char) -> Option<String> {
+    let entities = [('"', "&#34;"), ('\'', "&#39;"), ('&', "&amp;"), ('<', "&lt;"), ('>', "&gt;"), ('\0', "\u{fffd}")];
+    entities.iter().find(|(special, _)| *special == letter).map(|(_, entity)| (*entity).to_owned())
+}
+
+fn javascript(letter: char) -> Option<String> {
+    match letter {
+        '\\' | '\'' | '"' => Some(format!("\\{letter}")),
+        _ if "<>&=".contains(letter) || !printf::is_printable(letter) => Some(format!("\\u{:04X}", u32::from(letter))),
+        _ => None,
+    }
+}
+
+/// Escapes a text for the query of a URL.
+pub(super) fn url_query(text: &str) -> Result<String, String> {
+    escaped(text, |letter| match letter {
+        ' ' => Some("+".to_owned()),
+        _ if letter.is_ascii_alphanumeric() || "-_.~".contains(letter) => None,
+        _ => Some(letter.to_string().bytes().map(|byte| format!("%{byte:02X}")).collect()),
+    })
+}

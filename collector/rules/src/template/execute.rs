@@ -1,0 +1,261 @@
+//! Runs the syntax tree of a template, and counts what it uses.
+
+use super::parse::{Branch, Node, Operand, Pipeline, Program, Term, VARIABLES};
+use super::value::Value;
+use super::{Expander, builtins, functions, printf, time};
+use crate::limits::{DEPTH_MAX, EXPANSION_BYTES_MAX, EXPANSION_QUERIES_MAX, EXPANSION_STEPS_MAX};
+
+/// Steps between two looks at the clock. Templates with fewer steps are expanded even after the deadline.
+const STEPS_PER_CHECK: usize = 1_024;
+
+/// How a list of nodes ended.
+#[derive(PartialEq)]
+enum Flow {
+    Next,
+    Break,
+    Continue,
+}
+
+struct Machine<'p, 'e> {
+    program: &'p Program,
+    expander: &'p mut Expander<'e>,
+    out: String,
+    variables: Vec<(&'p str, Value)>,
+    /// The innermost command that failed.
+    failed_at: Option<&'p str>,
+    depth: usize,
+    steps: usize,
+    bytes: usize,
+    queries: usize,
+}
+
+pub(super) fn run(program: &Program, data: &Value, expander: &mut Expander<'_>) -> Result<String, String> {
+    let predefined = VARIABLES.iter().filter_map(|(name, field)| Some((*name, data.field(field)?)));
+    let (variables, out) = (predefined.chain([("$", data.clone())]).collect(), String::new());
+    let mut machine =
+        Machine { program, expander, out, variables, failed_at: None, depth: 0, steps: 0, bytes: 0, queries: 0 };
+    match (machine.list(&program.main, data), machine.failed_at) {
+        (Ok(_), _) => Ok(machine.out),
+        (Err(reason), Some(command)) => Err(format!("at <{command}>: {reason}")),
+        (Err(reason), None) => Err(reason),
+    }
+}
+
+impl<'p> Machine<'p, '_> {
+    fn step(&mut self) -> Result<(), String> {
+        self.steps += 1;
+        if self.steps > EXPANSION_STEPS_MAX {
+            return Err(format!("the template takes more than {EXPANSION_STEPS_MAX} steps"));
+        }
+        if self.steps.is_multiple_of(STEPS_PER_CHECK) { self.expander.check_deadline() } else { Ok(()) }
+    }
+
+    fn charge(&mut self, bytes: usize) -> Result<(), String> {
+        self.bytes = self.bytes.saturating_add(bytes);
+        if self.bytes > EXPANSION_BYTES_MAX {
+            return Err(format!("the template handles more than {EXPANSION_BYTES_MAX} bytes"));
+        }
+        Ok(())
+    }
+
+    fn nested<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T, String>) -> Result<T, String> {
+        self.depth += 1;
+        if self.depth > DEPTH_MAX {
+            return Err(format!("exceeded maximum template depth ({DEPTH_MAX})"));
+        }
+        let result = work(self);
+        self.depth -= 1;
+        result
+    }
+
+    fn list(&mut self, nodes: &'p [Node], dot: &Value) -> Result<Flow, String> {
+        for node in nodes {
+            self.step()?;
+            let flow = self.node(node, dot)?;
+            if flow != Flow::Next {
+                return Ok(flow);
+            }
+        }
+        Ok(Flow::Next)
+    }
+
+    fn node(&mut self, node: &'p Node, dot: &Value) -> Result<Flow, String> {
+        match node {
+            Node::Text(text) => printf::push(&mut self.out, text)?,
+            Node::Action(pipeline) => match self.pipeline(pipeline, dot)? {
+                _ if !pipeline.variables.is_empty() => {}
+                Value::Nil => printf::push(&mut self.out, "<no value>")?,
+                value => printf::push_value(&mut self.out, &value)?,
+            },
+            Node::If(branch) | Node::With(branch) | Node::Range(branch) => {
+                let scope = self.variables.len();
+                let flow = self.nested(|machine| {
+                    let value = machine.pipeline(&branch.pipeline, dot)?;
+                    match node {
+                        Node::Range(_) => machine.range(branch, &value, dot),
+                        _ if !value.is_true() => machine.list(&branch.otherwise, dot),
+                        Node::With(_) => machine.list(&branch.then, &value),
+                        _ => machine.list(&branch.then, dot),
+                    }
+                });
+                self.variables.truncate(scope);
+                return flow;
+            }
+            Node::Template(name, pipeline) => {
+                let argument = pipeline.as_ref().map_or(Ok(Value::Nil), |pipeline| self.pipeline(pipeline, dot))?;
+                self.template(name, &argument)?;
+            }
+            Node::Break => return Ok(Flow::Break),
+            Node::Continue => return Ok(Flow::Continue),
+        }
+        Ok(Flow::Next)
+    }
+
+    fn range(&mut self, branch: &'p Branch, over: &Value, dot: &Value) -> Result<Flow, String> {
+        match over {
+            Value::Int(_) if branch.pipeline.variables.len() > 1 => {
+                return Err("can't use an integer to iterate over more than one variable".to_owned());
+            }
+            Value::Nil | Value::Int(_) | Value::Labels(_) | Value::Arguments(_) | Value::Samples(_) => {}
+            _ => return Err(format!("range can't iterate over a {}", over.type_name())),
+        }
+        if over.entry(0).is_none() {
+            // As in Go, a `break` here ends this loop, and a `continue` belongs to the loop around it.
+            return self.list(&branch.otherwise, dot).map(|flow| if flow == Flow::Break { Flow::Next } else { flow });
+        }
+        let scope = self.variables.len();
+        for (key, element) in (0..).map_while(|place| over.entry(place)) {
+            self.step()?;
+            for (name, value) in branch.pipeline.variables.iter().rev().zip([element.clone(), key]) {
+                *self.variable(name)? = value;
+            }
+            let flow = self.list(&branch.then, &element)?;
+            self.variables.truncate(scope);
+            if flow == Flow::Break {
+                break;
+            }
+        }
+        Ok(Flow::Next)
+    }
+
+    fn template(&mut self, name: &str, dot: &Value) -> Result<(), String> {
+        let body = self.program.named.get(name).ok_or_else(|| format!("template {name:?} not defined"))?;
+        let outer = std::mem::replace(&mut self.variables, vec![("$", dot.clone())]);
+        self.nested(|machine| machine.list(body, dot))?;
+        self.variables = outer;
+        Ok(())
+    }
+
+    fn variable(&mut self, name: &str) -> Result<&mut Value, String> {
+        let found = self.variables.iter_mut().rfind(|(known, _)| *known == name);
+        found.map(|(_, value)| value).ok_or_else(|| format!("undefined variable: {name}"))
+    }
+
+    fn pipeline(&mut self, pipeline: &'p Pipeline, dot: &Value) -> Result<Value, String> {
+        let mut piped = None;
+        for command in &pipeline.commands {
+            let value = match command.head.term {
+                Term::Constant(Value::Nil) => Err("nil is not a command".to_owned()),
+                _ => self.operand(&command.head, &command.arguments, piped, dot),
+            };
+            piped = Some(value.inspect_err(|_| self.failed_at = self.failed_at.or(Some(&command.source)))?);
+        }
+        let value = piped.unwrap_or(Value::Nil);
+        for name in &pipeline.variables {
+            if pipeline.is_assignment {
+                *self.variable(name)? = value.clone();
+            } else {
+                self.variables.push((name, value.clone()));
+            }
+        }
+        Ok(value)
+    }
+
+    /// Evaluates an operand. A function or method gets `arguments`, and `piped` after them.
+    fn operand(
+        &mut self,
+        operand: &'p Operand,
+        arguments: &'p [Operand],
+        piped: Option<Value>,
+        dot: &Value,
+    ) -> Result<Value, String> {
+        self.step()?;
+        let mut value = match &operand.term {
+            Term::Function(name) if operand.fields.is_empty() => return self.call(name, arguments, piped, dot),
+            Term::Function(name) => self.call(name, &[], None, dot)?,
+            Term::Dot => dot.clone(),
+            Term::Constant(value) => value.clone(),
+            Term::Variable(name) => self.variable(name)?.clone(),
+            Term::Pipeline(pipeline) => self.nested(|machine| machine.pipeline(pipeline, dot))?,
+        };
+        let mut arguments = self.arguments(arguments, piped, dot)?;
+        for (place, name) in operand.fields.iter().enumerate() {
+            value = match value {
+                Value::Nil => Value::Nil,
+                Value::Time(_) | Value::Duration(_) => {
+                    let is_last = place + 1 == operand.fields.len();
+                    let result =
+                        time::method(&value, name, &if is_last { std::mem::take(&mut arguments) } else { vec![] })?;
+                    self.charge(result.weight())?;
+                    result
+                }
+                _ => value
+                    .field(name)
+                    .ok_or_else(|| format!("can't evaluate field {name} in type {}", value.type_name()))?,
+            };
+        }
+        if arguments.is_empty() { Ok(value) } else { Err("can't give argument to non-function".to_owned()) }
+    }
+
+    fn arguments(&mut self, operands: &'p [Operand], piped: Option<Value>, dot: &Value) -> Result<Vec<Value>, String> {
+        let mut values = Vec::new();
+        for operand in operands {
+            values.push(self.operand(operand, &[], None, dot)?);
+        }
+        values.extend(piped);
+        values.iter().try_for_each(|value| self.charge(value.weight()))?;
+        Ok(values)
+    }
+
+    fn call(
+        &mut self,
+        name: &str,
+        operands: &'p [Operand],
+        piped: Option<Value>,
+        dot: &Value,
+    ) -> Result<Value, String> {
+        if matches!(name, "and" | "or") {
+            let mut last = None;
+            for operand in operands {
+                let value = self.operand(operand, &[], None, dot)?;
+                if value.is_true() == (name == "or") {
+                    return Ok(value);
+                }
+                last = Some(value);
+            }
+            return piped.or(last).ok_or_else(|| builtins::wrong_count(name, &[]));
+        }
+        let arguments = self.arguments(operands, piped, dot)?;
+        let result = match (name, &arguments[..]) {
+            ("tmpl", [template, data]) => {
+                let outer = std::mem::take(&mut self.out);
+                self.template(template.as_text()?, data)?;
+                Ok(Value::Text(std::mem::replace(&mut self.out, outer).into()))
+            }
+            ("query", _) if self.queries == EXPANSION_QUERIES_MAX => {
+                Err(format!("the template makes more than {EXPANSION_QUERIES_MAX} queries"))
+            }
+            _ if builtins::NAMES.contains(&name) => builtins::call(name, &arguments),
+            _ => functions::call(name, &arguments, self.expander),
+        };
+        let value = result.map_err(|reason| format!("error calling {name}: {reason}"))?;
+        if let ("query", Value::Samples(samples)) = (name, &value) {
+            self.queries += 1;
+            self.charge(
+                samples.iter().filter_map(|sample| sample.field("Labels")).map(|labels| labels.weight()).sum(),
+            )?;
+        }
+        self.charge(value.weight())?;
+        Ok(value)
+    }
+}

@@ -1,0 +1,53 @@
+//! Numbers for people to read, digit for digit as Prometheus writes them.
+
+use super::{printf, time};
+
+/// Four significant digits.
+pub(super) fn figures(number: f64) -> String {
+    printf::general(number, Some(4))
+}
+
+pub(super) fn decimal(number: f64) -> String {
+    if number == 0.0 || number.abs() >= 1.0 || number.is_nan() {
+        return scaled_down(number, 1_000.0, ["k", "M", "G", "T", "P", "E", "Z", "Y"]);
+    }
+    let (mut scaled, mut prefix) = (number, "");
+    for next in ["m", "u", "n", "p", "f", "a", "z", "y"] {
+        if scaled.abs() < 1.0 {
+            (scaled, prefix) = (scaled * 1_000.0, next);
+        }
+    }
+    figures(scaled) + prefix
+}
+
+pub(super) fn binary(number: f64) -> String {
+    scaled_down(number, 1_024.0, ["ki", "Mi", "Gi", "Ti", "Pi", "Ei", "Zi", "Yi"])
+}
+
+fn scaled_down(number: f64, step: f64, prefixes: [&str; 8]) -> String {
+    let (mut scaled, mut prefix) = (number, "");
+    for next in prefixes {
+        if scaled.is_finite() && scaled.abs() >= step {
+            (scaled, prefix) = (scaled / step, next);
+        }
+    }
+    figures(scaled) + prefix
+}
+
+pub(super) fn duration(seconds: f64) -> String {
+    let size = seconds.abs();
+    if !seconds.is_finite() {
+        return figures(seconds);
+    }
+    if size < 60.0 {
+        return decimal(seconds) + "s";
+    }
+    let (days, hours) = ((size / 86_400.0).floor(), (size / 3_600.0).floor() % 24.0);
+    let parts = [(days, "d"), (hours, "h"), ((size / 60.0).floor() % 60.0, "m"), (size.floor() % 60.0, "s")];
+    let parts = parts.iter().skip_while(|(count, _)| *count == 0.0).map(|(count, unit)| format!("{count:.0}{unit}"));
+    format!("{}{}", if seconds < 0.0 { "-" } else { "" }, parts.collect::<Vec<_>>().join(" "))
+}
+
+pub(super) fn timestamp(seconds: f64) -> Result<String, String> {
+    if seconds.is_finite() { printf::print(&[time::of_seconds(seconds)?]) } else { Ok(figures(seconds)) }
+}

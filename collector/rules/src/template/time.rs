@@ -1,0 +1,148 @@
+//! Go's `time.Time` and `time.Duration`, which `toTime` and `toDuration` return. All times are in UTC.
+
+use super::printf::push;
+use super::value::Value;
+use chrono::{DateTime, Datelike, Timelike};
+
+const SECOND: i64 = 1_000_000_000;
+/// Nanoseconds from the year 1, where Go's times begin, to 1970.
+const YEAR_ONE: i128 = 62_135_596_800 * SECOND as i128;
+
+/// The elements of Go's layouts, longer ones first, and their `strftime` forms.
+#[rustfmt::skip]
+const LAYOUT: &[(&str, &str)] = &[
+    ("January", "%B"), ("Jan", "%b"), ("Monday", "%A"), ("Mon", "%a"), ("MST", "UTC"), ("2006", "%Y"), ("_2006", "_%Y"),
+    ("002", "%j"), ("__2", "%_j"), ("_2", "%e"), ("01", "%m"), ("02", "%d"), ("03", "%I"), ("04", "%M"), ("05", "%S"),
+    ("06", "%y"), ("15", "%H"), ("1", "%-m"), ("2", "%-d"), ("3", "%-I"), ("4", "%-M"), ("5", "%-S"), ("PM", "%p"),
+    ("pm", "%P"), ("-07:00:00", "+00:00:00"), ("-070000", "+000000"), ("-07:00", "+00:00"), ("-0700", "+0000"),
+    ("-07", "+00"), ("Z07:00:00", "Z"), ("Z070000", "Z"), ("Z07:00", "Z"), ("Z0700", "Z"), ("Z07", "Z"),
+];
+
+#[allow(clippy::cast_possible_truncation)]
+pub(super) fn nanos(seconds: f64) -> Result<i64, String> {
+    let nanos = seconds * 1e9;
+    if nanos.abs() < i64::MAX as f64 { Ok(nanos as i64) } else { Err(format!("{seconds:e} seconds overflow int64")) }
+}
+
+/// Prometheus keeps the milliseconds of a time.
+pub(super) fn of_seconds(seconds: f64) -> Result<Value, String> {
+    Ok(Value::Time(nanos(seconds)? / 1_000_000 * 1_000_000))
+}
+
+pub(super) fn method(of: &Value, name: &str, arguments: &[Value]) -> Result<Value, String> {
+    if let (Value::Time(time), "Format", [layout]) = (of, name, arguments) {
+        return Ok(Value::text(&format(*time, layout.as_text()?)?));
+    }
+    let result = match of {
+        Value::Time(time) => time_method(*time, name, arguments),
+        Value::Duration(duration) => duration_method(*duration, name, arguments),
+        _ => None,
+    };
+    result.ok_or_else(|| format!("can't evaluate {name} with these arguments in type {}", of.type_name()))
+}
+
+fn time_method(nanos: i64, name: &str, arguments: &[Value]) -> Option<Value> {
+    let time = DateTime::from_timestamp_nanos(nanos);
+    Some(match (name, arguments) {
+        ("UTC" | "Local", []) => Value::Time(nanos),
+        ("String", []) => Value::text(&time_text(nanos)),
+        ("IsZero", []) => Value::Bool(false),
+        ("Unix", []) => Value::Int(time.timestamp()),
+        ("UnixMilli", []) => Value::Int(time.timestamp_millis()),
+        ("UnixMicro", []) => Value::Int(time.timestamp_micros()),
+        ("UnixNano", []) => Value::Int(nanos),
+        ("Year", []) => Value::Int(time.year().into()),
+        ("Month", []) => Value::text(&time.format("%B").to_string()),
+        ("Weekday", []) => Value::text(&time.format("%A").to_string()),
+        ("YearDay", []) => Value::Int(time.ordinal().into()),
+        ("Day", []) => Value::Int(time.day().into()),
+        ("Hour", []) => Value::Int(time.hour().into()),
+        ("Minute", []) => Value::Int(time.minute().into()),
+        ("Second", []) => Value::Int(time.second().into()),
+        ("Nanosecond", []) => Value::Int(time.nanosecond().into()),
+        ("Add", [Value::Duration(later) | Value::Int(later)]) => Value::Time(nanos.checked_add(*later)?),
+        ("Sub", [Value::Time(other)]) => Value::Duration(nanos.saturating_sub(*other)),
+        ("Before", [Value::Time(other)]) => Value::Bool(nanos < *other),
+        ("After", [Value::Time(other)]) => Value::Bool(nanos > *other),
+        ("Equal", [Value::Time(other)]) => Value::Bool(nanos == *other),
+        ("Round" | "Truncate", [Value::Duration(unit) | Value::Int(unit)]) => {
+            Value::Time(i64::try_from(rounded(i128::from(nanos) + YEAR_ONE, name, *unit) - YEAR_ONE).ok()?)
+        }
+        _ => return None,
+    })
+}
+
+fn duration_method(nanos: i64, name: &str, arguments: &[Value]) -> Option<Value> {
+    Some(match (name, arguments) {
+        ("String", []) => Value::text(&duration_text(nanos)),
+        ("Abs", []) => Value::Duration(nanos.saturating_abs()),
+        ("Hours", []) => Value::Float(nanos as f64 / 3_600e9),
+        ("Minutes", []) => Value::Float(nanos as f64 / 60e9),
+        ("Seconds", []) => Value::Float(nanos as f64 / 1e9),
+        ("Milliseconds", []) => Value::Int(nanos / 1_000_000),
+        ("Microseconds", []) => Value::Int(nanos / 1_000),
+        ("Nanoseconds", []) => Value::Int(nanos),
+        ("Round" | "Truncate", [Value::Duration(unit) | Value::Int(unit)]) => {
+            Value::Duration(i64::try_from(rounded(nanos.into(), name, *unit)).ok()?)
+        }
+        _ => return None,
+    })
+}
+
+fn rounded(nanos: i128, method: &str, unit: i64) -> i128 {
+    let unit = i128::from(unit.max(1));
+    let half = if method == "Round" { unit / 2 } else { 0 };
+    (nanos + nanos.signum() * half) / unit * unit
+}
+
+pub(super) fn time_text(nanos: i64) -> String {
+    format(nanos, "2006-01-02 15:04:05.999999999 -0700 MST").unwrap_or_default()
+}
+
+/// `1h2m3.5s`, `250ms`.
+pub(super) fn duration_text(nanos: i64) -> String {
+    let (sign, size) = (if nanos < 0 { "-" } else { "" }, nanos.unsigned_abs());
+    let in_unit = |size: u64, digits: u32, unit: &str| {
+        let (scale, width) = (10u64.pow(digits), digits as usize);
+        let text = format!("{}.{:0width$}", size / scale, size % scale);
+        format!("{}{unit}", text.trim_end_matches('0').trim_end_matches('.'))
+    };
+    let (minutes, seconds) = (size / 60_000_000_000, in_unit(size % 60_000_000_000, 9, "s"));
+    let text = match (size, minutes) {
+        (1..1_000, _) => format!("{size}ns"),
+        (1_000..1_000_000, _) => in_unit(size, 3, "µs"),
+        (1_000_000..1_000_000_000, _) => in_unit(size, 6, "ms"),
+        (_, 0) => seconds,
+        (_, 1..60) => format!("{minutes}m{seconds}"),
+        _ => format!("{}h{}m{seconds}", minutes / 60, minutes % 60),
+    };
+    format!("{sign}{text}")
+}
+
+fn format(nanos: i64, layout: &str) -> Result<String, String> {
+    let (time, mut out, mut rest) = (DateTime::from_timestamp_nanos(nanos), String::new(), layout);
+    while let Some(first) = rest.chars().next() {
+        let after = &rest[first.len_utf8()..];
+        let digits =
+            &after[..if ".,".contains(first) { after.bytes().take_while(u8::is_ascii_digit).count() } else { 0 }];
+        let is_fraction = !digits.is_empty() && ['0', '9'].iter().any(|digit| digits.trim_matches(*digit).is_empty());
+        let (text, length) = if is_fraction {
+            let fraction = format!("{first}{}", &format!("{:09}", time.nanosecond())[..digits.len().min(9)]);
+            let short = fraction.trim_end_matches('0').trim_end_matches(first);
+            (if digits.starts_with('9') { short.to_owned() } else { fraction.clone() }, 1 + digits.len())
+        } else if let Some((element, form)) = LAYOUT.iter().find(|(element, _)| is_element(rest, element)) {
+            (time.format(form).to_string(), element.len())
+        } else {
+            (first.to_string(), first.len_utf8())
+        };
+        push(&mut out, &text)?;
+        rest = &rest[length..];
+    }
+    Ok(out)
+}
+
+/// `Jan` and `Mon` are no elements at the start of a longer word, such as `Month`.
+fn is_element(text: &str, element: &str) -> bool {
+    let is_in_word = |after: &str| matches!(element, "Jan" | "Mon") && after.starts_with(char::is_lowercase);
+    text.strip_prefix(element).is_some_and(|after| !is_in_word(after))
+}

@@ -1,0 +1,121 @@
+//! The series of one unit test, in memory: its input, and what its rules record.
+
+use crate::group::Asker;
+use model::{Exemplar, FoundSeries, LabelSet, QuestionWatch, Sample, SampleValue, Samples, SeriesError};
+use model::{SeriesNumber, SeriesSelection, SeriesSink, SeriesSource};
+use promql::notation::Item;
+use promql::{Alone, Answer, Engine, PromqlError, Query, Settings};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+pub(crate) struct TestStore {
+    series: RefCell<TestSeries>,
+    settings: Settings,
+}
+
+#[derive(Default)]
+struct TestSeries {
+    places: BTreeMap<LabelSet, u64>,
+    /// By place, then by time. A rule may write into a series of the input, before its last sample.
+    samples: BTreeMap<(u64, i64), Item>,
+}
+
+/// A test runs in the command's own process, so only [`Settings::samples_max`] limits its queries.
+struct Unwatched;
+
+impl TestStore {
+    pub(crate) fn new(subquery_step_ms: i64) -> TestStore {
+        TestStore { series: RefCell::default(), settings: Settings { subquery_step_ms, ..Settings::default() } }
+    }
+
+    pub(super) fn load<'a>(&self, labels: &LabelSet, items: impl Iterator<Item = (i64, &'a Item)>) {
+        let series = &mut *self.series.borrow_mut();
+        let place = series.place_of(labels);
+        let items = items.filter(|(_, item)| **item != Item::Gap);
+        series.samples.extend(items.map(|(time_ms, item)| ((place, time_ms), item.clone())));
+    }
+
+    pub(super) fn write(&self, work: &mut dyn FnMut(&mut dyn SeriesSink)) {
+        work(&mut *self.series.borrow_mut());
+    }
+}
+
+impl TestSeries {
+    fn place_of(&mut self, labels: &LabelSet) -> u64 {
+        let next = self.places.len() as u64;
+        *self.places.entry(labels.clone()).or_insert(next)
+    }
+}
+
+impl Asker for TestStore {
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
+        let source = &*self.series.borrow();
+        Engine { source, watch: &Unwatched, workers: &Alone, settings: &self.settings }.instant(query, time_ms)
+    }
+
+    fn monotonic(&self) -> Duration {
+        Duration::ZERO
+    }
+}
+
+impl QuestionWatch for Unwatched {
+    fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
+        Ok(())
+    }
+
+    fn holds(&self, _bytes: isize) -> Result<(), SeriesError> {
+        Ok(())
+    }
+}
+
+impl SeriesSink for TestSeries {
+    fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber> {
+        Some(SeriesNumber(self.place_of(labels)))
+    }
+
+    fn append_sample(&mut self, series: SeriesNumber, sample: Sample<'_>) -> bool {
+        let item = match sample.value {
+            SampleValue::Float(value) => Item::Value(value),
+            SampleValue::Histogram(histogram) => Item::Histogram(histogram.clone(), true),
+        };
+        self.samples.insert((series.0, sample.time_ms), item);
+        true
+    }
+
+    fn append_exemplar(&mut self, _: SeriesNumber, _: &Exemplar) -> bool {
+        true
+    }
+}
+
+impl SeriesSource for TestSeries {
+    fn find(&self, selection: &SeriesSelection, _: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+        let fits =
+            |labels: &LabelSet| selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name)));
+        let found = self.places.iter().filter(|(labels, _)| fits(labels));
+        Ok(found.map(|(labels, place)| FoundSeries { labels: labels.clone(), place: *place }).collect())
+    }
+
+    fn read(
+        &self,
+        selection: &SeriesSelection,
+        series: &[FoundSeries],
+        _: &dyn QuestionWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        for (index, found) in series.iter().enumerate() {
+            let mut samples = Samples::default();
+            let from_first = self.samples.range((found.place, selection.first_ms)..);
+            for (&(_, time_ms), item) in from_first.take_while(|(key, _)| **key <= (found.place, selection.last_ms)) {
+                let value = match item {
+                    Item::Gap => continue,
+                    Item::Value(value) => SampleValue::Float(*value),
+                    Item::Histogram(histogram, _) => SampleValue::Histogram(histogram),
+                };
+                samples.push_sample(Sample { time_ms, start_ms: 0, value });
+            }
+            each(index, &samples)?;
+        }
+        Ok(())
+    }
+}
