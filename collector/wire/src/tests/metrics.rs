@@ -152,6 +152,17 @@ fn an_exponential_histogram_keeps_its_scale_its_zero_bucket_and_both_signs() {
 }
 
 #[test]
+fn a_missing_sum_is_0_if_all_observations_are() {
+    let sum_of = |zero_count, counts: &[u64]| {
+        read_exponential(ExponentialHistogramDataPoint { sum: None, zero_count, ..exponential(3, 0, counts) })
+            .unwrap()
+            .sum
+    };
+    assert_eq!([sum_of(0, &[]), sum_of(200, &[])], [0.0; 2]);
+    assert!(sum_of(200, &[1]).is_nan());
+}
+
+#[test]
 fn the_scale_is_lowered_only_for_too_many_buckets_or_beyond_the_highest() {
     for (buckets, scale) in [(HISTOGRAM_BUCKETS_MAX, 12), (HISTOGRAM_BUCKETS_MAX + 1, 11), (100_000, 7)] {
         let found = read_exponential(exponential(12, 0, &vec![1; buckets])).unwrap();

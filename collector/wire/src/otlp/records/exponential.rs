@@ -8,12 +8,12 @@ use model::{BucketLayout, HISTOGRAM_SCALES, NativeHistogram};
 
 /// Reads all but the times, attributes, flags and exemplars of a point. The outer error is for bytes that are not protobuf.
 pub(super) fn read_exponential(point: &[u8]) -> Result<Result<NativeHistogram, RejectReason>, Malformed> {
-    let (mut count, mut sum, mut scale, mut zero_count, mut zero_threshold) = (0, f64::NAN, 0, 0, 0.0);
+    let (mut count, mut sum, mut scale, mut zero_count, mut zero_threshold) = (0, None, 0, 0, 0.0);
     let mut fields = Fields::new(point);
     while let Some(field) = fields.next()? {
         match field.number {
             exponential_point::COUNT => count = field.fixed64()?,
-            exponential_point::SUM => sum = f64::from_bits(field.fixed64()?),
+            exponential_point::SUM => sum = Some(f64::from_bits(field.fixed64()?)),
             exponential_point::SCALE => scale = field.zigzag_i32()?,
             exponential_point::ZERO_COUNT => zero_count = field.fixed64()?,
             exponential_point::ZERO_THRESHOLD => zero_threshold = f64::from_bits(field.fixed64()?),
@@ -44,6 +44,8 @@ pub(super) fn read_exponential(point: &[u8]) -> Result<Result<NativeHistogram, R
     Ok(builder.finish().map(|mut histogram| {
         // As with explicit bounds, the buckets win over a lower count.
         (histogram.count, histogram.zero_count) = (as_count(count.max(total)), as_count(zero_count));
+        // Java's SDK leaves out a sum of 0. As NaN, one such delta would void the sum of every range that holds it.
+        let sum = sum.unwrap_or(if count.max(total) == zero_count { 0.0 } else { f64::NAN });
         histogram.sum = if sum.is_nan() { f64::NAN } else { sum };
         // Some SDKs give a point without buckets the scale 0, which would coarsen every sum that it is part of.
         if histogram.bucket_count() == 0 {
