@@ -38,6 +38,9 @@ pub(crate) const WAITING_BYTES: u64 = 4 * 1024;
 pub(crate) const WAITING_TEXT_COPIES: u64 = 4;
 /// Attempts of a query while others hold the memory that it needs. After that it is cut short or refused.
 pub(crate) const TRIES_MAX: u32 = 5;
+/// Before its next attempt such a query looks for free memory at this interval, at most this often.
+pub(crate) const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(5);
+pub(crate) const MEMORY_POLLS_MAX: usize = 100;
 /// Queries that have started: each holds a thread and its partial results. Others wait, and no tenant has more than
 /// half.
 pub(crate) const QUESTIONS_BEGUN_MAX: usize = 256;

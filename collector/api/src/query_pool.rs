@@ -11,11 +11,11 @@
 use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::limits::{
-    ApiSettings, CHUNK_BYTES, EXPORT_STEP_BYTES_MAX, EXPORTS_PER_TENANT_MAX, JOIN_WITHIN, SEARCH_QUARTERS,
-    TEXT_QUARTERS, TRIES_MAX, WAITING_BYTES, WAITING_TEXT_COPIES,
+    ApiSettings, CHUNK_BYTES, EXPORT_STEP_BYTES_MAX, EXPORTS_PER_TENANT_MAX, JOIN_WITHIN, MEMORY_POLL_INTERVAL,
+    MEMORY_POLLS_MAX, SEARCH_QUARTERS, TEXT_QUARTERS, TRIES_MAX, WAITING_BYTES, WAITING_TEXT_COPIES,
 };
 use crate::shares::Shares;
-use crate::turns::{Helpers, Question, Turns};
+use crate::turns::{Helpers, Question, Turns, without_turn};
 use basics::{Clock, ErrorClass, MemoryBudget, SharedBytes, TenantName};
 use query::QueryGuard;
 use service::BackgroundThreads;
@@ -100,6 +100,15 @@ impl Begun {
                 return outcome;
             }
             drop(outcome);
+            // With a free turn it would start again at once, while the others still run.
+            without_turn(|| {
+                let may_wait = || !guard.is_cancelled() && self.clock.monotonic() <= half_time;
+                for _ in
+                    (0..MEMORY_POLLS_MAX).take_while(|_| memory.free_bytes() < memory.refused_bytes() && may_wait())
+                {
+                    std::thread::park_timeout(MEMORY_POLL_INTERVAL);
+                }
+            });
             self.question.go_last();
         }
     }

@@ -191,7 +191,7 @@ impl Drop for HeldTurn {
 }
 
 /// Does `work` without the turn of this thread: it only waits for others.
-fn without_turn<T>(work: impl FnOnce() -> T) -> T {
+pub(crate) fn without_turn<T>(work: impl FnOnce() -> T) -> T {
     let Some(mut turn) = TURN.take() else { return work() };
     let question = turn.question.clone();
     let worked = question.note_worked(turn.since, question.turns.clock.monotonic());

@@ -209,6 +209,22 @@ async fn a_question_that_lacks_memory_only_beside_others_starts_over_behind_them
 }
 
 #[tokio::test]
+async fn a_question_that_lacks_memory_waits_for_it_although_a_turn_is_free() {
+    let (pool, tenant) = (pool(2), tenant("a"));
+    let memory = pool.memory.of(&tenant);
+    let held = memory.try_reserve(memory.free_bytes()).unwrap();
+    let small = pool.answer(&tenant, "small".to_owned(), |guard| {
+        model::QuestionWatch::holds(&guard.for_series(), 1).map_err(|_| no_turn())?;
+        Ok(Answer { status: http::StatusCode::OK, content_type: "text/plain", chunks: Vec::new() })
+    });
+    let release = async {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        drop(held);
+    };
+    tokio::join!(small, release).0.unwrap();
+}
+
+#[tokio::test]
 async fn work_ends_when_its_last_caller_has_gone() {
     let (pool, tenant) = (pool(1), tenant("a"));
     let (tx, mut rx) = tokio::sync::mpsc::channel(1);
