@@ -178,8 +178,8 @@ fn rank_of(value: f64, histogram: &NativeHistogram) -> Option<f64> {
     let mut passed = 0.0;
     for slot in Slot::all(histogram) {
         let mut range = slot.range(histogram);
-        // Custom bounds have no negative buckets, so the bucket around 0 begins there, like a zero bucket.
-        if is_custom(&histogram.layout) && range.lower <= 0.0 && range.upper >= 0.0 {
+        // The first of the custom buckets begins at 0 if it ends above, as for quantiles.
+        if is_custom(&histogram.layout) && range.lower == f64::NEG_INFINITY && range.upper > 0.0 {
             range.lower = 0.0;
         }
         if value <= range.lower {
