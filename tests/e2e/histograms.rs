@@ -125,6 +125,43 @@ fn percentiles_of_an_sdk_are_within_2_percent_here_in_a_scraping_prometheus_and_
 }
 
 #[test]
+fn classic_series_count_each_delta_once_however_seldom_they_come() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let end_ms = now().as_millis();
+    // Two of them are a millisecond apart, and all intervals are longer than the short ranges below.
+    let points = [400_000, 200_001, 200_000, 0].map(|age_ms| {
+        let nanos = |age_ms: u128| ((end_ms - age_ms) * 1_000_000).to_string();
+        json!({
+            "startTimeUnixNano": nanos(age_ms + 100_000),
+            "timeUnixNano": nanos(age_ms),
+            "count": 10,
+            "sum": 15,
+            "positive": { "bucketCounts": [10] },
+        })
+    });
+    let metric =
+        json!({ "name": "wait", "exponentialHistogram": { "aggregationTemporality": 1, "dataPoints": points } });
+    let request = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": [metric] }] }] }).to_string();
+    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let answer = connection.request("POST", "/v1/metrics", &[("content-type", "application/json")], request.as_bytes());
+    assert_eq!(answer.unwrap().text(), "{}");
+    let ours = Prometheus::at(process.web, None);
+    counts(&ours, "histogram_count(increase(wait[10m]))", 40.0);
+    for (query, wanted) in [
+        ("increase(wait_count[10m])", 40.0),
+        ("increase(wait_count[5m])", 30.0),
+        ("increase(wait_count[10m] anchored)", 40.0),
+        ("increase(wait_sum[1m])", 15.0),
+        ("rate(wait_bucket{le='2'}[80s])", 0.125),
+        ("irate(wait_count[1m])", 0.1),
+    ] {
+        assert_eq!(ours.now(query).first().map(|series| series.values[0]), Some(wanted), "{query}");
+    }
+    stopped_cleanly(process);
+}
+
+#[test]
 fn the_board_of_services_names_the_percentiles_of_outrigger_services() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path(), "");

@@ -218,7 +218,7 @@ impl<'a> ClassicView<'a> {
         self.stored.read(selection, &histograms, watch, &mut |run, samples| {
             let histograms = Histograms::of(samples, watch)?;
             for some in runs[run].chunks(BOUNDS_AT_ONCE) {
-                let bytes = signed((some.len() + 4) * samples.times_ms.len() * size_of::<f64>());
+                let bytes = signed((some.len() + 5) * samples.times_ms.len() * size_of::<f64>());
                 watch.holds(bytes)?;
                 let figures: Vec<Figure> = some.iter().map(|computed| computed.figure).collect();
                 let mut shown = histograms.without_values();

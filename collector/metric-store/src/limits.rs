@@ -27,5 +27,8 @@ pub(crate) const SAMPLES_AT_ONCE: usize = 8_192;
 
 /// The series that the classic view aims at for one name in a selector. With more histograms, each gets fewer bounds.
 pub(crate) const CLASSIC_SERIES_TARGET: usize = 32_768;
+/// To choose bounds, the classic view reads histograms in slices of this length, or in this many longer ones.
+pub(crate) const CLASSIC_SLICE_MS: i64 = 2 * 3_600_000;
+pub(crate) const CLASSIC_SLICES_MAX: i64 = 512;
 /// The bounds that an exponential histogram gets in the classic view, at least and at most. Buckets are joined until they fit.
 pub(crate) const CLASSIC_BOUNDS: std::ops::RangeInclusive<usize> = 32..=512;

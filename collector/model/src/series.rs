@@ -163,6 +163,8 @@ pub struct Samples {
     pub histograms: Vec<Option<Arc<NativeHistogram>>>,
     /// [`Sample::start_ms`] of each sample.
     pub starts_ms: Vec<i64>,
+    /// The times of the floats that are deltas, ascending. Only floats that are computed from delta histograms are.
+    pub delta_times_ms: Vec<i64>,
 }
 
 impl Samples {
@@ -215,6 +217,7 @@ impl Samples {
         self.values.truncate(length);
         self.histograms.truncate(length);
         self.starts_ms.truncate(length);
+        self.delta_times_ms.retain(|time_ms| self.times_ms.last().is_some_and(|last_ms| time_ms <= last_ms));
     }
 
     /// Removes all samples, and keeps the capacity.

@@ -165,7 +165,7 @@ impl Evaluator<'_> {
         let extended = Extended::of(range.selector.edges, frame, self.engine.settings.lookback_ms);
         let frame = extended.map_or(frame, Extended::reach);
         let times = (frame.first_ms(), frame.last_ms());
-        self.each_series(&range.selector, times, &Vec::new, &|series: &mut Vec<Series>, labels, samples| {
+        self.each_series(&range.selector, times, &Vec::new, None, &|series: &mut Vec<Series>, labels, samples| {
             self.meter.worked(samples.values.len())?;
             self.meter.hold_size(Size { samples: samples.size(), bytes: size_of_labels(labels) })?;
             let mut kept = samples.filtered(|place| !is_stale(samples.values[place]));

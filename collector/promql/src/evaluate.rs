@@ -17,6 +17,7 @@ pub(crate) mod meter;
 pub(crate) mod operators;
 pub(crate) mod select;
 pub(crate) mod sets;
+pub(crate) mod slices;
 pub(crate) mod unique;
 
 use crate::notes::Notes;

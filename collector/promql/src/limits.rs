@@ -30,6 +30,11 @@ pub(crate) const PIECES_MAX: usize = 16;
 /// Samples of equal selectors that are kept to be read once. Beyond, each selector reads for itself.
 pub(crate) const SHARED_SAMPLES_MAX: usize = 4_000_000;
 
+/// The memory that a source may take to read one series. Beyond, the series is read in slices of time.
+pub(crate) const SLICE_BYTES: usize = 8 * 1024 * 1024;
+/// A slice that is at most this many ranges long is read whatever it takes.
+pub(crate) const RANGES_PER_SLICE_MIN: i64 = 2;
+
 /// Longest name and longest value of a label that a function makes, in bytes: as for those that are sent.
 pub(crate) const LABEL_BYTES_MAX: usize = 2 * 1024;
 

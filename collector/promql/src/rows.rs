@@ -4,7 +4,7 @@ mod values;
 
 use crate::evaluate::meter::Size;
 use crate::plan::LabelChoice;
-use model::{LabelSet, NAME_LABEL, NativeHistogram, STALE, Sample, SampleValue, Samples, is_stale};
+use model::{LabelSet, NAME_LABEL, NativeHistogram, ResetHint, STALE, Sample, SampleValue, Samples, is_stale};
 use std::sync::Arc;
 
 pub(crate) use values::{Element, Histograms, Values, size_of_histograms};
@@ -102,19 +102,20 @@ impl Row {
     }
 }
 
-/// Some neighbouring samples of a series. The lists are those of [`Samples`]: the last two may be empty.
+/// Some neighbouring samples of a series. The lists are those of [`Samples`]: the last three may be empty.
 #[derive(Clone, Copy)]
 pub(crate) struct Stretch<'s> {
     pub(crate) times_ms: &'s [i64],
     pub(crate) values: &'s [f64],
     pub(crate) histograms: &'s [Option<Arc<NativeHistogram>>],
     pub(crate) starts_ms: &'s [i64],
+    pub(crate) delta_times_ms: &'s [i64],
 }
 
 impl<'s> Stretch<'s> {
     pub(crate) fn of(samples: &'s Samples) -> Stretch<'s> {
-        let Samples { times_ms, values, histograms, starts_ms } = samples;
-        Stretch { times_ms, values, histograms, starts_ms }
+        let Samples { times_ms, values, histograms, starts_ms, delta_times_ms } = samples;
+        Stretch { times_ms, values, histograms, starts_ms, delta_times_ms }
     }
 
     /// Those from `first_ms` to `last_ms`.
@@ -126,6 +127,7 @@ impl<'s> Stretch<'s> {
             values: &self.values[low..high],
             histograms: self.histograms.get(low..high).unwrap_or_default(),
             starts_ms: self.starts_ms.get(low..high).unwrap_or_default(),
+            delta_times_ms: self.delta_times_ms,
         }
     }
 
@@ -145,9 +147,22 @@ impl<'s> Stretch<'s> {
         self.starts_ms.get(place).copied().unwrap_or(0)
     }
 
+    /// Whether a sample holds only what was added since the one before it.
+    pub(crate) fn is_delta(self, place: usize) -> bool {
+        match self.histogram(place) {
+            Some(histogram) => histogram.reset_hint == ResetHint::Delta,
+            None => self.delta_times_ms.binary_search(&self.times_ms[place]).is_ok(),
+        }
+    }
+
+    /// Whether start times or deltas may show resets that the floats do not.
+    pub(crate) fn has_starts(self) -> bool {
+        !self.starts_ms.is_empty() || !self.delta_times_ms.is_empty()
+    }
+
     /// The memory of the samples, in values.
     pub(crate) fn size(self) -> usize {
-        self.values.len() * 2 + self.starts_ms.len() + size_of_histograms(self.histograms)
+        self.values.len() * 2 + self.starts_ms.len() + self.delta_times_ms.len() + size_of_histograms(self.histograms)
     }
 
     /// Copies the samples at the places that `keeps` accepts.
@@ -162,6 +177,7 @@ impl<'s> Stretch<'s> {
             values: kept(self.values, &keeps),
             histograms: kept(self.histograms, &keeps),
             starts_ms: kept(self.starts_ms, &keeps),
+            delta_times_ms: self.delta_times_ms.to_vec(),
         }
     }
 

@@ -6,11 +6,11 @@
 //! 3. the edges of all buckets that any of them fills, at the finest scale that the limit allows.
 
 use super::{is_on_bound, signed};
-use crate::limits::{CLASSIC_BOUNDS, CLASSIC_SERIES_TARGET};
+use crate::limits::{CLASSIC_BOUNDS, CLASSIC_SERIES_TARGET, CLASSIC_SLICE_MS, CLASSIC_SLICES_MAX};
 use crate::snapshot::SeriesSnapshot;
 use model::{
-    BucketLayout, FoundSeries, HISTOGRAM_SCALES, LabelMatcher, LabelTest, NativeHistogram, QuestionWatch, SeriesError,
-    SeriesSelection, SeriesSource,
+    BucketLayout, FoundSeries, HISTOGRAM_SCALES, LabelMatcher, LabelTest, NativeHistogram, QuestionWatch, Samples,
+    SeriesError, SeriesSelection, SeriesSource,
 };
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -38,13 +38,13 @@ pub(super) fn bounds_of<'t>(
     let most = (CLASSIC_SERIES_TARGET / histograms.len()).clamp(*CLASSIC_BOUNDS.start(), *CLASSIC_BOUNDS.end());
     let mut filled = Filled { all: None, most };
     // For each histogram: whether it was ever exponential, and the bits of its custom bounds.
-    let mut layouts: Vec<(bool, BTreeSet<u64>)> = Vec::new();
-    snapshot.read(of_histograms, histograms, watch, &mut |_, samples| {
-        let (mut is_exponential, mut custom, mut before) = (false, BTreeSet::new(), None);
+    let mut layouts: Vec<(bool, BTreeSet<u64>)> = vec![Default::default(); histograms.len()];
+    let mut note = |number: usize, samples: &Samples| {
+        let ((is_exponential, custom), mut before) = (&mut layouts[number], None);
         for histogram in samples.histograms.iter().flatten() {
             match &histogram.layout {
                 BucketLayout::Exponential { .. } => {
-                    is_exponential = true;
+                    *is_exponential = true;
                     watch.worked(filled.add(histogram))?;
                 }
                 BucketLayout::Custom(bounds) if before != Some(bounds) => {
@@ -57,9 +57,12 @@ pub(super) fn bounds_of<'t>(
                 BucketLayout::Custom(_) => {}
             }
         }
-        layouts.push((is_exponential, custom));
         Ok(())
-    })?;
+    };
+    for slice in slices_of(of_histograms) {
+        watch.worked(histograms.len())?;
+        snapshot.read(&slice, histograms, watch, &mut note)?;
+    }
     let matchers: Vec<&LabelMatcher> = selection.matchers.iter().filter(|matcher| is_on_bound(matcher)).collect();
     let stored: BTreeSet<&Arc<str>> = stored.collect();
     let named = matchers.iter().find_map(|matcher| match &matcher.test {
@@ -69,9 +72,10 @@ pub(super) fn bounds_of<'t>(
     let shared: Vec<Bound> = match named {
         _ if !stored.is_empty() => stored.into_iter().filter_map(|text| Bound::parse(text)).collect(),
         Some(text) => Bound::parse(text).into_iter().collect(),
-        // A pattern such as `1(\.0)?` names round numbers, which are seldom the edge of a bucket.
+        // A pattern such as `1|2\.5` or `0\.[1-5]` names numbers that are seldom the edge of a bucket.
         None if matchers.iter().any(|matcher| !matcher.is_negated) => {
-            filled.edges().into_iter().chain(round_numbers()).map(Bound::of).collect()
+            let usual = filled.edges().into_iter().chain(round_numbers()).map(Bound::of);
+            usual.chain(matchers.iter().flat_map(|matcher| numbers_in(matcher)).take(*CLASSIC_BOUNDS.end())).collect()
         }
         None => filled.edges().into_iter().map(Bound::of).collect(),
     };
@@ -94,8 +98,23 @@ pub(super) fn bounds_of<'t>(
     layouts.into_iter().map(of_histogram).collect()
 }
 
+/// Cuts the range of a selection, because a series is held whole while it is read. A range without bounds stays whole.
+fn slices_of(whole: &SeriesSelection) -> impl Iterator<Item = SeriesSelection> {
+    let length_ms = match whole.last_ms.checked_sub(whole.first_ms).filter(|_| whole.first_ms > 0) {
+        Some(length_ms) => CLASSIC_SLICE_MS.max(length_ms / CLASSIC_SLICES_MAX),
+        None => i64::MAX,
+    };
+    let from = move |first_ms: i64| SeriesSelection {
+        first_ms,
+        last_ms: whole.last_ms.min(first_ms.saturating_add(length_ms)),
+        ..whole.clone()
+    };
+    let next = move |slice: &SeriesSelection| (slice.last_ms < whole.last_ms).then(|| from(slice.last_ms + 1));
+    std::iter::successors(Some(from(whole.first_ms)), next)
+}
+
 impl Bound {
-    /// Spelled as Prometheus 3 does: a whole number ends in `.0`.
+    /// A whole number ends in `.0`, as in Prometheus 3.
     fn of(value: f64) -> Bound {
         Bound { value, text: if value == f64::INFINITY { "+Inf".into() } else { format!("{value:?}").into() } }
     }
@@ -103,6 +122,14 @@ impl Bound {
     fn parse(text: &str) -> Option<Bound> {
         Some(Bound { value: text.parse().ok().filter(|value: &f64| !value.is_nan())?, text: text.into() })
     }
+}
+
+/// The numbers that are written out in a pattern, in its spelling.
+fn numbers_in(matcher: &LabelMatcher) -> Vec<Bound> {
+    let LabelTest::Pattern(pattern) = &matcher.test else { return Vec::new() };
+    let text = pattern.as_str().replace("[.]", ".").replace('\\', "");
+    let words = text.split(|letter: char| !letter.is_ascii_digit() && !".e+-".contains(letter));
+    words.filter_map(Bound::parse).filter(|bound| pattern.is_match(&bound.text)).collect()
 }
 
 /// Numbers of up to two digits that people choose as bounds, from 0.0001 to 9,500,000.
@@ -127,7 +154,7 @@ impl Filled {
         // The counts of gauges must not cancel each other out.
         all.positive.iter_mut().chain(&mut all.negative).for_each(|bucket| bucket.count = f64::INFINITY);
         let work = all.bucket_count() + histogram.bucket_count();
-        while all.bucket_count() > self.most && halve(all) {}
+        all.reduce_buckets(self.most);
         work
     }
 

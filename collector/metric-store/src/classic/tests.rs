@@ -47,7 +47,7 @@ fn selection(matchers: &str) -> SeriesSelection {
     SeriesSelection { matchers: matchers.split_whitespace().map(matcher).collect(), first_ms: 0, last_ms: 100_000 }
 }
 
-/// A line for each series: the values of its labels, then its samples, each with `@start` if it has one.
+/// A line for each series: the values of its labels, then its samples, each with `@start` if it has one, and `+` if it is a delta.
 #[track_caller]
 fn check(store: &MetricStore, matchers: &str, want: &[&str]) {
     let (snapshot, selection) = (store.snapshot(TENANTS[0]), selection(matchers));
@@ -65,6 +65,7 @@ fn check(store: &MetricStore, matchers: &str, want: &[&str]) {
             if sample.start_ms != 0 {
                 write!(line, "@{}", sample.start_ms).unwrap();
             }
+            line.extend(samples.delta_times_ms.contains(&sample.time_ms).then_some('+'));
         }
         lines.push(line);
         Ok(())
@@ -98,6 +99,8 @@ fn a_bound_that_a_selector_names_is_interpolated_and_does_not_fall_when_the_scal
     let store = store_of(&[("a", &[exponential(1, &[(3, 100.0)]), exponential(0, &[(2, 100.0)])])]);
     check(&store, "__name__=h_bucket le=3", &["h_bucket 3 a: 58.5 58.5"]);
     check(&store, r"__name__=h_bucket le~3(\.0)?|5\.0", &["h_bucket 3.0 a: 58.5 58.5", "h_bucket 5.0 a: 100 100"]);
+    let want = ["h_bucket 0.123 a: 0 0", "h_bucket 3 a: 58.5 58.5", "h_bucket 1e+06 a: 100 100"];
+    check(&store, r"__name__=h_bucket le~3|0\.123|1e\+06", &want);
 }
 
 #[test]
@@ -118,7 +121,7 @@ fn a_reset_of_one_bucket_and_each_delta_reset_every_classic_series() {
     let store = store_of(&[("a", &[exponential(0, &[(1, 5.0)]), exponential(0, &[(1, 1.0), (2, 9.0)])])]);
     check(&store, "__name__=h_count", &["h_count a: 5 10@1001"]);
     let delta = NativeHistogram { reset_hint: ResetHint::Delta, ..exponential(0, &[(1, 5.0)]) };
-    check(&store_of(&[("a", &[delta.clone(), delta])]), "__name__=h_count", &["h_count a: 5 5@1001"]);
+    check(&store_of(&[("a", &[delta.clone(), delta])]), "__name__=h_count", &["h_count a: 5+ 5+"]);
 }
 
 #[test]

@@ -47,7 +47,7 @@ impl<'s> Histograms<'s> {
                 }
                 // A float shows a reset only by falling, or by a start after the sample before it.
                 if let Some((earlier, of_earlier)) = before
-                    && histogram.reset_hint != ResetHint::Gauge
+                    && !matches!(histogram.reset_hint, ResetHint::Gauge | ResetHint::Delta)
                     && (of_earlier.reset_hint == ResetHint::Delta || histogram.is_reset_after(of_earlier))
                 {
                     let is_marked =
@@ -66,7 +66,13 @@ impl<'s> Histograms<'s> {
 
     /// The times that all classic series have.
     pub(super) fn without_values(&self) -> Samples {
-        Samples { times_ms: self.samples.times_ms.clone(), starts_ms: self.starts_ms.clone(), ..Samples::default() }
+        let is_delta = |sample: &Sample<'_>| matches!(sample.value, SampleValue::Histogram(histogram) if histogram.reset_hint == ResetHint::Delta);
+        Samples {
+            times_ms: self.samples.times_ms.clone(),
+            starts_ms: self.starts_ms.clone(),
+            delta_times_ms: self.samples.iter().filter(is_delta).map(|sample| sample.time_ms).collect(),
+            ..Samples::default()
+        }
     }
 
     /// The values of each figure, whose bounds ascend. A series ends where the histogram does not have its figure.
@@ -142,7 +148,9 @@ fn cut(layout: &BucketLayout, figure: Figure) -> Option<Cut> {
 
 /// Continues a stored series with a computed one. Where both have a value, the stored one is exact.
 pub(super) fn joined(stored: &Samples, computed: &Samples) -> Samples {
-    let mut all = Samples::default();
+    let is_stored = |time_ms: &i64| stored.times_ms.binary_search(time_ms).is_ok_and(|at| !is_stale(stored.values[at]));
+    let delta_times_ms = computed.delta_times_ms.iter().copied().filter(|time_ms| !is_stored(time_ms)).collect();
+    let mut all = Samples { delta_times_ms, ..Samples::default() };
     let mut computed = computed.iter().peekable();
     for sample in stored.iter() {
         while let Some(earlier) = computed.next_if(|other| other.time_ms < sample.time_ms) {

@@ -13,6 +13,7 @@ use crate::evaluate::change::{Change, each, each_step, with_histograms};
 use crate::evaluate::frame::{Frame, Window};
 use crate::evaluate::meter::{Meter, Size};
 use crate::evaluate::select::Piece;
+use crate::evaluate::slices::Slices;
 use crate::functions::{Function, dates, math, statistics};
 use crate::histograms::{resampled, times};
 use crate::plan::{Edges, Kind, Node, Selector, ValueKind};
@@ -192,7 +193,10 @@ impl<'e> Flow<'e> {
         let loses_name = !matches!(function, OverRange::First | OverRange::Last);
         let evaluate = move |labels: &LabelSet, samples: Stretch<'_>, frame: &Frame, extended: Option<Extended>| {
             // A copy shares the histograms.
-            let all = samples.values.len() * 2 + samples.starts_ms.len() + samples.histograms.len();
+            let all = samples.values.len() * 2
+                + samples.starts_ms.len()
+                + samples.delta_times_ms.len()
+                + samples.histograms.len();
             let copied = if samples.has_stale() { all } else { 0 };
             let size = copied + samples.values.len() * function.summary_size();
             let _held = evaluator.meter.borrow(Size { samples: size, bytes: 0 })?;
@@ -291,15 +295,26 @@ impl<'e> Flow<'e> {
             Source::Series { selector, frame, sampler } => {
                 let times = (frame.first_ms(), frame.last_ms());
                 let is_bucketless = evaluator.bucketless.contains(selector);
-                evaluator.each_series(selector, times, start, &|result, labels, samples| {
+                let sample = |labels: &LabelSet, samples: Stretch<'_>| {
                     evaluator.meter.worked(samples.values.len() + self.steps_max)?;
                     // The samples and the row: one for each thread.
-                    let _held = evaluator.meter.borrow(Size { samples: samples.size() + self.steps_max, bytes: 0 })?;
+                    let held = evaluator.meter.borrow(Size { samples: samples.size() + self.steps_max, bytes: 0 })?;
                     let mut tally = evaluator.meter.tally();
                     let is_stripped = is_bucketless && !samples.histograms.is_empty();
                     let stripped = is_stripped.then(|| stripped(samples, &mut tally)).transpose()?;
                     let histograms = stripped.as_deref().unwrap_or(samples.histograms);
-                    let values = sampler(labels, Stretch { histograms, ..samples })?;
+                    Ok::<_, PromqlError>((sampler(labels, Stretch { histograms, ..samples })?, held))
+                };
+                let slices = Slices {
+                    frame: *frame,
+                    sample: &|labels, samples| Ok(sample(labels, samples)?.0),
+                    take: &|result, labels, values| {
+                        let _held = evaluator.meter.borrow(Size { samples: self.steps_max, bytes: 0 })?;
+                        finish(result, Row::new(labels.clone(), false, values))
+                    },
+                };
+                evaluator.each_series(selector, times, start, Some(&slices), &|result, labels, samples| {
+                    let (values, _held) = sample(labels, samples)?;
                     finish(result, Row::new(labels.clone(), false, values))
                 })
             }

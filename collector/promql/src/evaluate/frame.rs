@@ -48,6 +48,12 @@ impl Frame {
         Frame { range_ms: self.range_ms + before_ms + after_ms, first_end_ms: self.first_end_ms + after_ms, ..self }
     }
 
+    /// The windows of some steps.
+    pub(crate) fn of_steps(self, steps: std::ops::Range<usize>) -> Frame {
+        let grid = Grid { first_ms: self.grid.time(steps.start), count: steps.len(), ..self.grid };
+        Frame { grid, first_end_ms: self.end_ms(steps.start), ..self }
+    }
+
     pub(crate) fn end_ms(&self, step: usize) -> i64 {
         self.first_end_ms + self.advance_ms * i64::try_from(step).expect("steps are counted in i64")
     }

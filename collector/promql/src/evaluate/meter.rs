@@ -179,6 +179,6 @@ impl<'a> Meter<'a> {
     }
 }
 
-fn signed(samples: usize) -> isize {
+pub(super) fn signed(samples: usize) -> isize {
     isize::try_from(samples).unwrap_or(isize::MAX)
 }

@@ -2,10 +2,11 @@
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::limits::{PIECES_MAX, SERIES_PER_PIECE, SHARED_SAMPLES_MAX};
+use crate::evaluate::slices::Slices;
+use crate::limits::{PIECES_MAX, SERIES_PER_PIECE, SHARED_SAMPLES_MAX, SLICE_BYTES};
 use crate::plan::{Kind, Node, Selector};
 use crate::rows::Stretch;
-use model::{FoundSeries, LabelSet, Samples, SeriesError, SeriesSelection};
+use model::{FoundSeries, LabelSet, Samples, SeriesSelection};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -107,12 +108,13 @@ fn count_uses(node: &Node, found: &mut HashMap<String, SharedSelector>) {
 impl Evaluator<'_> {
     /// Passes each series with its samples from `first_ms` to `last_ms` to `each`. Series are split into pieces in the
     /// same way on any number of threads; each piece begins with `start`, and the results are merged in the order of
-    /// the series.
+    /// the series. With `slices`, series that are too large go there instead.
     pub(crate) fn each_series<T: Piece>(
         &self,
         selector: &Selector,
         (first_ms, last_ms): (i64, i64),
         start: &(dyn Fn() -> T + Sync),
+        slices: Option<&Slices<'_, T>>,
         each: EachSeries<'_, T>,
     ) -> Result<T, PromqlError> {
         if let Some(kept) = self.kept_series(selector, first_ms, last_ms)? {
@@ -130,30 +132,16 @@ impl Evaluator<'_> {
         let found = self.engine.source.find(&selection, self.engine.watch)?;
         let results = self.in_pieces(&found, &|piece| {
             let mut result = start();
-            self.read(&selection, piece, &mut |labels, samples| each(&mut result, labels, Stretch::of(samples)))?;
+            if let Some(slices) = slices {
+                slices.read(self, &selection, piece, &mut result, each)?;
+            } else {
+                let mut each =
+                    |index: usize, samples: &Samples| each(&mut result, &piece[index].labels, Stretch::of(samples));
+                self.read(&selection, piece, usize::MAX, &mut each)?;
+            }
             Ok(result)
         });
         Ok(results?.unwrap_or_else(start))
-    }
-
-    fn read(
-        &self,
-        selection: &SeriesSelection,
-        piece: &[FoundSeries],
-        each: &mut dyn FnMut(&LabelSet, &Samples) -> Result<(), PromqlError>,
-    ) -> Result<(), PromqlError> {
-        let mut failure = None;
-        let outcome = self.engine.source.read(selection, piece, self.engine.watch, &mut |index, samples| {
-            self.meter.read(samples.values.len());
-            each(&piece[index].labels, samples).map_err(|error| {
-                failure = Some(error);
-                SeriesError::Stopped(String::new())
-            })
-        });
-        match failure {
-            Some(failure) => Err(failure),
-            None => Ok(outcome?),
-        }
     }
 
     /// `None` if there are no items.
@@ -227,17 +215,17 @@ impl Evaluator<'_> {
         let read = |piece: &[FoundSeries]| {
             let mut series = Vec::with_capacity(piece.len());
             for some in piece.chunks(8).take_while(|_| !is_too_much.load(Ordering::Relaxed)) {
-                self.read(selection, some, &mut |labels, samples| {
+                let is_read = self.read(selection, some, SLICE_BYTES, &mut |index, samples| {
                     let size = Stretch::of(samples).size();
                     if self.meter.hold(size).is_err() {
                         is_too_much.store(true, Ordering::Relaxed);
                         return Ok(());
                     }
                     total.fetch_add(size, Ordering::Relaxed);
-                    series.push((labels.clone(), samples.clone()));
+                    series.push((some[index].labels.clone(), samples.clone()));
                     Ok(())
                 })?;
-                is_too_much.fetch_or(total.load(Ordering::Relaxed) > most, Ordering::Relaxed);
+                is_too_much.fetch_or(!is_read || total.load(Ordering::Relaxed) > most, Ordering::Relaxed);
             }
             Ok(series)
         };

@@ -17,7 +17,8 @@ pub(super) fn is_float_change(samples: Stretch<'_>, place: usize) -> bool {
 
 #[inline]
 pub(super) fn is_float_reset(samples: Stretch<'_>, place: usize) -> bool {
-    samples.values[place] < samples.values[place - 1] || !samples.starts_ms.is_empty() && is_restart(samples, place)
+    samples.values[place] < samples.values[place - 1]
+        || samples.has_starts() && (samples.is_delta(place) || is_restart(samples, place))
 }
 
 /// A switch between floats and histograms is a change.

@@ -87,7 +87,7 @@ impl Extended {
             // Without an anchor, a delta counts in full, and so does a counter whose start time could be the anchor.
             let (start_ms, since_ms) = (window.end_ms - self.frame.range_ms, samples.start_ms(first));
             let is_new = since_ms != 0 && since_ms > start_ms - self.lookback_ms && since_ms < samples.times_ms[first];
-            let is_from_zero = is_counter && first == window.low && (is_new || is_hinted(first, ResetHint::Delta));
+            let is_from_zero = is_counter && first == window.low && (is_new || samples.is_delta(first));
             // One term for each run between resets.
             let mut minus = (!is_from_zero).then_some(first);
             let ends = breaks.iter().map(|place| place - 1).chain([last]);

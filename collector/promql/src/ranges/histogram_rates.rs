@@ -5,6 +5,7 @@
 //! A range that begins with a delta is not extrapolated: each delta counts in full in the range that holds its time.
 
 use super::rates::Reach;
+use super::starts::interval_of_delta;
 use super::totals::SlidingTotals;
 use super::{OverRange, changes, seconds, within};
 use crate::PromqlError;
@@ -59,11 +60,8 @@ impl<'s, 'm> Increases<'s, 'm> {
         let samples = self.samples;
         let (first, last) = (histogram_at(samples, window.low), histogram_at(samples, window.high - 1));
         tally.worked(work(first) + work(last))?;
-        let from_zero = match first.reset_hint {
-            _ if !self.is_counter => None,
-            ResetHint::Delta => Some(1.0 / self.per),
-            _ => self.reach.since_start(samples, window, self.range_ms, self.per),
-        };
+        let from_zero =
+            if self.is_counter { self.reach.since_start(samples, window, self.range_ms, self.per) } else { None };
         if window.high - window.low < 2 {
             return Ok(from_zero.map(|factor| times(gauge_of(last), factor)));
         }
@@ -117,9 +115,7 @@ pub(super) fn between_last_two(
     let (is_rate, place) = (function == OverRange::Irate, window.high - 1);
     let (before, last) = (histogram_at(samples, window.low), histogram_at(samples, place));
     if window.low == place {
-        let (start_ms, time_ms) = (samples.start_ms(place), samples.times_ms[place]);
-        let has_interval = is_rate && last.reset_hint == ResetHint::Delta && start_ms != 0 && start_ms < time_ms;
-        return has_interval.then(|| divided(gauge_of(last), seconds(time_ms.saturating_sub(start_ms))));
+        return interval_of_delta(samples, place).filter(|_| is_rate).map(|interval| divided(gauge_of(last), interval));
     }
     if is_rate && (is_gauge(before) || is_gauge(last)) {
         remarks.add(Remark::NotCounter);

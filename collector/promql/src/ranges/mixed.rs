@@ -19,8 +19,8 @@ const SIZE_PER_STEP: usize = 7;
 
 /// What a function does with a range of histograms.
 enum Method<'s, 'm> {
-    Increase(Increases<'s, 'm>),
-    Total(SlidingTotals<'m>),
+    Increase(Box<Increases<'s, 'm>>),
+    Total(Box<SlidingTotals<'m>>),
     LastTwo,
     One,
     Ignore,
@@ -46,11 +46,12 @@ pub(super) fn evaluate(
             return changes::of_any(function, samples, frame, meter).map(Values::from);
         }
         OverRange::Rate | OverRange::Increase | OverRange::Delta => {
-            Method::Increase(Increases::new(function, samples, &windows, frame.range_ms, meter)?)
+            Method::Increase(Box::new(Increases::new(function, samples, &windows, frame.range_ms, meter)?))
         }
-        OverRange::Sum | OverRange::Avg => {
-            Method::Total(SlidingTotals::new(windows.iter().map(|window| window.low..window.high).collect(), meter))
-        }
+        OverRange::Sum | OverRange::Avg => Method::Total(Box::new(SlidingTotals::new(
+            windows.iter().map(|window| window.low..window.high).collect(),
+            meter,
+        ))),
         OverRange::Irate | OverRange::Idelta => Method::LastTwo,
         OverRange::First | OverRange::Last => Method::One,
         _ => Method::Ignore,

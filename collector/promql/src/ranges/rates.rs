@@ -2,10 +2,11 @@
 //!
 //! Samples seldom lie on the ends of a range. So what happened between the first and the last is extended to the ends, if they are near
 //! enough: as Prometheus does, and with its limits. A counter whose start time is in the range counts from zero at that
-//! time instead.
+//! time instead, and a range that begins with a delta is not extrapolated.
 
 use super::changes::is_float_reset;
 use super::sliding::Sliding;
+use super::starts::interval_of_delta;
 use super::{OverRange, seconds, size};
 use crate::evaluate::frame::{Frame, Window};
 use crate::rows::{GAP, Stretch};
@@ -14,7 +15,7 @@ use crate::sum::Sum;
 pub(super) fn over_range(function: OverRange, samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
     let is_counter = function != OverRange::Delta;
     let per = if function == OverRange::Rate { seconds(frame.range_ms) } else { 1.0 };
-    let has_starts = is_counter && !samples.starts_ms.is_empty();
+    let has_starts = is_counter && samples.has_starts();
     let mut resets = Resets::at(if is_counter { reset_places(samples) } else { Vec::new() }, samples.values);
     let mut reach = Reach::default();
     let mut values = Vec::with_capacity(frame.grid.count);
@@ -69,8 +70,11 @@ impl Reach {
         *self = Reach { gaps_ms, count, covered, before, after, factor: (covered + before + after) / covered / per };
     }
 
-    /// The factor for the increase since zero, if the first sample's start time is in the range.
+    /// The factor for the increase since zero, if the first sample is a delta or its start time is in the range.
     pub(super) fn since_start(&mut self, samples: Stretch<'_>, window: Window, range_ms: i64, per: f64) -> Option<f64> {
+        if window.low < window.high && samples.is_delta(window.low) {
+            return Some(1.0 / per);
+        }
         let start_ms = samples.start_ms(window.low);
         let is_inside = start_ms != 0 && start_ms > window.end_ms - range_ms;
         if window.low == window.high || !is_inside || start_ms >= samples.times_ms[window.low] {
@@ -111,7 +115,7 @@ fn reset_places(samples: Stretch<'_>) -> Vec<usize> {
     let values = samples.values;
     // Most series never fall, and that is seen fastest without stopping at the first fall.
     let pairs = values.iter().zip(values.get(1..).unwrap_or_default());
-    if !pairs.fold(false, |known, (before, value)| known | (value < before)) && samples.starts_ms.is_empty() {
+    if !pairs.fold(false, |known, (before, value)| known | (value < before)) && !samples.has_starts() {
         return Vec::new();
     }
     (1..values.len()).filter(|&place| is_float_reset(samples, place)).collect()
@@ -139,7 +143,8 @@ pub(super) fn between_last_two(samples: Stretch<'_>, frame: &Frame, is_rate: boo
     let mut values = Vec::with_capacity(frame.grid.count);
     frame.each_window(samples, |window| {
         if window.high - window.low < 2 {
-            values.push(GAP);
+            let interval = (is_rate && window.low < window.high).then(|| interval_of_delta(samples, window.low));
+            values.push(interval.flatten().map_or(GAP, |interval| samples.values[window.low] / interval));
             return;
         }
         let (before, last) = (samples.values[window.high - 2], samples.values[window.high - 1]);

@@ -1,10 +1,9 @@
 //! What start times say about a counter: where it began again although its value did not fall.
 
-use super::within;
+use super::{seconds, within};
 use crate::evaluate::frame::Frame;
 use crate::notes::remarks::{Remark, Remarks};
 use crate::rows::Stretch;
-use model::ResetHint;
 
 /// Whether the sample at `place` counts from a time that is not before the previous sample.
 pub(super) fn is_restart(samples: Stretch<'_>, place: usize) -> bool {
@@ -15,14 +14,19 @@ pub(super) fn is_restart(samples: Stretch<'_>, place: usize) -> bool {
     is_known(place) && (start_ms > before_ms || start_ms == before_ms && is_known(place - 1))
 }
 
+/// The seconds that a sample covers, if it is a delta with a start time.
+pub(super) fn interval_of_delta(samples: Stretch<'_>, place: usize) -> Option<f64> {
+    let (start_ms, time_ms) = (samples.start_ms(place), samples.times_ms[place]);
+    (samples.is_delta(place) && start_ms != 0 && start_ms < time_ms).then(|| seconds(time_ms.saturating_sub(start_ms)))
+}
+
 /// Warns if a range has a sample with a new start time that is before the previous sample. Deltas may overlap: they
 /// come from several writers.
 pub(super) fn warn_of_overlaps(samples: Stretch<'_>, frame: &Frame, remarks: &mut Remarks<'_>) {
-    let is_delta = |place: usize| samples.histogram(place).is_some_and(|found| found.reset_hint == ResetHint::Delta);
     let overlaps = |&place: &usize| {
         let start_ms = samples.starts_ms[place];
         let is_new = start_ms != 0 && start_ms != samples.starts_ms[place - 1];
-        is_new && start_ms < samples.times_ms[place - 1] && !is_delta(place)
+        is_new && start_ms < samples.times_ms[place - 1] && !samples.is_delta(place)
     };
     let places: Vec<usize> = (1..samples.starts_ms.len()).filter(overlaps).collect();
     if places.is_empty() {

@@ -3,7 +3,7 @@
 use super::memory::{Memory, Patient, histogram};
 use crate::rows::{size_of_histograms, size_of_labels};
 use crate::{Alone, Engine, PromqlError, Query, Settings, Steps, Value, WorkerThreads};
-use model::{NAME_LABEL, QuestionWatch, ResetHint, SeriesError};
+use model::{FoundSeries, NAME_LABEL, QuestionWatch, ResetHint, Samples, SeriesError, SeriesSelection, SeriesSource};
 use std::sync::atomic::{AtomicIsize, AtomicUsize, Ordering};
 use std::thread;
 
@@ -101,6 +101,61 @@ fn equal_selectors_have_the_answers_that_they_have_alone() {
     );
     let Value::Matrix(series) = value("rate(x_total[1m]) == rate(x_total[1m] offset 0s)") else { panic!("no matrix") };
     assert_eq!(series.len(), 5);
+}
+
+/// A source that charges a mebibyte for each sample, and notes the most that it has passed on at once.
+struct Heavy(Memory, AtomicUsize);
+
+impl SeriesSource for Heavy {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+        self.0.find(selection, watch)
+    }
+
+    fn read(
+        &self,
+        selection: &SeriesSelection,
+        series: &[FoundSeries],
+        watch: &dyn QuestionWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        self.0.read(selection, series, watch, &mut |index, samples| {
+            samples.times_ms.iter().try_for_each(|_| watch.holds(1 << 20))?;
+            self.1.fetch_max(samples.times_ms.len(), Ordering::Relaxed);
+            each(index, samples)?;
+            samples.times_ms.iter().try_for_each(|_| watch.holds(-(1 << 20)))
+        })
+    }
+}
+
+#[test]
+fn large_series_are_read_in_slices_with_the_same_answers() {
+    let mut memory = many_histograms(3);
+    for (bound, length) in [("1", 5), ("2", 20), ("+Inf", 20)] {
+        let values: Vec<f64> = (0..length).map(|sample| f64::from(sample % 7)).collect();
+        memory.add(&[(NAME_LABEL, "c_bucket"), ("le", bound)], 30_000, &values);
+    }
+    let (heavy, settings) =
+        (Heavy(memory, AtomicUsize::new(0)), Settings { lookback_ms: 40_000, ..Settings::default() });
+    for text in [
+        "h",
+        "resets(h[70s] offset 1m)",
+        "histogram_count(increase(d[1m])) / histogram_sum(increase(d[1m]))",
+        "rate(c_bucket[70s])",
+        "increase(c_bucket[20s] anchored)",
+        "quantile_over_time(time() / 600, c_bucket[1m])",
+        "max_over_time(c_bucket[5m:20s])",
+    ] {
+        let query = Query::parse(text).unwrap();
+        let [whole, sliced] = [&heavy.0 as &dyn SeriesSource, &heavy].map(|source| {
+            let watch = Strict { held: AtomicIsize::new(0), worked: AtomicUsize::new(0), worked_max: usize::MAX };
+            let engine = Engine { source, watch: &watch, workers: &Alone, settings: &settings };
+            let value = engine.range(&query, STEPS).unwrap().value;
+            assert!(watch.held.into_inner() < 1 << 20, "{text}");
+            format!("{value:?}")
+        });
+        assert_eq!(whole, sliced, "{text}");
+        assert!((1..=8).contains(&heavy.1.swap(0, Ordering::Relaxed)), "{text}");
+    }
 }
 
 /// Tracks the memory held, and stops a query that does too much work.
