@@ -142,9 +142,9 @@ fn append(
 
 /// What a point has done to its series.
 pub(crate) enum Taken {
-    /// It changed the value, which began at `born` before.
+    /// It changed the value, and may have shown when that was 0.
     Newest {
-        born: Timestamp,
+        zero_at_ms: Option<i64>,
     },
     /// It is older than the value.
     Late(SeriesValue),
@@ -152,7 +152,7 @@ pub(crate) enum Taken {
 }
 
 /// Records the value after a point, or the value of a late point at its own time, and the point's exemplars. A total that
-/// was seen to start at 0 gets a sample of 0 at its start, so that its first increase counts.
+/// was seen to start or restart gets a sample of 0 there, so that its first increase counts.
 pub(crate) fn record_point(
     series: &mut Series,
     (family, source): (&str, &str),
@@ -165,10 +165,9 @@ pub(crate) fn record_point(
     // The current series continue, whatever buckets or quantiles a late point has.
     let mut of_late = Recorded::default();
     let (recorded, value) = match taken {
-        Taken::Newest { born } => {
+        Taken::Newest { zero_at_ms } => {
             time_ms = PointTimes { time: series.time, ..times }.interval().time_ms;
-            let has_begun = series.born != *born && series.born == times.shown;
-            if let Some(start_ms) = times.began().map(millis).filter(|start| has_begun && *start < time_ms) {
+            if let Some(start_ms) = zero_at_ms.filter(|start_ms| *start_ms < time_ms) {
                 series.recorded.record(&named, &series.value.at_zero(), start_ms, sink);
             }
             series.recorded.record(&named, &series.value, time_ms, sink);

@@ -82,6 +82,9 @@ pub const EXEMPLAR_AGE_MAX: Duration = Duration::from_secs(86_400);
 /// Start times that differ by less may be the same moment, read from a clock twice.
 pub const START_JITTER_MS: i64 = 1_000;
 
+/// A series has one writer again after this many points without a sign of another. Until then its starts are ignored.
+pub const CALM_POINTS: u8 = 16;
+
 /// Most metrics of a tenant whose metadata from remote write is kept; that of further ones is not.
 pub const DESCRIBED_MAX: usize = 50_000;
 

@@ -23,7 +23,6 @@ pub(crate) struct Native {
     /// Durations that are not in the histogram yet. Searching its buckets for each one would miss the processor's cache
     /// several times, and double the cost of counting a span.
     pub(crate) pending: Vec<f64>,
-    pub(crate) starts: StartWatch,
     /// One for each doubling of the value, so that slow requests keep theirs among many fast ones.
     pub(crate) exemplars: Vec<KeptExemplar>,
 }
@@ -63,7 +62,7 @@ impl Series {
         times: PointTimes,
         growth: Growth,
     ) -> NativePoint {
-        let before = PointTimes { start: self.start, time: self.time, received: self.seen, ..times }.interval();
+        let before = self.newest_interval();
         let is_first = self.seen == Timestamp::MIN;
         self.seen = times.received;
         self.is_repeated = temporality == Temporality::Cumulative;
@@ -117,11 +116,12 @@ impl Series {
         self.start = times.start;
         let (began_ms, has_begun) = if let (SeriesValue::Native(native), Some(before)) = (&mut self.value, before) {
             let has_fallen = total.count < native.histogram.count;
-            let began_ms = native.starts.judge(before, point, has_fallen);
+            let began_ms = self.starts.judge(before, point, has_fallen);
             native.histogram = total.clone();
             (began_ms, has_fallen || began_ms.is_some())
         } else {
             self.value = SeriesValue::Native(Box::new(Native { histogram: total.clone(), ..Native::default() }));
+            self.starts = StartWatch::Unknown;
             // After a gap without values the total may well continue.
             let is_new = point.start_ms != 0 && before.is_none_or(|before| point.start_ms > before.time_ms);
             // A start at the point's own time says that the true one is unknown.
@@ -138,7 +138,7 @@ impl Series {
 
     /// The start that a late point is stored with. That of a sender who may move it would read as a restart.
     fn start_of_late(&self, newest: Interval, late: Interval) -> i64 {
-        let is_steady = matches!(&self.value, SeriesValue::Native(native) if native.starts == StartWatch::Steady);
+        let is_steady = self.starts == StartWatch::Steady;
         let is_of_this_run = late.time_ms > self.since_ms;
         match (is_of_this_run, is_steady || late.start_ms == newest.start_ms) {
             (true, _) => self.since_ms,

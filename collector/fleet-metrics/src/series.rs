@@ -1,11 +1,11 @@
 //! One series: what its points add up to.
 
 use crate::bounds::{Bounds, BoundsTable};
-use crate::history::{Recorded, millis};
+use crate::history::{Recorded, Taken, millis};
 use crate::limits::{EXEMPLARS_MAX, FRESH};
 use crate::native::{KeptExemplar, Native};
 use crate::numbers;
-use crate::starts::Interval;
+use crate::starts::{Interval, StartWatch};
 use basics::Timestamp;
 use model::{HistogramPoint, MetricKind, PointExemplar, PointValue, SummaryPoint, Temporality};
 use std::sync::Arc;
@@ -33,6 +33,8 @@ pub(crate) struct Series {
     pub(crate) born: Timestamp,
     /// Since when its total counts, in milliseconds; 0 when that is not known.
     pub(crate) since_ms: i64,
+    /// What the starts of its cumulative points have done.
+    pub(crate) starts: StartWatch,
     /// Its sender repeats the value regularly, so silence means that it has ended.
     pub(crate) is_repeated: bool,
     /// Counted here from spans, not sent.
@@ -103,32 +105,53 @@ impl Series {
         value: PointValue,
         times: PointTimes,
         bounds: &mut BoundsTable,
-    ) -> Option<SeriesValue> {
+    ) -> Taken {
+        let (before, born) = (self.newest_interval(), self.born);
         self.seen = times.received;
         if temporality_of(kind) == Temporality::Delta {
             self.add(value, times, bounds);
-            return None;
+            return Taken::Newest { zero_at_ms: times.began().map(millis).filter(|_| self.born != born) };
         }
         self.is_repeated = true;
         if times.time < self.time {
-            return Some(value_of(value, SeriesValue::Ended, bounds));
+            return Taken::Late(value_of(value, SeriesValue::Ended, bounds));
         }
-        // A later start alone says nothing: some senders move it along with each point.
-        if self.value == SeriesValue::Ended || self.has_fallen(kind, &value) {
-            self.born = if times.is_fresh() { times.shown } else { Timestamp::MIN };
-            self.since_ms = times.interval().start_ms;
-        }
+        let zero_at_ms = if self.value == SeriesValue::Ended {
+            self.starts = StartWatch::Unknown;
+            self.begin(times);
+            times.began().map(millis).filter(|_| times.is_fresh() && self.born != born)
+        } else if matches!(kind, MetricKind::Counter(_) | MetricKind::Histogram(_)) && value != PointValue::Missing {
+            let has_fallen = self.has_fallen(&value);
+            let restart_ms = self.starts.judge(before, times.interval(), has_fallen);
+            // Scrapers may have seen the first total of a restart that is noticed one point late.
+            let is_in_time = |restart_ms: i64| (before.time_ms + 1..times.interval().time_ms).contains(&restart_ms);
+            if has_fallen || restart_ms.is_some_and(is_in_time) {
+                self.begin(times);
+            }
+            restart_ms
+        } else {
+            None
+        };
         (self.time, self.start) = (times.time, times.start);
         self.replace(value, bounds);
-        None
+        Taken::Newest { zero_at_ms }
+    }
+
+    /// The start and the time of the newest point.
+    pub(crate) fn newest_interval(&self) -> Interval {
+        PointTimes { start: self.start, time: self.time, received: self.seen, shown: self.seen }.interval()
+    }
+
+    /// Notes that the total counts from the start of this point.
+    fn begin(&mut self, times: PointTimes) {
+        self.born = if times.is_fresh() { times.shown } else { Timestamp::MIN };
+        self.since_ms = times.interval().start_ms;
     }
 
     /// A total that is lower than before was reset.
-    fn has_fallen(&self, kind: MetricKind, value: &PointValue) -> bool {
+    fn has_fallen(&self, value: &PointValue) -> bool {
         match (&self.value, value) {
-            (SeriesValue::Number(old, _), new) => {
-                matches!(kind, MetricKind::Counter(_)) && number_of(new).is_some_and(|new| new < *old)
-            }
+            (SeriesValue::Number(old, _), new) => number_of(new).is_some_and(|new| new < *old),
             (SeriesValue::Histogram(old), PointValue::Histogram(new)) => new.count < old.count,
             _ => false,
         }

@@ -14,7 +14,7 @@ use std::ops::Deref;
 use wire::remote_write::{MetricType, WrittenMetadata};
 
 const MAGIC: &[u8; 8] = b"OTRFLEET";
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
 const CHECKSUM_BYTES: usize = 4;
 
 /// A value's kind in the file.
@@ -89,6 +89,13 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
     out.u64(series.start);
     out.u64(series.born.0.cast_unsigned());
     out.u64(series.since_ms.cast_unsigned());
+    out.0.extend(match series.starts {
+        StartWatch::Unknown => [0, 0],
+        StartWatch::Steady => [1, 0],
+        StartWatch::Moving => [2, 0],
+        StartWatch::Suspected { delay_ms } => [3, delay_ms],
+        StartWatch::Shared { calm_points } => [4, calm_points],
+    });
     out.0.push(u8::from(series.is_repeated));
     match &series.value {
         SeriesValue::Ended => out.0.push(ENDED),
@@ -123,13 +130,7 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
 
 fn write_native(out: &mut SnapshotWriter, native: &Native) {
     let histogram = &native.histogram;
-    let (starts, suspected_ms) = match native.starts {
-        StartWatch::Unknown => (0, None),
-        StartWatch::Steady => (1, None),
-        StartWatch::Moving { suspected_ms } => (2, suspected_ms),
-    };
-    out.0.extend([native.scale().cast_unsigned(), starts]);
-    out.u64(suspected_ms.unwrap_or(0).cast_unsigned());
+    out.0.push(native.scale().cast_unsigned());
     for number in [histogram.layout.zero_threshold(), histogram.zero_count, histogram.count, histogram.sum] {
         out.u64(number.to_bits());
     }
@@ -252,12 +253,6 @@ impl<'a> SnapshotReader<'a> {
 
     fn native(&mut self) -> Option<Native> {
         let scale = Some(self.byte()?.cast_signed()).filter(|scale| HISTOGRAM_SCALES.contains(scale))?;
-        let starts = match (self.byte()?, self.millis()?) {
-            (0, _) => StartWatch::Unknown,
-            (1, _) => StartWatch::Steady,
-            (2, suspected_ms) => StartWatch::Moving { suspected_ms: Some(suspected_ms).filter(|time| *time != 0) },
-            _ => return None,
-        };
         let zero_threshold = self.double().filter(|threshold| *threshold >= 0.0)?;
         let (zero_count, count, sum) = (self.double()?, self.double()?, self.double()?);
         let mut buckets = || {
@@ -268,7 +263,7 @@ impl<'a> SnapshotReader<'a> {
         let layout = BucketLayout::Exponential { scale, zero_threshold };
         let histogram =
             NativeHistogram { layout, count, sum, zero_count, positive, negative, ..NativeHistogram::default() };
-        Some(Native { histogram, starts, ..Native::default() })
+        Some(Native { histogram, ..Native::default() })
     }
 
     fn millis(&mut self) -> Option<i64> {
@@ -278,7 +273,16 @@ impl<'a> SnapshotReader<'a> {
     fn series(&mut self, family: u32, source: u32, table: &mut Table) -> Option<Series> {
         let labels = self.text()?;
         let (seen, time, start, born) = (self.time()?, self.u64()?, self.u64()?, self.time()?);
-        let (since_ms, is_repeated) = (self.millis()?, self.byte()? != 0);
+        let since_ms = self.millis()?;
+        let starts = match self.take()? {
+            [0, _] => StartWatch::Unknown,
+            [1, _] => StartWatch::Steady,
+            [2, _] => StartWatch::Moving,
+            [3, delay_ms] => StartWatch::Suspected { delay_ms },
+            [4, calm_points] => StartWatch::Shared { calm_points },
+            _ => return None,
+        };
+        let is_repeated = self.byte()? != 0;
         let value = match self.byte()? {
             ENDED => SeriesValue::Ended,
             NUMBER => SeriesValue::Number(self.double()?, None),
@@ -307,6 +311,7 @@ impl<'a> SnapshotReader<'a> {
             start,
             born,
             since_ms,
+            starts,
             is_repeated,
             is_counted: false,
             value,

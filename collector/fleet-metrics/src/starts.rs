@@ -1,12 +1,13 @@
-//! Tells a restart of a cumulative histogram by its start time.
+//! Tells a restart of a cumulative counter or histogram by its start time.
 //!
 //! A sender that follows the specification keeps the start until it restarts. Some senders instead move it along with
 //! each point and still send totals; taken at their word, each of their points would count in full. The two are told
-//! apart by what their starts have done so far.
+//! apart by what their starts have done so far. A start that moves back shows a second writer, whose points are no
+//! restarts either.
 //!
 //! Start at [`StartWatch::judge`].
 
-use crate::limits::START_JITTER_MS;
+use crate::limits::{CALM_POINTS, FRESH, START_JITTER_MS};
 
 /// The start and the time of a point, in milliseconds. A start of 0 is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,8 +24,13 @@ pub(crate) enum StartWatch {
     Unknown,
     /// Two points had the same start.
     Steady,
-    /// Each point had another start. The last one was a restart at this time if the next point repeats its start.
-    Moving { suspected_ms: Option<i64> },
+    /// Each point had another start.
+    Moving,
+    /// The same, but the last start was a restart if the next point repeats it. The restart is placed `delay_ms` later,
+    /// so that it follows the point before.
+    Suspected { delay_ms: u8 },
+    /// A point of another writer came, and `calm_points` have followed it.
+    Shared { calm_points: u8 },
 }
 
 impl StartWatch {
@@ -34,28 +40,48 @@ impl StartWatch {
         if point.start_ms == 0 || point.time_ms == before.time_ms {
             return None;
         }
-        if point.start_ms == before.start_ms {
-            return match std::mem::replace(self, StartWatch::Steady) {
-                StartWatch::Moving { suspected_ms } => suspected_ms,
-                StartWatch::Unknown | StartWatch::Steady => None,
-            };
-        }
-        // A new process may have started before the old one sent its last point.
-        let restart_ms = Some(point.start_ms.max(before.time_ms + 1)).filter(|_| point.start_ms > before.start_ms);
         let follows = before.start_ms != 0 && point.start_ms >= before.time_ms;
+        let moved_ms = point.start_ms - before.start_ms;
+        // Replicas often start within the jitter of each other, but the total of one writer does not fall.
+        let is_twin = has_fallen && !follows && (1..=START_JITTER_MS).contains(&moved_ms.abs());
+        if moved_ms < -START_JITTER_MS || is_twin {
+            *self = StartWatch::Shared { calm_points: 0 };
+            return None;
+        }
+        if let StartWatch::Shared { calm_points } = self
+            && *calm_points < CALM_POINTS
+        {
+            *calm_points += 1;
+            return None;
+        }
+        if moved_ms == 0 {
+            let StartWatch::Suspected { delay_ms } = std::mem::replace(self, StartWatch::Steady) else { return None };
+            // A start at the time of its first point says that the true one is unknown.
+            return Some(point.start_ms + i64::from(delay_ms)).filter(|restart_ms| *restart_ms < before.time_ms);
+        }
+        // A new process may have started before the old one sent its last point, but not long before.
+        let restart_ms = Some(point.start_ms.max(before.time_ms + 1)).filter(|_| moved_ms > 0);
+        let overlaps = u128::from(before.time_ms.abs_diff(point.start_ms)) <= FRESH.as_millis();
         let is_restart = match self {
             _ if has_fallen => true,
-            StartWatch::Steady => follows || point.start_ms > before.start_ms + START_JITTER_MS,
+            StartWatch::Steady => follows || (overlaps && moved_ms > START_JITTER_MS),
             // A moving start is the time of the previous point or of its own.
             StartWatch::Unknown => {
                 follows
                     && (before.time_ms + START_JITTER_MS + 1..point.time_ms - START_JITTER_MS).contains(&point.start_ms)
             }
-            StartWatch::Moving { .. } => false,
+            StartWatch::Moving | StartWatch::Suspected { .. } | StartWatch::Shared { .. } => false,
         };
         if *self != StartWatch::Steady {
-            *self = StartWatch::Moving { suspected_ms: restart_ms.filter(|_| follows && !is_restart) };
+            *self = if restart_ms.is_some() && follows && !is_restart {
+                StartWatch::Suspected { delay_ms: u8::from(point.start_ms == before.time_ms) }
+            } else {
+                StartWatch::Moving
+            };
         }
         restart_ms.filter(|_| is_restart)
     }
 }
+
+#[cfg(test)]
+mod tests;

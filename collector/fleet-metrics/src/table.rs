@@ -22,6 +22,7 @@ use crate::names::{Ending, metric_name};
 use crate::native::Growth;
 use crate::series::{PointTimes, Series, SeriesValue, temporality_of};
 use crate::spans::SpanSeries;
+use crate::starts::StartWatch;
 use basics::Timestamp;
 use model::{DecodedMetrics, MetricHead, MetricKind, PointValue, SeriesSink};
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -259,7 +260,7 @@ impl Table {
             let before = series.bytes();
             let (start, time) = (batch.start_unix_nano[row], batch.time_unix_nano[row]);
             let times = PointTimes { start, time, received, shown };
-            let (kind, born) = (batch.metrics[metric].kind, series.born);
+            let kind = batch.metrics[metric].kind;
             let taken = match value {
                 PointValue::Exponential(sent) => {
                     Taken::Native(series.take_native(temporality_of(kind), Some(*sent), times, growth))
@@ -267,7 +268,7 @@ impl Table {
                 PointValue::Missing if matches!(series.value, SeriesValue::Native(_)) => {
                     Taken::Native(series.take_native(temporality_of(kind), None, times, growth))
                 }
-                other => series.take(kind, other, times, &mut self.bounds).map_or(Taken::Newest { born }, Taken::Late),
+                other => series.take(kind, other, times, &mut self.bounds),
             };
             if let Some(sink) = sink.as_deref_mut()
                 && let Some(family) = self.families.get(series.family)
@@ -360,6 +361,7 @@ impl Table {
             start: 0,
             born: none,
             since_ms: 0,
+            starts: StartWatch::Unknown,
             is_repeated: true,
             is_counted,
             value,

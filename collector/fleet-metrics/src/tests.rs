@@ -147,7 +147,7 @@ impl Fleet {
         self.send_from(self.stream.clone(), heads, points);
     }
 
-    fn send_from(&self, stream: Stream, heads: &[MetricHead], points: Vec<Point>) {
+    pub(crate) fn send_from(&self, stream: Stream, heads: &[MetricHead], points: Vec<Point>) {
         let mut batch = DecodedMetrics { streams: vec![stream], metrics: heads.to_vec(), ..DecodedMetrics::default() };
         let now = self.now.get().0.cast_unsigned();
         for point in points {
@@ -207,7 +207,7 @@ pub(crate) fn push_attribute(rows: &mut AttributeRows, key: &str, value: &str) {
     rows.text.push(value);
 }
 
-fn histogram(bounds: &[f64], counts: &[u64], sum: f64) -> PointValue {
+pub(crate) fn histogram(bounds: &[f64], counts: &[u64], sum: f64) -> PointValue {
     let count = counts.iter().sum();
     PointValue::Histogram(Box::new(HistogramPoint {
         count,
