@@ -237,11 +237,27 @@ impl Table {
             recorded.record(&named, &series.value, now_ms, sink);
         }
         self.recorded_own = now;
+        self.record_sources(now, sink);
+    }
+
+    /// Records `target_info`. A series ends in the millisecond in which its successor begins, so that a join always
+    /// finds exactly one.
+    fn record_sources(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
         let oldest = now.saturating_sub(STALE_AFTER);
-        let value = SeriesValue::Number(1.0, None);
-        for (_, source) in self.sources.iter().filter(|(_, source)| source.seen >= oldest && !source.info.is_empty()) {
-            let named = SeriesName { family: "target_info", source: &source.labels, labels: &source.info };
-            Recorded::default().record(&named, &value, now_ms, sink);
+        for (_, source) in self.sources.iter_mut() {
+            let mut record = |labels: &str, value: f64| {
+                let named = SeriesName { family: "target_info", source: &source.labels, labels };
+                Recorded::default().record(&named, &SeriesValue::Number(value, None), millis(now), sink);
+            };
+            let replaced = std::mem::take(&mut source.replaced);
+            self.bytes = self.bytes.saturating_sub(replaced.len() as u64);
+            if !replaced.is_empty() && replaced != source.info {
+                record(&replaced, STALE);
+            }
+            if source.seen >= oldest && !source.info.is_empty() {
+                record(&source.info, 1.0);
+                source.is_recorded = true;
+            }
         }
     }
 }

@@ -55,6 +55,8 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
         out.text(&source.labels);
         out.text(&source.info);
         out.u64(source.seen.0.cast_unsigned());
+        out.0.push(u8::from(source.is_recorded));
+        out.text(&source.replaced);
     }
     let places: HashMap<u32, usize> = sources.iter().enumerate().map(|(place, (number, _))| (*number, place)).collect();
     let sent = |family: &Family| -> Vec<&Series> {
@@ -225,8 +227,8 @@ impl<'a> SnapshotReader<'a> {
     fn table(&mut self, table: &mut Table) -> Option<()> {
         let mut sources = Vec::new();
         for _ in 0..self.u32()? {
-            let source = Source { labels: self.text()?, info: self.text()?, seen: self.time()? };
-            sources.push(table.add_source(source));
+            let source = Source::new(self.text()?, self.text()?, self.time()?);
+            sources.push(table.add_source(Source { is_recorded: self.byte()? != 0, replaced: self.text()?, ..source }));
         }
         for _ in 0..self.u32()? {
             let (name, unit, help) = (self.text()?, self.text()?, self.text()?);

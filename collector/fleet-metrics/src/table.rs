@@ -494,8 +494,9 @@ impl Table {
         let source = match self.source_numbers.get(&new.labels) {
             Some(number) => {
                 if let Some(known) = self.sources.get_mut(*number) {
-                    self.bytes = (self.bytes + new.bytes()).saturating_sub(known.bytes());
-                    *known = new;
+                    let before = known.bytes();
+                    known.update(new);
+                    self.bytes = (self.bytes + known.bytes()).saturating_sub(before);
                 }
                 Some(*number)
             }
@@ -517,7 +518,7 @@ impl Table {
     pub(crate) fn unlabelled_source(&mut self, seen: Timestamp) -> u32 {
         match self.source_numbers.get("") {
             Some(number) => *number,
-            None => self.add_source(Source { labels: Box::default(), info: Box::default(), seen }),
+            None => self.add_source(Source::new(Box::default(), Box::default(), seen)),
         }
     }
 

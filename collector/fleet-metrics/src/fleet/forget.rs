@@ -45,7 +45,7 @@ impl Table {
         for (_, source) in self.sources.iter_mut() {
             if is_in_range(selection, source.seen) && matches(selection, "target_info", [&source.labels, &source.info])
             {
-                source.seen = Timestamp::MIN;
+                (source.seen, source.is_recorded) = (Timestamp::MIN, false);
             }
         }
         let is_by_name = selection.matchers.iter().all(|matcher| *matcher.name == *NAME_LABEL);

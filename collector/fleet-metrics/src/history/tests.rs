@@ -1,7 +1,7 @@
 //! What a store of the history is given.
 
 use crate::tests::{Fleet, counter, head, point};
-use model::{HistogramPoint, MetricKind, PointValue, Temporality, is_stale};
+use model::{HistogramPoint, MetricKind, PointValue, Stream, Temporality, Value, is_stale};
 use std::time::Duration;
 
 const MINUTE: Duration = Duration::from_secs(60);
@@ -91,4 +91,50 @@ fn exemplars_go_to_their_counter_or_to_the_bucket_of_their_value() {
         (&*"ab".repeat(16), "0202020202020202")
     );
     assert_eq!(exemplar.time_ms, fleet.now.get().0 / 1_000_000, "without a time of its own it has that of its point");
+}
+
+/// Every 15 seconds one instance sends with each of these versions, the collector restarts, and `target_info` is
+/// recorded. Checks its series as version and samples: `1` for a value, `x` for a stale marker, `-` for none.
+#[track_caller]
+fn check_target_info(rounds: &[&[&str]], want: &[(&str, &str)]) {
+    let fleet = Fleet::new();
+    for versions in rounds {
+        for version in *versions {
+            let resource = [("service.name", "shop"), ("service.instance.id", "shop-0"), ("service.version", version)];
+            let resource = resource.into_iter().map(|(key, text)| (key.into(), Value::Str(text.into()))).collect();
+            let (stream, orders) = (Stream { resource, ..Stream::default() }, counter("orders", Temporality::Delta));
+            fleet.send_from(stream, &[orders], vec![point(0, PointValue::Int(1))]);
+            fleet.metrics.restore(&fleet.snapshot().1).unwrap();
+        }
+        fleet.metrics.record_own(fleet.now.get(), |_, work| work(&mut *fleet.history.borrow_mut()));
+        fleet.pass(Duration::from_secs(15));
+    }
+    let history = fleet.history.borrow();
+    let count = history.series.iter().filter(|(labels, ..)| labels.get("__name__") == "target_info").count();
+    assert_eq!(count, want.len(), "{history:?}");
+    for (version, want) in want {
+        let samples = history.of("target_info", ("service_version", version));
+        let mark = |time: u32| match samples.iter().find(|sample| sample.0 == f64::from(time)) {
+            Some((_, value)) if is_stale(*value) => 'x',
+            Some(_) => '1',
+            None => '-',
+        };
+        assert_eq!((0..).step_by(15).take(rounds.len()).map(mark).collect::<String>(), *want, "{version}");
+    }
+}
+
+#[test]
+fn target_info_of_the_old_version_ends_when_that_of_the_new_one_begins() {
+    check_target_info(&[&["a"], &[], &["b"], &[]], &[("a", "11x-"), ("b", "--11")]);
+}
+
+#[test]
+fn target_info_follows_a_rollback() {
+    check_target_info(&[&["a"], &["b"], &["a"]], &[("a", "1x1"), ("b", "-1x")]);
+    check_target_info(&[&["a"], &["b", "a"], &["b", "c"]], &[("a", "11x"), ("c", "--1")]);
+}
+
+#[test]
+fn target_info_ends_when_its_source_has_no_attributes_left() {
+    check_target_info(&[&["a"], &[""], &[], &["b"]], &[("a", "1x--"), ("b", "---1")]);
 }

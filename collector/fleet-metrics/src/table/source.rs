@@ -15,6 +15,10 @@ pub(crate) struct Source {
     pub(crate) info: Box<str>,
     /// When it last sent anything.
     pub(crate) seen: Timestamp,
+    /// The history has a `target_info` with `info`.
+    pub(crate) is_recorded: bool,
+    /// The earlier `info` whose series in the history has not ended yet; empty for none.
+    pub(crate) replaced: Box<str>,
 }
 
 impl Source {
@@ -46,12 +50,28 @@ impl Source {
         }
         let labels = labels.into_text();
         let info = info.without(|name| matches!(name, "job" | "instance")).into_text();
-        Source { labels, info, seen }
+        Source::new(labels, info, seen)
+    }
+
+    /// A source that the history does not have yet.
+    pub(crate) fn new(labels: Box<str>, info: Box<str>, seen: Timestamp) -> Source {
+        Source { labels, info, seen, is_recorded: false, replaced: Box::default() }
+    }
+
+    /// Takes what the same job and instance says now.
+    pub(crate) fn update(&mut self, new: Source) {
+        self.seen = new.seen;
+        if self.info != new.info {
+            let old = std::mem::replace(&mut self.info, new.info);
+            if std::mem::take(&mut self.is_recorded) {
+                self.replaced = old;
+            }
+        }
     }
 
     /// Memory that it takes.
     pub(crate) fn bytes(&self) -> u64 {
-        NAME_CHARGE_BYTES + 2 * self.labels.len() as u64 + self.info.len() as u64
+        NAME_CHARGE_BYTES + 2 * self.labels.len() as u64 + (self.info.len() + self.replaced.len()) as u64
     }
 }
 
