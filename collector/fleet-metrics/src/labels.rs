@@ -9,14 +9,23 @@ use std::borrow::Cow;
 /// Labels that are being collected.
 #[derive(Debug, Default)]
 pub(crate) struct Labels {
-    pairs: Vec<(String, String)>,
+    pairs: Vec<Label>,
+}
+
+#[derive(Debug)]
+struct Label {
+    name: String,
+    /// The name of its attribute.
+    key: String,
+    value: String,
 }
 
 impl Labels {
     /// Adds an attribute under its Prometheus name. Skips it when its name has no character that Prometheus accepts.
     pub(crate) fn add(&mut self, key: &str, value: String) {
-        if let Some(name) = label_name(cut(key, LABEL_BYTES_MAX)) {
-            self.pairs.push((name, value));
+        let key = cut(key, LABEL_BYTES_MAX);
+        if let Some(name) = label_name(key) {
+            self.pairs.push(Label { name, key: key.to_owned(), value });
         }
     }
 
@@ -35,7 +44,7 @@ impl Labels {
     /// Avoids collisions with the labels of sources: an attribute with such a name gets the prefix that Prometheus
     /// would give it.
     pub(crate) fn beside_source(mut self) -> Labels {
-        for (name, _) in &mut self.pairs {
+        for Label { name, .. } in &mut self.pairs {
             if matches!(&**name, "job" | "instance") {
                 name.insert_str(0, "exported_");
             }
@@ -45,20 +54,20 @@ impl Labels {
 
     /// Leaves out those whose names `is_taken`.
     pub(crate) fn without(mut self, is_taken: impl Fn(&str) -> bool) -> Labels {
-        self.pairs.retain(|(name, _)| !is_taken(name));
+        self.pairs.retain(|label| !is_taken(&label.name));
         self
     }
 
     /// The labels as text. The values of attributes that share a name are joined, since a label may not appear twice.
     pub(crate) fn into_text(mut self) -> Box<str> {
-        // Stable: the values of one name stay in the order in which they came.
-        self.pairs.sort_by(|(one, _), (other, _)| one.cmp(other));
+        // By their original names, as the specification asks, so that the order of attributes makes no second series.
+        self.pairs.sort_by(|one, other| (&one.name, &one.key).cmp(&(&other.name, &other.key)));
         let mut text = String::new();
         let mut pairs = self.pairs.into_iter().peekable();
-        while let Some((name, mut value)) = pairs.next() {
-            while let Some((_, more)) = pairs.next_if(|(next, _)| *next == name) {
+        while let Some(Label { name, mut value, .. }) = pairs.next() {
+            while let Some(more) = pairs.next_if(|next| next.name == name) {
                 value.push(';');
-                value.push_str(&more);
+                value.push_str(&more.value);
             }
             // Prometheus treats an empty label as absent.
             if !value.is_empty() {

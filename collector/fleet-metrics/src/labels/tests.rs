@@ -31,3 +31,14 @@ fn a_long_value_is_cut_at_a_character() {
     let text = labels(&[("a", &long)]).into_text();
     assert!(text.len() < super::LABEL_BYTES_MAX + 8 && text.ends_with("ä\""));
 }
+
+#[test]
+fn values_of_colliding_attributes_are_ordered_by_their_original_names() {
+    for given in [[("user.id", "1"), ("user_id", "2")], [("user_id", "2"), ("user.id", "1")]] {
+        assert_eq!(&*labels(&given).into_text(), "user_id=\"1;2\"");
+    }
+    let three = labels(&[("a_b", "1"), ("a.c", "0"), ("a/b", "2"), ("a-b", "3")]);
+    assert_eq!(&*three.into_text(), "a_b=\"3;2;1\",a_c=\"0\"");
+    let renamed = labels(&[("job", "1"), ("exported.job", "2")]).beside_source();
+    assert_eq!(&*renamed.into_text(), "exported_job=\"2;1\"");
+}
