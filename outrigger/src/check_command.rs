@@ -20,7 +20,7 @@ pub(crate) struct CheckArgs {
 /// Checks the configuration and the files it names, and returns the text to print.
 pub(crate) fn run(args: &CheckArgs) -> Result<String, Failure> {
     if !args.files.is_empty() {
-        return check_rules(&args.files);
+        return check_rules(&args.files).map_err(|failure| with_config_tip(failure, &args.files));
     }
     let loaded = config::load(&args.config)?;
     let credentials = Credentials::open(&loaded.config)?;
@@ -35,6 +35,16 @@ pub(crate) fn run(args: &CheckArgs) -> Result<String, Failure> {
     Ok(text + &check_rules(&loaded.config.collector.rules.files)?)
 }
 
+/// Suggests `--config` to users who named a configuration file without it.
+fn with_config_tip(mut failure: Failure, files: &[PathBuf]) -> Failure {
+    // The mistake of a file whose first key is not that of a rule file.
+    if let ([file], true) = (files, failure.message.contains("; allowed: groups\n")) {
+        let tip = format!("name a configuration file with --config: outrigger check --config {}", file.display());
+        failure.message.push_str(&format!("\n  tip: {tip}"));
+    }
+    failure
+}
+
 fn check_rules(files: &[PathBuf]) -> Result<String, Failure> {
     let report = collector::check_rules(files);
     let found = match report.mistakes {
@@ -44,3 +54,6 @@ fn check_rules(files: &[PathBuf]) -> Result<String, Failure> {
     };
     Err(Failure::invalid(format!("the rules have {found}:\n{}", report.text.trim_end())))
 }
+
+#[cfg(test)]
+mod tests;

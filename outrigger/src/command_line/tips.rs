@@ -107,9 +107,8 @@ fn config_tip(error: &clap::Error) -> Option<String> {
         .then(|| format!("name a configuration file with --config: {name} --config {file}"))
 }
 
-/// Commands that read a configuration.
-const CONFIGURED: [&str; 5] =
-    ["outrigger", "outrigger check", "outrigger collector", "outrigger cache-proxy", "outrigger queue-bridge"];
+/// Commands that read a configuration and take no other file. `check` takes rule files, and gives this tip itself.
+const CONFIGURED: [&str; 4] = ["outrigger", "outrigger collector", "outrigger cache-proxy", "outrigger queue-bridge"];
 
 /// The name of the misused command, and its usage.
 fn command_of(error: &clap::Error) -> Option<(String, String)> {

@@ -70,12 +70,12 @@ fn whoever_forgets_the_quotes_is_told() {
             "  tip: a query is one argument; put several words in quotes: outrigger logs 'timeout checkout'",
         ],
     );
-    check("outrigger check x", &["error: unexpected argument 'x' found"]);
+    check("outrigger collector x", &["error: unexpected argument 'x' found"]);
 }
 
 #[test]
 fn a_configuration_file_stands_behind_its_option() {
-    for command in ["outrigger check", "outrigger collector"] {
+    for command in ["outrigger cache-proxy", "outrigger collector"] {
         let tip = format!("  tip: name a configuration file with --config: {command} --config my.yaml");
         check(&format!("{command} my.yaml"), &["error: unexpected argument 'my.yaml' found", &tip]);
     }

@@ -1,0 +1,22 @@
+use super::*;
+
+fn checked(text: &str) -> Result<String, Failure> {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("my.yaml");
+    std::fs::write(&path, text).unwrap();
+    run(&CheckArgs { config: ConfigArgs { config: None }, files: vec![path] })
+}
+
+#[test]
+fn a_mistake_in_a_rule_fails_the_check_and_a_warning_does_not() {
+    let rule = |rest| format!("groups: [{{ name: g, rules: [{{ alert: A, expr: up, {rest} }}] }}]");
+    assert!(checked(&rule("for: 1m, labels: { now: '{{ $value }}' }")).unwrap().contains("may never fire"));
+    let failure = checked(&rule("for: soon")).unwrap_err();
+    assert!(failure.exit_code == 78 && !failure.message.contains("--config"), "{failure:?}");
+}
+
+#[test]
+fn a_configuration_in_place_of_a_rule_file_gets_a_tip() {
+    let message = checked("data_dir: here").unwrap_err().message;
+    assert!(message.contains("tip: name a configuration file with --config: outrigger check --config "), "{message}");
+}
