@@ -85,6 +85,8 @@ pub enum Metric {
     FleetMemoryBytes,
     /// Fleet: points that are not shown.
     FleetLeftOutPoints,
+    /// Fleet: points that show two writers of one series.
+    FleetWriterChanges,
     /// Forwarded requests, by outcome.
     ForwardedRequests,
     /// Requests waiting to be forwarded.
@@ -101,7 +103,7 @@ pub enum Metric {
 
 impl Metric {
     /// All metrics, in the order of the documentation page.
-    pub const ALL: [Metric; 40] = [
+    pub const ALL: [Metric; 41] = [
         Metric::ReceivedRecords,
         Metric::StoredRecords,
         Metric::RejectedRecords,
@@ -136,6 +138,7 @@ impl Metric {
         Metric::FleetSeries,
         Metric::FleetMemoryBytes,
         Metric::FleetLeftOutPoints,
+        Metric::FleetWriterChanges,
         Metric::ForwardedRequests,
         Metric::ForwardWaitingRequests,
         Metric::ForwardKeptRequests,
@@ -300,6 +303,12 @@ impl Metric {
                  kind of metric has (conflict).",
                 &["reason"],
             ),
+            Metric::FleetWriterChanges => MetricDef::counter(
+                "outrigger_fleet_writer_changes_total",
+                "Points whose start time shows that two senders take turns in one series, which makes its rates \
+                 wrong. Set service.instance.id.",
+                &[],
+            ),
             Metric::ForwardedRequests => MetricDef::counter(
                 "outrigger_forwarded_requests_total",
                 "Requests for a destination of collector.forward: `sent`; `refused` permanently, and kept; `skipped` because the log could \
@@ -458,6 +467,7 @@ fn read_fleet(samples: &mut Samples, metrics: &MetricComponents) {
     set(samples, Metric::FleetMemoryBytes, &[], stats.memory_bytes);
     set(samples, Metric::FleetLeftOutPoints, &["limit"], stats.over_limit);
     set(samples, Metric::FleetLeftOutPoints, &["conflict"], stats.conflicting);
+    set(samples, Metric::FleetWriterChanges, &[], stats.writer_changes);
 }
 
 fn read_forwarded(samples: &mut Samples, forwarded: &[Arc<ForwardRoute>]) {

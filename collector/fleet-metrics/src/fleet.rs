@@ -53,6 +53,8 @@ pub struct FleetStats {
     pub over_limit: u64,
     /// Points whose metric has the name of another kind of metric.
     pub conflicting: u64,
+    /// Points whose start time showed that two writers take turns in their series.
+    pub writer_changes: u64,
 }
 
 /// The metadata of a metric.
@@ -79,6 +81,17 @@ pub struct LimitReached {
     pub label: Box<str>,
     /// How many values that has.
     pub values: u64,
+}
+
+/// Two senders write one series, because their resources do not tell them apart.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TwoWriters {
+    /// The tenant.
+    pub tenant: TenantId,
+    /// The metric.
+    pub metric: Box<str>,
+    /// The labels `instance` and `job` that both have, as a scrape shows them.
+    pub source: Box<str>,
 }
 
 impl FleetMetrics {
@@ -186,6 +199,16 @@ impl FleetMetrics {
         reached
     }
 
+    /// Names a series that had two writers since the last call, for each tenant at most once in ten minutes.
+    pub fn find_two_writers(&self, now: Timestamp) -> Vec<TwoWriters> {
+        let find = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
+            let mut table = lock(&table);
+            let (family, source) = table.find_two_writers(now)?;
+            Some(TwoWriters { tenant, metric: family.name.clone(), source: source.labels.clone() })
+        };
+        self.tables().into_iter().filter_map(find).collect()
+    }
+
     /// Figures over all tenants.
     pub fn stats(&self) -> FleetStats {
         let mut stats = FleetStats::default();
@@ -195,6 +218,7 @@ impl FleetMetrics {
             stats.memory_bytes += table.bytes;
             stats.over_limit += table.left_out.over_limit;
             stats.conflicting += table.left_out.conflicting;
+            stats.writer_changes += table.writer_changes;
         }
         stats
     }

@@ -35,7 +35,7 @@ mod starts;
 mod table;
 
 pub use exposition::{Format, Scrape};
-pub use fleet::{FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached};
+pub use fleet::{FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached, TwoWriters};
 
 #[doc(hidden)]
 pub mod fuzz {

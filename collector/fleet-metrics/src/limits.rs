@@ -85,6 +85,9 @@ pub const START_JITTER_MS: i64 = 1_000;
 /// A series has one writer again after this many points without a sign of another. Until then its starts are ignored.
 pub const CALM_POINTS: u8 = 16;
 
+/// A series with two writers is reported at most this often for a tenant.
+pub const TWO_WRITERS_REPORT_EVERY: Duration = Duration::from_secs(600);
+
 /// Most metrics of a tenant whose metadata from remote write is kept; that of further ones is not.
 pub const DESCRIBED_MAX: usize = 50_000;
 

@@ -138,7 +138,7 @@ impl Series {
 
     /// The start that a late point is stored with. That of a sender who may move it would read as a restart.
     fn start_of_late(&self, newest: Interval, late: Interval) -> i64 {
-        let is_steady = self.starts == StartWatch::Steady;
+        let is_steady = matches!(self.starts, StartWatch::Steady | StartWatch::Restarted);
         let is_of_this_run = late.time_ms > self.since_ms;
         match (is_of_this_run, is_steady || late.start_ms == newest.start_ms) {
             (true, _) => self.since_ms,

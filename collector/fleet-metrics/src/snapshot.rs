@@ -96,7 +96,8 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
         StartWatch::Steady => [1, 0],
         StartWatch::Moving => [2, 0],
         StartWatch::Suspected { delay_ms } => [3, delay_ms],
-        StartWatch::Shared { calm_points } => [4, calm_points],
+        StartWatch::Shared { calm_points, is_repeated } => [4 + u8::from(is_repeated), calm_points],
+        StartWatch::Restarted => [6, 0],
     });
     out.0.push(u8::from(series.is_repeated));
     match &series.value {
@@ -281,7 +282,8 @@ impl<'a> SnapshotReader<'a> {
             [1, _] => StartWatch::Steady,
             [2, _] => StartWatch::Moving,
             [3, delay_ms] => StartWatch::Suspected { delay_ms },
-            [4, calm_points] => StartWatch::Shared { calm_points },
+            [code @ (4 | 5), calm_points] => StartWatch::Shared { calm_points, is_repeated: code == 5 },
+            [6, _] => StartWatch::Restarted,
             _ => return None,
         };
         let is_repeated = self.byte()? != 0;

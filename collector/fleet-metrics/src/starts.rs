@@ -24,16 +24,23 @@ pub(crate) enum StartWatch {
     Unknown,
     /// Two points had the same start.
     Steady,
+    /// It was steady, and its last point showed a restart. The new process may be a sender that moves its start.
+    Restarted,
     /// Each point had another start.
     Moving,
     /// The same, but the last start was a restart if the next point repeats it. The restart is placed `delay_ms` later,
     /// so that it follows the point before.
     Suspected { delay_ms: u8 },
-    /// A point of another writer came, and `calm_points` have followed it.
-    Shared { calm_points: u8 },
+    /// A point of another writer came, and `calm_points` have followed it. Once is usual when a process is replaced.
+    Shared { calm_points: u8, is_repeated: bool },
 }
 
 impl StartWatch {
+    /// Whether the last point showed again that two writers take turns.
+    pub(crate) fn has_alternated(self) -> bool {
+        self == StartWatch::Shared { calm_points: 0, is_repeated: true }
+    }
+
     /// Learns from a point that follows `before`. Returns the time of a restart, which is after the last point of the
     /// previous run. `has_fallen` says that a count is lower than before.
     pub(crate) fn judge(&mut self, before: Interval, point: Interval, has_fallen: bool) -> Option<i64> {
@@ -45,10 +52,10 @@ impl StartWatch {
         // Replicas often start within the jitter of each other, but the total of one writer does not fall.
         let is_twin = has_fallen && !follows && (1..=START_JITTER_MS).contains(&moved_ms.abs());
         if moved_ms < -START_JITTER_MS || is_twin {
-            *self = StartWatch::Shared { calm_points: 0 };
+            *self = StartWatch::Shared { calm_points: 0, is_repeated: matches!(self, StartWatch::Shared { .. }) };
             return None;
         }
-        if let StartWatch::Shared { calm_points } = self
+        if let StartWatch::Shared { calm_points, .. } = self
             && *calm_points < CALM_POINTS
         {
             *calm_points += 1;
@@ -66,19 +73,20 @@ impl StartWatch {
             _ if has_fallen => true,
             StartWatch::Steady => follows || (overlaps && moved_ms > START_JITTER_MS),
             // A moving start is the time of the previous point or of its own.
-            StartWatch::Unknown => {
+            StartWatch::Unknown | StartWatch::Restarted => {
                 follows
                     && (before.time_ms + START_JITTER_MS + 1..point.time_ms - START_JITTER_MS).contains(&point.start_ms)
             }
             StartWatch::Moving | StartWatch::Suspected { .. } | StartWatch::Shared { .. } => false,
         };
-        if *self != StartWatch::Steady {
-            *self = if restart_ms.is_some() && follows && !is_restart {
+        *self = match *self {
+            StartWatch::Steady | StartWatch::Restarted if is_restart => StartWatch::Restarted,
+            StartWatch::Steady => StartWatch::Steady,
+            _ if restart_ms.is_some() && follows && !is_restart => {
                 StartWatch::Suspected { delay_ms: u8::from(point.start_ms == before.time_ms) }
-            } else {
-                StartWatch::Moving
-            };
-        }
+            }
+            _ => StartWatch::Moving,
+        };
         restart_ms.filter(|_| is_restart)
     }
 }

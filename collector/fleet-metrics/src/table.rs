@@ -16,7 +16,7 @@ use crate::history::{Recorded, Taken, record_point};
 use crate::labels::{Labels, cut, pairs};
 use crate::limits::{
     FORGET_AFTER, HELP_BYTES_MAX, LABEL_BYTES_MAX, METRIC_NAME_BYTES_MAX, NAME_CHARGE_BYTES, SCRAPERS_MAX,
-    SERIES_CHARGE_BYTES, STREAM_BYTES_MAX,
+    SERIES_CHARGE_BYTES, STREAM_BYTES_MAX, TWO_WRITERS_REPORT_EVERY,
 };
 use crate::names::{Ending, metric_name};
 use crate::native::Growth;
@@ -57,6 +57,12 @@ pub(crate) struct Table {
     /// The metadata from remote write, by the name of its metric.
     pub(crate) described: BTreeMap<Box<str>, Described>,
     pub(crate) left_out: LeftOut,
+    /// How often a series changed back from one writer to another.
+    pub(crate) writer_changes: u64,
+    /// The slot of the last such series since the last call of [`Table::find_two_writers`].
+    shared: Option<u32>,
+    /// When one was last reported.
+    reported_shared: Timestamp,
     /// The largest metric, while new series are being refused.
     pub(crate) culprit: Option<Culprit>,
     /// Points over the limit at the last search for the culprit.
@@ -205,6 +211,9 @@ impl Table {
             growth_bytes_max: u64::MAX,
             described: BTreeMap::new(),
             left_out: LeftOut::default(),
+            writer_changes: 0,
+            shared: None,
+            reported_shared: Timestamp::MIN,
             culprit: None,
             looked_at: 0,
             counted: SpanSeries::default(),
@@ -260,7 +269,7 @@ impl Table {
             let before = series.bytes();
             let (start, time) = (batch.start_unix_nano[row], batch.time_unix_nano[row]);
             let times = PointTimes { start, time, received, shown };
-            let kind = batch.metrics[metric].kind;
+            let (kind, is_newer) = (batch.metrics[metric].kind, time > series.time);
             let taken = match value {
                 PointValue::Exponential(sent) => {
                     Taken::Native(series.take_native(temporality_of(kind), Some(*sent), times, growth))
@@ -270,6 +279,10 @@ impl Table {
                 }
                 other => series.take(kind, other, times, &mut self.bounds),
             };
+            if is_newer && series.is_repeated && series.starts.has_alternated() {
+                self.writer_changes += 1;
+                self.shared = place;
+            }
             if let Some(sink) = sink.as_deref_mut()
                 && let Some(family) = self.families.get(series.family)
             {
@@ -461,6 +474,14 @@ impl Table {
         let is_news = found.is_some() && self.culprit.is_none();
         self.culprit = found;
         self.culprit.as_ref().filter(|_| is_news)
+    }
+
+    /// The metric and the source of a series that had two writers since the last call, unless one was reported recently.
+    pub(crate) fn find_two_writers(&mut self, now: Timestamp) -> Option<(&Family, &Source)> {
+        let is_due = self.reported_shared <= now.saturating_sub(TWO_WRITERS_REPORT_EVERY);
+        let series = self.series.get(self.shared.take().filter(|_| is_due)?)?;
+        self.reported_shared = now;
+        self.families.get(series.family).zip(self.sources.get(series.source))
     }
 
     /// Forgets the hashes of points as sent, but not those of labels: a sender that reorders its attributes each time

@@ -1,7 +1,7 @@
 //! What maintenance needs to know about a store besides the life cycle of its parts, for records and for metrics.
 
 use basics::Clock;
-use fleet_metrics::{FleetMetrics, LimitReached};
+use fleet_metrics::{FleetMetrics, LimitReached, TwoWriters};
 use ingest::{LogConsumer, Telemetry};
 use metric_store::MetricStore;
 use parts::Lifecycle;
@@ -127,6 +127,7 @@ impl MaintainedStore for MaintainedMetrics {
         let (mut tasks, now) = (self.tasks.lock().unwrap_or_else(PoisonError::into_inner), self.clock.monotonic());
         if now >= tasks.evict_at {
             tasks.evict_at = now + EVICT_INTERVAL;
+            self.fleet.find_two_writers(self.clock.now()).iter().for_each(log_two_writers);
             self.fleet.tend(self.clock.now()).iter().for_each(log_limit);
             let refused = self.history.refused_series();
             if refused > std::mem::replace(&mut tasks.refused_series, refused) {
@@ -142,6 +143,16 @@ impl MaintainedStore for MaintainedMetrics {
             self.fleet.record_own(self.clock.now(), |tenant, work| self.history.write(tenant, |sink| work(sink)));
         }
     }
+}
+
+fn log_two_writers(found: &TwoWriters) {
+    let TwoWriters { tenant, metric, source } = found;
+    tracing::warn!(
+        %tenant,
+        metric = &**metric,
+        source = &**source,
+        "two senders write the same series, so its rates are wrong; set service.instance.id to another value for each replica"
+    );
 }
 
 fn log_limit(reached: &LimitReached) {

@@ -55,6 +55,11 @@ fn a_start_that_moves_with_each_point_is_believed_once_it_stands_still() {
 }
 
 #[test]
+fn a_steady_sender_may_be_replaced_by_one_that_moves_its_start() {
+    check(&[(OLD, 5), (OLD, 10), (90, 15), (120, 20), (180, 25), (240, 30)], &[90.0]);
+}
+
+#[test]
 fn a_start_that_is_unknown_or_was_corrected_is_no_restart() {
     check(&[(OLD, 5), (OLD, 10), (120, 15), (120, 20)], &[]);
     check(&[(OLD, 5), (60, 10), (60, 15)], &[]);
@@ -98,4 +103,53 @@ fn a_scraper_sees_a_restart_with_a_higher_count_at_0_first() {
     fleet.pass(MINUTE);
     assert!(seen().ends_with(" 0\n"));
     assert!(seen().ends_with(" 15\n"));
+}
+
+/// Sends points of a counter five seconds apart, each as its start in milliseconds and its total.
+fn take_turns(fleet: &Fleet, temporality: Temporality, points: &[(i64, i64)]) {
+    for (start_ms, total) in points {
+        let since = (fleet.now.get().0 - crate::tests::BEGIN) / 1_000_000 - start_ms;
+        let since = Duration::from_millis(u64::try_from(since).unwrap());
+        fleet.send(&[counter("orders", temporality)], vec![point(0, PointValue::Int(*total)).since(since)]);
+        fleet.pass(Duration::from_secs(5));
+    }
+}
+
+#[test]
+fn two_writers_are_counted_and_named_once_in_ten_minutes() {
+    // The second pair started within a second of each other.
+    for other_ms in [-60_000, -899_800] {
+        let fleet = Fleet::new();
+        let round = || {
+            take_turns(&fleet, Temporality::Cumulative, &[(-900_000, 5_000), (other_ms, 100)].repeat(3));
+            fleet.metrics.find_two_writers(fleet.now.get())
+        };
+        let want = [crate::TwoWriters {
+            tenant: crate::tests::TENANT,
+            metric: "orders_total".into(),
+            source: "job=\"shop\"".into(),
+        }];
+        assert_eq!(round(), want);
+        let changes = fleet.metrics.stats().writer_changes;
+        assert_eq!(round(), []);
+        assert_eq!(fleet.metrics.stats().writer_changes, changes + 3);
+        fleet.pass(10 * MINUTE);
+        assert_eq!(fleet.metrics.find_two_writers(fleet.now.get()), [], "they have stopped");
+        assert_eq!(round(), want);
+    }
+}
+
+#[test]
+fn one_overlap_a_jittering_start_and_deltas_are_not_two_writers() {
+    let cases = [
+        (Temporality::Cumulative, vec![(-900_000, 50), (-1_000, 1), (-900_000, 51), (-1_000, 2), (-1_000, 3)]),
+        (Temporality::Cumulative, [(-900_000, 5), (-900_002, 5)].repeat(4)),
+        (Temporality::Delta, [(-900_000, 50), (-60_000, 1)].repeat(4)),
+    ];
+    for (temporality, points) in cases {
+        let fleet = Fleet::new();
+        take_turns(&fleet, temporality, &points);
+        assert_eq!(fleet.metrics.stats().writer_changes, 0, "{points:?}");
+        assert_eq!(fleet.metrics.find_two_writers(fleet.now.get()), []);
+    }
 }
