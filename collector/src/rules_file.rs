@@ -16,20 +16,25 @@ pub struct RulesReport {
     pub text: String,
     /// Mistakes and failed tests.
     pub mistakes: usize,
+    /// The files that the paths and patterns name.
+    pub files: usize,
 }
 
 /// Checks rule files, and runs those files that are unit tests. A path may be a pattern.
 pub fn check_rules(patterns: &[PathBuf]) -> RulesReport {
     let mut report = RulesReport::default();
     for path in report.expand(patterns) {
+        report.files += 1;
         let name = path.display().to_string();
-        let Some(tests) = read(&path).ok().and_then(|text| TestFile::parse(&name, &text)) else {
-            report.load(&path);
+        // A pipe can be read only once.
+        let text = read(&path);
+        let Some(tests) = text.as_ref().ok().and_then(|text| TestFile::parse(&name, text)) else {
+            report.add(&path, text);
             continue;
         };
         let folder = path.parent().unwrap_or(Path::new(""));
         let patterns: Vec<PathBuf> = tests.rule_files().into_iter().map(|pattern| folder.join(pattern)).collect();
-        let files: Vec<RuleFile> = report.expand(&patterns).iter().map(|path| report.load(path)).collect();
+        let files: Vec<RuleFile> = report.expand(&patterns).iter().map(|path| report.add(path, read(path))).collect();
         let outcome = tests.run(&files);
         report.text.extend(outcome.failures.iter().map(|failure| format!("{failure}\n")));
         report.text.push_str(&format!("{name}: tests: {} passed, {} failed\n", outcome.passed, outcome.failures.len()));
@@ -46,8 +51,8 @@ impl RulesReport {
         expand(patterns)
     }
 
-    fn load(&mut self, path: &Path) -> RuleFile {
-        let file = load(path, Duration::from_secs(60));
+    fn add(&mut self, path: &Path, text: Result<String, String>) -> RuleFile {
+        let file = parse(path, text, Duration::from_secs(60));
         self.text.extend(file.problems.iter().map(|problem| format!("{problem}\n")));
         self.text.push_str(&format!("{}: valid rules: {}\n", file.name, file.rule_count()));
         self.mistakes += file.problems.iter().filter(|problem| !problem.is_warning).count();
@@ -57,8 +62,12 @@ impl RulesReport {
 
 /// Reads a rule file. `interval` is for groups that set none.
 pub(crate) fn load(path: &Path, interval: Duration) -> RuleFile {
+    parse(path, read(path), interval)
+}
+
+fn parse(path: &Path, text: Result<String, String>, interval: Duration) -> RuleFile {
     let name = path.display().to_string();
-    match read(path) {
+    match text {
         Ok(text) => RuleFile::parse(&name, &text, interval),
         Err(reason) => RuleFile::unreadable(&name, reason, interval),
     }
@@ -70,6 +79,9 @@ pub(crate) fn open(path: &Path) -> Result<std::fs::File, String> {
 }
 
 fn read(path: &Path) -> Result<String, String> {
+    if path.is_dir() {
+        return Err(format!("this is a folder; name its files, such as {}", path.join("*.yml").display()));
+    }
     let mut text = String::new();
     open(path)?.take(FILE_BYTES_MAX + 1).read_to_string(&mut text).map_err(|error| cannot_read(path, &error))?;
     if text.len() as u64 > FILE_BYTES_MAX {

@@ -24,8 +24,8 @@ use tokio::sync::mpsc;
 const STATE_FILE: &str = "alerts";
 /// How often to check whether a group is due.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// How often to check whether a file has changed.
-const FILES_INTERVAL: Duration = Duration::from_secs(10);
+/// How often to check whether a file has changed. It is read at the check after that.
+const FILES_INTERVAL: Duration = Duration::from_secs(5);
 /// Longest query of a rule or of a template.
 const RULE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Rules share this part of the memory budget, which queries cannot take.
@@ -66,6 +66,8 @@ pub(crate) struct RulesRunner {
     is_save_failing: bool,
     /// The files when they were last read.
     read: Option<Vec<FileVersion>>,
+    /// The last check found a change, which has not been read.
+    is_changing: bool,
     check_files_at: Duration,
 }
 
@@ -114,6 +116,7 @@ impl RulesRunner {
             is_unsaved: false,
             is_save_failing: false,
             read: None,
+            is_changing: false,
             check_files_at: Duration::ZERO,
         };
         (runner, sender)
@@ -126,6 +129,7 @@ impl RulesRunner {
             if now >= self.check_files_at {
                 self.check_files_at = now + FILES_INTERVAL;
                 self.read_files(now);
+                self.register_tenant();
             }
             // During the replay, missing data would raise false alerts and resolve true ones.
             if !self.ingest.is_replaying() {
@@ -157,10 +161,14 @@ impl RulesRunner {
 
     /// Reloads the files when one has changed, appeared or disappeared.
     fn read_files(&mut self, now: Duration) {
-        let stamp = |path: &Path| std::fs::metadata(path).and_then(|facts| Ok((facts.modified()?, facts.len()))).ok();
+        // A file is opened, so that corrected permissions count as a change.
+        let facts = |path: &Path| rules_file::open(path).ok()?.metadata().ok();
+        let stamp = |path: &Path| facts(path).and_then(|facts| Some((facts.modified().ok()?, facts.len())));
         let paths = rules_file::expand(&self.settings.files);
         let read = Some(paths.iter().map(|path| (path.clone(), stamp(path))).collect());
-        if read == self.read {
+        // A file that is being rewritten is empty or missing for a moment. Reading it then would resolve its alerts.
+        self.is_changing = read != self.read && self.read.is_some() && !self.is_changing;
+        if read == self.read || self.is_changing {
             return;
         }
         self.read = read;
@@ -183,8 +191,18 @@ impl RulesRunner {
         self.book.set(self.rules.views());
     }
 
+    /// Rules also run for a tenant that has sent nothing: `absent` must fire, and saved alerts must end.
+    fn register_tenant(&self) {
+        let is_needed = !self.settings.files.is_empty() || self.rules.has_alerts();
+        if is_needed && let Err(error) = self.tenants.ensure(&self.settings.tenant) {
+            tracing::error!(
+                error = error_chain(&error),
+                "rules are not evaluated, because their tenant cannot be added"
+            );
+        }
+    }
+
     fn evaluate(&mut self, now: Duration, stop: &StopFlag) {
-        // A tenant without an id has no metrics, and nothing can be written for it.
         let Some(tenant) = self.tenants.find(&self.settings.tenant) else { return };
         let mut has_run = false;
         for place in 0..self.due.len() {

@@ -20,7 +20,11 @@ pub(crate) struct CheckArgs {
 /// Checks the configuration and the files it names, and returns the text to print.
 pub(crate) fn run(args: &CheckArgs) -> Result<String, Failure> {
     if !args.files.is_empty() {
-        return check_rules(&args.files).map_err(|failure| with_config_tip(failure, &args.files));
+        let report = collector::check_rules(&args.files);
+        if report.files == 0 {
+            return Err(Failure::invalid(format!("there is no file to check:\n{}", report.text.trim_end())));
+        }
+        return text_of(report).map_err(|failure| with_config_tip(failure, &args.files));
     }
     let loaded = config::load(&args.config)?;
     let credentials = Credentials::open(&loaded.config)?;
@@ -32,7 +36,7 @@ pub(crate) fn run(args: &CheckArgs) -> Result<String, Failure> {
         let tls = if credentials.tls.is_some() { " with TLS" } else { "" };
         text.push_str(&format!("{key}: {address}{tls}\n"));
     }
-    Ok(text + &check_rules(&loaded.config.collector.rules.files)?)
+    Ok(text + &text_of(collector::check_rules(&loaded.config.collector.rules.files))?)
 }
 
 /// Suggests `--config` to users who named a configuration file without it.
@@ -45,8 +49,7 @@ fn with_config_tip(mut failure: Failure, files: &[PathBuf]) -> Failure {
     failure
 }
 
-fn check_rules(files: &[PathBuf]) -> Result<String, Failure> {
-    let report = collector::check_rules(files);
+fn text_of(report: collector::RulesReport) -> Result<String, Failure> {
     let found = match report.mistakes {
         0 => return Ok(report.text),
         1 => "1 mistake or failed test".to_owned(),

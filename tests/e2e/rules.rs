@@ -174,6 +174,19 @@ fn an_alert_keeps_its_start_across_a_kill_and_ends_when_its_rule_is_gone() {
 }
 
 #[test]
+fn rules_run_for_a_tenant_that_has_sent_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let (hook, received) = webhook(0);
+    let rules = dir.path().join("rules.yml");
+    fs::write(&rules, "groups: [{ name: g, rules: [{ alert: Silent, expr: absent(up) }] }]").unwrap();
+    let collector_yaml =
+        format!("  rules: {{ files: [{}], tenant: shop, webhooks: [\"http://{hook}\"] }}\n", json!(rules));
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+    let _process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    assert_eq!(received.recv_timeout(PATIENCE).unwrap()["alerts"][0]["labels"]["alertname"], "Silent");
+}
+
+#[test]
 fn an_alert_that_is_refused_for_good_is_kept_with_the_reason_and_sent_again() {
     let dir = tempfile::tempdir().unwrap();
     let (hook, received) = webhook(1);

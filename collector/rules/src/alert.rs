@@ -92,9 +92,15 @@ impl Alert {
                 }
                 true
             }
-            // After a restart it is unknown whether the end was delivered, so it is sent once more however old it is.
-            AlertState::Resolved { at_ms } => self.told_ms.is_none() || now_ms.saturating_sub(at_ms) < END_TOLD_MS,
+            AlertState::Resolved { .. } => !self.is_expired(now_ms),
         }
+    }
+
+    /// Whether its end has been sent for long enough.
+    pub(crate) fn is_expired(&self, now_ms: i64) -> bool {
+        let AlertState::Resolved { at_ms } = self.state else { return false };
+        // After a restart it is unknown whether the end was delivered, so it is sent once more however old it is.
+        self.told_ms.is_some() && now_ms.saturating_sub(at_ms) >= END_TOLD_MS
     }
 
     /// Whether it must be sent now.

@@ -6,6 +6,7 @@
 //! Start at [`RuleFile::parse`].
 
 use crate::group::Group;
+use crate::limits::YAML_BYTES_MAX;
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind};
 use crate::template::Template;
 use crate::yaml::{self, Mistake, Node};
@@ -29,6 +30,8 @@ pub struct RuleFile {
     pub(crate) groups: Vec<Group>,
     /// None of its rules are known.
     pub(crate) is_unreadable: bool,
+    /// A mistake hides the name of a rule, or all rules of a group.
+    pub(crate) has_hidden_rules: bool,
 }
 
 /// A mistake or a warning.
@@ -59,14 +62,20 @@ impl RuleFile {
     pub fn parse(name: &str, text: &str, interval: Duration) -> RuleFile {
         let groups = yaml::documents(text).and_then(|documents| {
             let mut groups = Vec::new();
-            documents.iter().try_for_each(|document| collect_groups(document, &mut groups)).map(|()| groups)
+            documents.iter().try_for_each(|document| collect_groups(document, &mut groups))?;
+            check_size(&groups).map(|()| groups)
         });
         let groups = match groups {
             Ok(groups) => groups,
             Err(mistake) => return RuleFile::with_problem(name, Problem::of(name, mistake), interval),
         };
-        let mut file =
-            RuleFile { name: name.to_owned(), problems: Vec::new(), groups: Vec::new(), is_unreadable: false };
+        let mut file = RuleFile {
+            name: name.to_owned(),
+            problems: Vec::new(),
+            groups: Vec::new(),
+            is_unreadable: false,
+            has_hidden_rules: false,
+        };
         for siblings in &groups {
             let mut names = std::collections::BTreeSet::new();
             for node in siblings {
@@ -95,7 +104,13 @@ impl RuleFile {
     fn with_problem(name: &str, problem: Problem, interval: Duration) -> RuleFile {
         let rule = invalid(RuleKind::Record(name.to_owned()), "", &problem);
         let groups = vec![Group::new(UNREADABLE_GROUP.to_owned(), name.to_owned(), interval, vec![rule])];
-        RuleFile { name: name.to_owned(), problems: vec![problem], groups, is_unreadable: true }
+        RuleFile {
+            name: name.to_owned(),
+            problems: vec![problem],
+            groups,
+            is_unreadable: true,
+            has_hidden_rules: false,
+        }
     }
 
     fn note(&mut self, subject: &str, mistake: Mistake) -> &mut Problem {
@@ -123,6 +138,7 @@ impl RuleFile {
         });
         let (limit, labels) = (or_default(limit, &mut mistakes), or_default(node.map_of("labels"), &mut mistakes));
         let nodes = or_default(node.list_of("rules"), &mut mistakes);
+        self.has_hidden_rules |= nodes.is_empty() && !mistakes.is_empty();
         let subject = format!("group {name:?}");
         let mut rules: Vec<Rule> = (mistakes.into_iter())
             .map(|mistake| invalid(RuleKind::Record(name.to_owned()), "", self.note(&subject, mistake)))
@@ -137,6 +153,10 @@ impl RuleFile {
     fn rule(&mut self, node: &Node, group_labels: &BTreeMap<&str, &Node>) -> Rule {
         let text = |key| node.text_of(key).unwrap_or_default();
         let (subject, kind) = match (text("alert"), text("record")) {
+            ("", "") => {
+                self.has_hidden_rules = true;
+                ("a rule without a name".to_owned(), RuleKind::Record(String::new()))
+            }
             ("", name) => (format!("rule {name:?}"), RuleKind::Record(name.to_owned())),
             (name, _) => {
                 let (hold, keep_firing) = (Duration::ZERO, Duration::ZERO);
@@ -179,11 +199,27 @@ fn collect_groups(document: &Node, lists: &mut Vec<Vec<Node>>) -> Result<(), Mis
             }
             lists.push(document.list_of("groups")?.to_vec());
         }
+        _ if document.get("groups").is_some() => lists.push(document.list_of("groups")?.to_vec()),
         "PrometheusRule" => document.get("spec").into_iter().try_for_each(|spec| collect_groups(spec, lists))?,
         "List" | "PrometheusRuleList" => {
             document.list_of("items")?.iter().try_for_each(|item| collect_groups(item, lists))?
         }
         _ => {}
+    }
+    Ok(())
+}
+
+/// Each rule gets a copy of its group's name and labels, which multiplies their size as an alias does.
+fn check_size(lists: &[Vec<Node>]) -> Result<(), Mistake> {
+    let mut bytes = 0;
+    for group in lists.iter().flatten() {
+        let shared: usize = ["name", "labels"].iter().filter_map(|key| group.get(key)).map(Node::weight).sum();
+        bytes += shared * group.list_of("rules").map_or(0, <[Node]>::len);
+        if bytes > YAML_BYTES_MAX {
+            let message =
+                format!("with a group's name and labels in each rule, the file exceeds {YAML_BYTES_MAX} bytes");
+            return Err(group.mistake(message));
+        }
     }
     Ok(())
 }

@@ -161,6 +161,9 @@ impl Group {
             });
             // A later rule may ask for them at once.
             let error = samples.map(|samples| state.write(samples, asked_ms, sink)).err();
+            if error.is_some() {
+                state.history.alerts.retain(|_, alert| !alert.is_expired(now_ms));
+            }
             let name = state.rule.name();
             if let Some(error) = error.as_ref().filter(|error| state.error.as_ref() != Some(error)) {
                 evaluated.failed.push((name.to_owned(), error.clone()));
@@ -331,10 +334,12 @@ impl RuleState {
                 Ok(samples.into_iter().collect())
             }
             RuleKind::Alert(rule) => {
+                // Labels identify alerts, so they are expanded before annotations can use up the allowance.
+                let labels_of = |point| with(point, &self.rule.labels, ("alertname", &rule.name), expander);
+                let all_labels: Vec<LabelSet> = points.iter().map(labels_of).collect();
                 let mut seen = BTreeMap::new();
-                for point in points {
-                    let labels = with(&point, &self.rule.labels, ("alertname", &rule.name), expander);
-                    let value = number_of(&point);
+                for (point, labels) in points.iter().zip(all_labels) {
+                    let value = number_of(point);
                     let text = |(name, template): &(String, Template)| {
                         (name.clone(), expander.expand(&rule.name, template, &point.labels, value))
                     };

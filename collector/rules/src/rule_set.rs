@@ -6,17 +6,19 @@
 //! Always true:
 //! - a rule takes over the alerts of the most similar old rule of its name, even from another group or file;
 //! - the alerts of a rule without a successor are resolved;
-//! - a file that cannot be read leaves its previous rules in effect.
+//! - a file that cannot be read leaves its previous rules in effect, and a mistake that hides rules leaves those
+//!   that have active alerts.
 //!
 //! Start at [`RuleSet::replace`].
 
 mod saved;
 
+use crate::alert::{Alert, AlertState};
 use crate::file::{RuleFile, UNREADABLE_GROUP};
 use crate::group::{Asker, Evaluated, Group, GroupView, LendSink, RuleState};
 use crate::rule::RuleKind;
 use crate::template::External;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 pub use saved::ALERT_STATE_FORMAT;
@@ -42,8 +44,9 @@ impl RuleSet {
     /// Puts the rules of these files in effect.
     pub fn replace(&mut self, files: Vec<RuleFile>, external: &External) {
         let mut old = std::mem::take(&mut self.groups);
-        let mut kept = Vec::new();
+        let (mut kept, mut incomplete) = (Vec::new(), BTreeSet::new());
         for file in files {
+            incomplete.extend(file.has_hidden_rules.then(|| file.name.clone()));
             if file.is_unreadable {
                 let is_kept = |group: &mut Group| group.file == file.name && group.name != UNREADABLE_GROUP;
                 kept.extend(old.extract_if(.., is_kept));
@@ -52,7 +55,14 @@ impl RuleSet {
         }
         let mut removed = Group::new(String::new(), String::new(), REMOVED_INTERVAL, Vec::new());
         removed.is_removed = true;
-        removed.rules = hand_over(old, &mut self.groups);
+        hand_over(&mut old, &mut self.groups);
+        for mut group in old {
+            let is_incomplete = incomplete.contains(&group.file);
+            let is_gone =
+                |state: &mut RuleState| !is_incomplete || !state.history.alerts.values().any(Alert::is_active);
+            removed.rules.extend(group.rules.extract_if(.., is_gone));
+            kept.extend((!group.rules.is_empty()).then_some(group));
+        }
         for state in &mut removed.rules {
             state.history.end_grace();
             if let RuleKind::Alert(rule) = &mut state.rule.kind {
@@ -83,10 +93,8 @@ impl RuleSet {
             for ended in &mut group.rules {
                 let others = earlier.iter().flat_map(|group| &group.rules);
                 for live in others.filter(|live| live.rule.name() == ended.rule.name()).map(|live| &live.history) {
-                    ended
-                        .history
-                        .alerts
-                        .retain(|labels, _| live.alerts.get(labels).is_none_or(|alert| !alert.is_active()));
+                    let is_firing = |alert: &Alert| alert.state == AlertState::Firing;
+                    ended.history.alerts.retain(|labels, _| !live.alerts.get(labels).is_some_and(is_firing));
                     ended.history.written.retain(|labels| !live.written.contains(labels));
                 }
             }
@@ -118,10 +126,13 @@ impl Identity {
     }
 }
 
-/// Moves the history of each old rule to its successor. Returns the old rules that have none.
-fn hand_over(old: Vec<Group>, new: &mut [Group]) -> Vec<RuleState> {
-    let (old_identities, new_identities) = (Identity::all_of(&old), Identity::all_of(new));
-    let mut old: Vec<Option<RuleState>> = old.into_iter().flat_map(|group| group.rules).map(Some).collect();
+/// Moves the history of each old rule to its successor. The old rules that have none stay in their groups.
+fn hand_over(old_groups: &mut [Group], new: &mut [Group]) {
+    let (old_identities, new_identities) = (Identity::all_of(old_groups), Identity::all_of(new));
+    let mut old: Vec<Option<(usize, RuleState)>> = Vec::new();
+    for (place, group) in old_groups.iter_mut().enumerate() {
+        old.extend(group.rules.drain(..).map(|state| Some((place, state))));
+    }
     let mut heirs: Vec<_> = new.iter_mut().flat_map(|group| &mut group.rules).zip(&new_identities).collect();
     for similarity in SIMILARITIES {
         let mut unclaimed = BTreeMap::<_, VecDeque<_>>::new();
@@ -130,10 +141,10 @@ fn hand_over(old: Vec<Group>, new: &mut [Group]) -> Vec<RuleState> {
         }
         heirs.retain_mut(|(heir, identity)| {
             let found = unclaimed.get_mut(&identity.key(similarity)).and_then(|states| states.pop_front()?.take());
-            found.map(|state| heir.history = state.history).is_none()
+            found.map(|(_, state)| heir.history = state.history).is_none()
         });
     }
-    old.into_iter().flatten().collect()
+    old.into_iter().flatten().for_each(|(place, state)| old_groups[place].rules.push(state));
 }
 
 #[cfg(test)]

@@ -49,8 +49,12 @@ pub(crate) fn documents(text: &str) -> Result<Vec<Node>, Mistake> {
     let (mut documents, mut open, mut anchors) = (Vec::new(), Vec::<Open>::new(), BTreeMap::<usize, Node>::new());
     let mut bytes = 0;
     for next in Parser::new_from_str(text.trim_start_matches('\u{feff}')) {
-        let (event, span) =
-            next.map_err(|error| mistake_at(error.marker(), format!("this is not YAML: {}", error.info())))?;
+        let (event, span) = next.map_err(|error| {
+            mistake_at(
+                error.marker(),
+                format!("this is not YAML: {}{}", error.info(), quoting_tip(text, error.marker())),
+            )
+        })?;
         let (node, anchor) = match event {
             Event::SequenceStart(_, anchor, _) | Event::MappingStart(_, anchor, _) => {
                 let is_map = matches!(event, Event::MappingStart(..));
@@ -97,6 +101,16 @@ pub(crate) fn documents(text: &str) -> Result<Vec<Node>, Mistake> {
     Ok(documents)
 }
 
+/// The usual cause of a syntax error in rules is a selector or a template at the start of a value.
+fn quoting_tip(text: &str, at: &Marker) -> &'static str {
+    let value = text.lines().nth(at.line().saturating_sub(1)).and_then(|line| line.split_once(": "));
+    if value.is_some_and(|(_, value)| value.trim_start().starts_with('{')) {
+        "; put a text in quotes if it begins with {"
+    } else {
+        ""
+    }
+}
+
 fn mistake_at(at: &Marker, message: String) -> Mistake {
     Mistake { line: at.line(), column: at.col() + 1, message }
 }
@@ -109,7 +123,8 @@ fn node_at(at: &Marker, content: Content, weight: usize, height: usize) -> Node 
 fn merged(children: &[Node]) -> Result<Content, Mistake> {
     let (merges, own): (Vec<_>, Vec<_>) =
         children.as_chunks().0.iter().partition(|[key, _]| key.text().is_ok_and(|key| key == "<<"));
-    let mut keys = own.iter().map(|[key, _]| key.text()).collect::<Result<BTreeSet<_>, _>>()?;
+    // `{{ $value }}` without quotes has a mapping as its key. That is reported when its rule is read.
+    let mut keys: BTreeSet<_> = own.iter().filter_map(|[key, _]| key.text().ok()).collect();
     let mut entries: Vec<_> = own.iter().map(|[key, value]| (key.clone(), value.clone())).collect();
     for source in merges.iter().flat_map(|[_, sources]| sources.list().unwrap_or(std::slice::from_ref(sources))) {
         for (key, value) in source.entries()? {
@@ -124,6 +139,11 @@ fn merged(children: &[Node]) -> Result<Content, Mistake> {
 impl Node {
     pub(crate) fn mistake(&self, message: impl Into<String>) -> Mistake {
         Mistake { line: self.line, column: self.column, message: message.into() }
+    }
+
+    /// Its bytes, with aliases expanded.
+    pub(crate) fn weight(&self) -> usize {
+        self.weight
     }
 
     pub(crate) fn text(&self) -> Result<&str, Mistake> {

@@ -35,3 +35,13 @@ fn a_file_that_is_not_found_is_named_by_its_whole_path() {
     let whole = std::env::current_dir().unwrap().join("rules/shop.yml");
     assert!(mistake.starts_with(&format!("cannot read {}: ", whole.display())), "{mistake}");
 }
+
+#[test]
+fn a_check_reads_rules_from_a_pipe() {
+    use std::io::Write;
+    use std::os::fd::AsRawFd;
+    let (reader, mut writer) = std::io::pipe().unwrap();
+    writer.write_all(b"groups: [{ name: g, rules: [{ alert: Bad, expr: 'sum(' }] }]").unwrap();
+    drop(writer);
+    assert_eq!(check_rules(&[format!("/dev/fd/{}", reader.as_raw_fd()).into()]).mistakes, 1);
+}

@@ -20,3 +20,10 @@ fn a_configuration_in_place_of_a_rule_file_gets_a_tip() {
     let message = checked("data_dir: here").unwrap_err().message;
     assert!(message.contains("tip: name a configuration file with --config: outrigger check --config "), "{message}");
 }
+
+#[test]
+fn a_check_of_no_file_fails() {
+    let dir = tempfile::tempdir().unwrap();
+    let args = CheckArgs { config: ConfigArgs { config: None }, files: vec![dir.path().join("*.yaml")] };
+    assert!(run(&args).unwrap_err().message.contains("no file matches"));
+}

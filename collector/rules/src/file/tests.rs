@@ -113,3 +113,27 @@ fn a_text_that_is_no_rule_file_is_one_mistake() {
         assert!(parsed(text).is_unreadable && problems(text).len() == 1, "{text}");
     }
 }
+
+#[test]
+fn a_template_without_quotes_costs_only_its_rule() {
+    let file = parsed(
+        "groups: [{ name: g, rules: [{ alert: A, expr: up, labels: { a: {{ $value }} } }, { alert: B, expr: up }] }]",
+    );
+    assert_eq!(file.rule_count(), 1);
+    assert!(file.problems[0].message.starts_with("alert \"A\": expected a text; put it in quotes"));
+    assert!(problems("groups:\n- rules:\n  - expr: {job=\"a\"} == 0\n")[0].contains("in quotes"));
+}
+
+#[test]
+fn groups_beside_a_kind_are_not_skipped() {
+    assert_eq!(parsed("kind: PrometheusRule\ngroups: [{ name: g, rules: [{ alert: A, expr: up }] }]").rule_count(), 1);
+}
+
+#[test]
+fn what_a_group_repeats_in_each_rule_counts_towards_the_size_of_the_file() {
+    let (long, rules) = ("x".repeat(100_000), "{ alert: A, expr: up },".repeat(200));
+    for settings in [format!("name: {long}"), format!("name: g, labels: {{ a: {long} }}")] {
+        let file = parsed(&format!("groups: [{{ {settings}, rules: [{rules}] }}]"));
+        assert!(file.is_unreadable && file.problems[0].message.contains("exceeds"));
+    }
+}

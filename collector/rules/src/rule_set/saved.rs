@@ -8,6 +8,7 @@ use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind};
 use crate::template::Template;
 use basics::{ByteReader, StateFormat, StateLayout};
 use model::LabelSet;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The file of alerts. Its spare bytes let the alert about a full disk be saved.
@@ -22,11 +23,16 @@ pub const ALERT_STATE_FORMAT: StateFormat = StateFormat {
 const NEVER: i64 = i64::MIN;
 
 impl RuleSet {
-    /// The rules that have alerts, with those alerts.
+    /// The rules that have alerts, with those alerts. Quiet rules of the same names are included, so that their
+    /// successors do not take over another rule's alerts.
     pub fn encode(&self) -> Vec<u8> {
+        let all = self.groups.iter().flat_map(|group| &group.rules);
+        let names: BTreeSet<&str> =
+            all.filter(|state| !state.history.alerts.is_empty()).map(|state| state.rule.name()).collect();
+        let is_saved = |rule: &Rule| matches!(rule.kind, RuleKind::Alert(_)) && names.contains(rule.name());
         let mut out = Vec::new();
         for group in &self.groups {
-            for state in group.rules.iter().filter(|state| !state.history.alerts.is_empty()) {
+            for state in group.rules.iter().filter(|state| is_saved(&state.rule)) {
                 for text in [&group.file, &group.name, state.rule.name(), state.rule.query_text()] {
                     put_text(&mut out, text);
                 }
@@ -93,7 +99,7 @@ fn group(reader: &mut ByteReader<'_>) -> Option<Group> {
     let rule = Rule {
         query: Err(InvalidRule {
             query,
-            reason: format!("{file} cannot be read; the saved alerts of this rule are kept"),
+            reason: format!("{file} cannot be read in full; the saved alerts of this rule are kept"),
         }),
         labels: pairs(reader)?.into_iter().map(|(name, text)| (name, Template::literal(&text))).collect(),
         kind: RuleKind::Alert(AlertRule {

@@ -114,3 +114,65 @@ fn a_state_that_is_cut_short_is_refused() {
     let saved = Collector::at(4).saved;
     assert!((1..saved.len()).all(|length| RuleSet::decode(&saved[..length]).is_none()));
 }
+
+#[test]
+fn a_mistake_that_hides_a_rule_does_not_resolve_its_alerts() {
+    let good = file("g", DOWN);
+    for text in [good.replace("rules:", "rule:"), good.replace("alert:", "alerts:"), file("g", "Down")] {
+        for change in [Collector::load, Collector::crash] {
+            let mut collector = Collector::at(4);
+            change(&mut collector, &text);
+            assert_eq!(collector.told(5), [("firing", 4)], "{text}");
+            collector.load(&text);
+            assert_eq!(collector.told(6), [("firing", 4)], "{text}");
+            collector.load(&good);
+            assert_eq!(collector.told(7), [("firing", 4)], "{text}");
+            collector.load(&file("g", ""));
+            assert_eq!(collector.told(8), [("inactive", 4)], "{text}");
+        }
+    }
+}
+
+#[test]
+fn after_a_restart_an_alert_does_not_pass_to_a_quiet_rule_of_the_same_name() {
+    let with_quiet = |down: &str| file("g", &format!("{{ alert: Down, expr: 'up(', labels: {{ a: b }} }}, {down}"));
+    let mut collector = Collector::at(4);
+    collector.load(&with_quiet(DOWN));
+    collector.load(&with_quiet(&DOWN.replace("up", "up +")));
+    collector.saved = collector.rules.encode();
+    collector.crash(&with_quiet(DOWN));
+    assert_eq!([collector.told(5), collector.told(8)], [[("firing", 4)], [("firing", 4)]]);
+}
+
+#[test]
+fn the_alert_of_a_removed_rule_is_resolved_while_another_rule_has_it_pending() {
+    let slow = DOWN.replace("3m", "1d").replace("up", "up < 1");
+    let mut collector = Collector::at(4);
+    collector.load(&file("g", &format!("{DOWN}, {slow}")));
+    collector.told(5);
+    collector.load(&file("g", &slow));
+    assert_eq!(collector.told(6), [("inactive", 4)]);
+}
+
+#[test]
+fn a_rule_that_fails_stops_sending_the_end_of_an_alert() {
+    let mut collector = Collector::at(4);
+    collector.answers.points.take();
+    assert_eq!(collector.told(5), [("inactive", 4)]);
+    collector.load(&file("g", &DOWN.replace("up", "up(")));
+    assert_eq!([collector.told(6), collector.told(20)], [vec![("inactive", 4)], vec![]]);
+}
+
+#[test]
+fn long_annotations_do_not_change_the_labels_of_alerts() {
+    let mut collector = Collector::default();
+    let long = format!("{}{{{{ 1 }}}}", "x".repeat(65_535));
+    let texts = format!(
+        "labels: {{ job: 'of {{{{ $labels.job }}}}' }}, annotations: {{ a: '{long}', b: '{{{{ `{}` }}}}' }}",
+        "y".repeat(65_530 - 2)
+    );
+    collector.load(&file("g", &format!("{{ alert: Down, expr: up, {texts} }}")));
+    collector.answers.points.replace((1_000..1_300).map(|job| (&*format!("j{job}").leak(), 0.0)).collect());
+    assert_eq!(collector.told(1).len(), 300);
+    assert!(collector.rules.groups[0].alerts().all(|alert| alert.labels.get("job").starts_with("of j")));
+}

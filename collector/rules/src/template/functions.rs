@@ -13,6 +13,9 @@ use promql::Query;
 use regex::{Regex, RegexBuilder};
 use std::sync::Arc;
 
+/// Matches of `reReplaceAll` between two looks at the clock.
+const MATCHES_PER_CHECK: usize = 64;
+
 #[rustfmt::skip]
 pub(super) const NAMES: &[&str] = &[
     "args", "externalURL", "first", "graphLink", "humanize", "humanize1024", "humanizeDuration", "humanizePercentage",
@@ -47,7 +50,8 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
         ("label", [label, of]) => sample(of)?.0.get(label.as_text()?).to_owned(),
         ("strvalue", [of]) => sample(of)?.0.get("__value__").to_owned(),
         ("reReplaceAll", [pattern, replacement, text]) => {
-            replaced(regex(pattern, expander)?, text.as_text()?, replacement.as_text()?)?
+            regex(pattern, expander)?;
+            replaced(&expander.regexes[pattern.as_text()?], text.as_text()?, replacement.as_text()?, expander)?
         }
         ("safeHtml", [text]) => text.as_text()?.to_owned(),
         ("title", [text]) => title(text.as_text()?),
@@ -129,9 +133,13 @@ fn regex<'e>(pattern: &Value, expander: &'e mut Expander<'_>) -> Result<&'e Rege
 }
 
 /// Each match may be replaced by several copies of the whole text, and the result may be replaced again.
-fn replaced(regex: &Regex, text: &str, replacement: &str) -> Result<String, String> {
+fn replaced(regex: &Regex, text: &str, replacement: &str, expander: &Expander<'_>) -> Result<String, String> {
     let (mut out, mut behind, references) = (String::new(), 0, replacement.matches('$').count());
-    for found in regex.captures_iter(text) {
+    for (count, found) in (1usize..).zip(regex.captures_iter(text)) {
+        // The search for each match may read all of the remaining text.
+        if count.is_multiple_of(MATCHES_PER_CHECK) {
+            expander.check_deadline()?;
+        }
         let whole = found.get_match();
         push(&mut out, &text[behind..whole.start()])?;
         behind = whole.end();

@@ -3,7 +3,7 @@
 use super::lex::{self, Kind, Token};
 use super::value::Value;
 use super::{builtins, functions};
-use crate::limits::DEPTH_MAX;
+use crate::limits::{DEPTH_MAX, VARIABLES_MAX};
 use std::collections::BTreeMap;
 
 /// The variables that Prometheus defines, and the fields of the data that they hold.
@@ -250,6 +250,9 @@ impl<'t> Parser<'t> {
             self.advance();
             pipeline.variables.push((*name).to_owned());
             self.variables.push(name);
+            if self.variables.len() > VARIABLES_MAX {
+                return Err(format!("more than {VARIABLES_MAX} variables are in scope"));
+            }
             pipeline.is_assignment = *sign == "=";
             if *sign != "," {
                 break;

@@ -114,3 +114,17 @@ fn no_damaged_template_panics() {
         }
     }
 }
+
+#[test]
+fn error_texts_and_variables_are_bounded() {
+    assert!(expanded("{{ printf `%9999sx` `` | parseDuration }}").len() < 1_000);
+    let error = Template::parse(&"{{ $x := 1 }}".repeat(2_000)).unwrap_err();
+    assert!(error.to_string().contains("variables"), "{error}");
+}
+
+#[test]
+fn a_replacement_with_many_matches_ends_at_the_deadline() {
+    let slow = NoSeries { query_time: Duration::from_secs(11), ..NoSeries::default() };
+    let text = "{{ reReplaceAll ` ` `` `a b` }}{{ $x := query `1` }}{{ printf `%999s` `` | reReplaceAll ` ` `` }}";
+    assert!(expanded_by(&slow, text).contains("more than 10 s"));
+}
