@@ -40,6 +40,12 @@ pub(crate) fn web(method: &Method, path: &str) -> Access {
     }
 }
 
+/// The routes with the name of a service or a label in their path. Such a name may contain `/`.
+pub(crate) fn routes_with_names() -> impl Iterator<Item = &'static str> {
+    let paths = OPERATIONS.iter().map(service::openapi::Operation::path);
+    paths.filter(|path| path.contains("/services/{service}/") || path.contains("/label/{name}/"))
+}
+
 /// Refuses a request. Telemetry sent here by mistake is recorded, because operators look for its sender among the
 /// refused requests.
 pub(crate) fn refuse_and_note(receiver: &OtlpReceiver, refusal: &Refusal, request: &Parts) -> Response<ResponseBody> {

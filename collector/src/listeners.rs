@@ -82,7 +82,8 @@ impl Bound {
     pub(crate) fn serve(self, handlers: Handlers, environment: &Environment) -> Listeners {
         let listeners = Listeners { otlp: ListenerGroup::new(), web: ListenerGroup::new() };
         let server = &environment.server;
-        let front = |table| AccessControl::new(environment.guard.clone(), environment.auth.clone(), table);
+        let guard = environment.guard.clone().with_names_in(crate::access::routes_with_names());
+        let front = |table| AccessControl::new(guard.clone(), environment.auth.clone(), table);
         let otlp_receiver = handlers.otlp.clone();
         let refuse = Arc::new(move |refusal: &_, request: &_| otlp_receiver.refuse(refusal, request));
         let otlp_front = Arc::new(front(Arc::new(access::otlp)).refusing_with(refuse));

@@ -252,8 +252,8 @@ const TRACES: [Column; 7] = [
     ("took", |trace| duration(&trace["duration_nano"])),
     ("spans", |trace| trace["spans"].to_string()),
     ("errors", |trace| trace["errors"].to_string()),
-    ("service", |trace| text(&trace["root"]["service"])),
-    ("name", |trace| text(&trace["root"]["name"])),
+    ("service", trace_service),
+    ("name", trace_name),
 ];
 const FIGURES: [Column; 6] = [
     ("requests", |row| row["requests"].to_string()),
@@ -287,6 +287,17 @@ fn errors(row: &Value) -> String {
     }
     // Counts of spans are far below 2^53.
     format!("{errors} ({:.1} %)", errors as f64 * 100.0 / requests as f64)
+}
+
+fn trace_service(trace: &Value) -> String {
+    text(&trace[if trace["first"].is_object() { "first" } else { "root" }]["service"])
+}
+
+fn trace_name(trace: &Value) -> String {
+    match trace.get("first") {
+        Some(first) => format!("{} (not the root)", text(&first["name"])),
+        None => text(&trace["root"]["name"]),
+    }
 }
 
 fn text(value: &Value) -> String {

@@ -193,3 +193,74 @@ fn check_trace(trace: &Value, id: &str) {
         assert_eq!(parents, wanted.iter().collect::<Vec<_>>());
     }
 }
+
+#[test]
+fn clients_of_jaeger_find_old_services_with_slashes_in_both_versions_of_the_api() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut plan = ProcessPlan::in_dir(dir.path()).with_segments("1MiB");
+    plan.collector_yaml.push_str("  traces: { head_size: 1MiB, head_age: 2s }\n");
+    let mut process = start(&plan);
+    let week_ago = start_time().0 - 7 * 24 * 3_600_000_000_000;
+    let attribute = |key: &str, value: Value| json!({ "key": key, "value": value });
+    let span = |trace: u8, b: &str| {
+        json!({
+            "traceId": format!("{trace:032x}"), "spanId": "00000000000000a1", "parentSpanId": "00000000000000a0",
+            "name": "weekly", "kind": 2, "flags": 1, "droppedAttributesCount": 0,
+            "startTimeUnixNano": week_ago.to_string(), "endTimeUnixNano": (week_ago + 5).to_string(),
+            "attributes": [attribute("a", json!({ "intValue": "1" })), attribute("b", json!({ "stringValue": b }))],
+            "status": { "code": 2, "message": "no stock" },
+            "events": [{
+                "timeUnixNano": week_ago.to_string(), "name": "tried", "droppedAttributesCount": 0,
+                "attributes": [attribute("last", json!({ "boolValue": true }))],
+            }],
+        })
+    };
+    let resource = json!({ "attributes": [attribute("service.name", json!({ "stringValue": "shop/cart" }))] });
+    let body = json!({ "resourceSpans": [{ "resource": resource, "scopeSpans": [{ "spans": [span(1, "x"), span(2, "y")] }] }] });
+    assert_eq!(post(&process, process.otlp_http, "/v1/traces", body.to_string().as_bytes()).status, 200);
+    balanced_spans(&process);
+    let web = process.web;
+    let check = || {
+        let ask = |path: &str| {
+            let answer = get(web, path, NETWORK_DEADLINE).unwrap();
+            assert_eq!(answer.status, 200, "{path}: {}", answer.text());
+            answer.json().unwrap()
+        };
+        assert_eq!(ask("/api/services")["data"], json!(["shop/cart"]));
+        assert_eq!(ask("/api/services/shop%2Fcart/operations")["data"], json!(["weekly"]));
+        assert_eq!(ask("/api/v1/services/shop%2fcart/operations?since=8d")["operations"][0]["name"], "weekly");
+        assert_eq!(ask("/api/v1/label/a%2Fb/values")["data"], json!([]));
+        for path in ["/ui/a%2Fb", "/api/services/..%2F..%2Fmetrics/operations", "/api/services%2Fa/operations"] {
+            assert_eq!(get(web, path, NETWORK_DEADLINE).unwrap().status, 400, "{path}");
+        }
+        for (query, total) in [
+            ("tag=a:1&tag=b:x", 1),
+            ("tag=b:y&tag=b:x", 0),
+            ("tags=%7B%22b%22:%22y%22%7D&tags=%7B%22a%22:1%7D", 1),
+            ("service=shop/cart&service=other", 2),
+            ("traceID=1&traceID=2&traceID=01&traceID=3", 2),
+        ] {
+            assert_eq!(ask(&format!("/api/traces?start=1&{query}"))["total"], total, "{query}");
+        }
+        let listed = ask("/api/v1/traces/search?since=8d");
+        assert_eq!(
+            (&listed["traces"][0]["root"], &listed["traces"][0]["first"]["name"]),
+            (&Value::Null, &json!("weekly"))
+        );
+
+        assert_eq!(ask("/api/v3/services"), json!({ "services": ["shop/cart"] }));
+        let operations = json!({ "operations": [{ "name": "weekly", "spanKind": "server" }] });
+        assert_eq!(ask("/api/v3/operations?service=shop%2Fcart"), operations);
+        let trace = ask("/api/v3/traces/2");
+        let found = &trace["result"]["resourceSpans"][0];
+        assert_eq!((&found["resource"], &found["scopeSpans"][0]["spans"]), (&resource, &json!([span(2, "y")])));
+        let search = "/api/v3/traces?query.start_time_min=2020-01-01T00:00:00+09:00&query.attributes=%7B%22b%22:";
+        assert_eq!(ask(&format!("{search}%22y%22%7D")), trace);
+        assert_eq!(ask(&format!("{search}%22z%22%7D")), json!({ "result": { "resourceSpans": [] } }));
+    };
+    check();
+    let parts = plan.data_dir.join("spans/parts");
+    process.wait_until("written spans to parts", PATIENCE, || Ok(fs::read_dir(&parts)?.next().is_some())).unwrap();
+    check();
+    stopped_cleanly(process);
+}

@@ -18,6 +18,7 @@ use crate::refusal::Refusal;
 pub struct Guard {
     hosts: Vec<String>,
     origins: Vec<String>,
+    routes_with_names: Vec<String>,
 }
 
 impl Guard {
@@ -25,7 +26,14 @@ impl Guard {
     pub fn new(allowed_hosts: &[String], allowed_origins: &[String]) -> Guard {
         let lower =
             |texts: &[String]| texts.iter().map(|text| text.trim_end_matches('/').to_ascii_lowercase()).collect();
-        Guard { hosts: lower(allowed_hosts), origins: lower(allowed_origins) }
+        Guard { hosts: lower(allowed_hosts), origins: lower(allowed_origins), routes_with_names: Vec::new() }
+    }
+
+    /// Allows `%2F` in the parameters of these routes, such as `/api/services/{service}/operations`, where it is part of a
+    /// name. Their handlers must not use the name as a path.
+    #[must_use]
+    pub fn with_names_in(self, routes: impl IntoIterator<Item: Into<String>>) -> Guard {
+        Guard { routes_with_names: routes.into_iter().map(Into::into).collect(), ..self }
     }
 
     /// Runs the checks that apply to every caller.
@@ -33,7 +41,8 @@ impl Guard {
     /// # Errors
     /// The [`Refusal`] to answer with.
     pub fn check(&self, request: &Parts) -> Result<(), Refusal> {
-        check_path(request.uri.path())?;
+        let path = request.uri.path();
+        check_path(path, self.routes_with_names.iter().any(|route| has_names_of(route, path)))?;
         check_header_size(&request.headers)?;
         self.check_origin(request)
     }
@@ -128,8 +137,18 @@ fn is_same_origin(origin: &str, request: &Parts) -> bool {
     strip(origin_authority) == strip(authority)
 }
 
+/// True when the path is of this route, and no name in it would have a dot segment if a proxy decoded its slashes.
+fn has_names_of(route: &str, path: &str) -> bool {
+    let is_name =
+        |name: &str| name.split("%2F").flat_map(|part| part.split("%2f")).all(|part| part != "." && part != "..");
+    let mut segments = path.split('/');
+    let fits = |wanted: &str, segment| if wanted.starts_with('{') { is_name(segment) } else { wanted == segment };
+    route.split('/').all(|wanted| segments.next().is_some_and(|segment| fits(wanted, segment)))
+        && segments.next().is_none()
+}
+
 /// Paths that routers, proxies and files read differently are refused, not repaired.
-fn check_path(path: &str) -> Result<(), Refusal> {
+fn check_path(path: &str, allows_encoded_slash: bool) -> Result<(), Refusal> {
     let bytes = path.as_bytes();
     if bytes.first() != Some(&b'/') || path.contains("//") || bytes.iter().any(|byte| matches!(byte, b'\\' | 0)) {
         return Err(Refusal::Path);
@@ -139,7 +158,11 @@ fn check_path(path: &str) -> Result<(), Refusal> {
     }
     let has_hidden_sign = bytes.windows(3).any(|three| {
         let [b'%', high, low] = three else { return false };
-        matches!((high, low.to_ascii_lowercase()), (b'2', b'f' | b'e') | (b'5', b'c') | (b'0', b'0'))
+        match (high, low.to_ascii_lowercase()) {
+            (b'2', b'f') => !allows_encoded_slash,
+            (b'2', b'e') | (b'5', b'c') | (b'0', b'0') => true,
+            _ => false,
+        }
     });
     if has_hidden_sign { Err(Refusal::Path) } else { Ok(()) }
 }

@@ -1,9 +1,10 @@
 //! The query API of Jaeger (`/api/services`, `/api/traces`, `/api/dependencies`), so that Grafana's Jaeger data source
 //! and other tools work on these spans. Its times and durations are microseconds.
 //!
-//! [`render`] describes its trace format.
+//! [`render`] describes its trace format, and [`v3`] has the newer API under `/api/v3`.
 
 mod render;
+mod v3;
 
 use crate::answer_text::{Answer, JSON, Stopped};
 use crate::error::ApiError;
@@ -21,7 +22,7 @@ use model::{Amount, AmountKind, Comparison, Field, Filter, Literal, RecordField,
 use query::{CutShort, TracesOrder, TracesRequest};
 use render::JaegerTrace;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 use service::openapi::Operation;
 use signals::Snapshot;
@@ -29,7 +30,7 @@ use std::collections::HashSet;
 use std::io::Write;
 use std::time::Duration;
 
-/// How far back service and operation names are searched, and the default for traces.
+/// The default range of traces and dependencies.
 const LOOK_BACK: Duration = Duration::from_secs(24 * 3600);
 
 /// The envelope of every answer of Jaeger's API.
@@ -74,7 +75,7 @@ struct JaegerDependency<'a> {
 
 pub(crate) fn declare(routes: &mut Routes) {
     let get = |path, summary| Operation::get(path, summary).errors(&[503]);
-    let operation = get("/api/services", "Jaeger: the services of the last 24 hours");
+    let operation = get("/api/services", "Jaeger: the services that have spans");
     routes.add(operation.json::<Envelope<&str>>(200, "Their names."), services);
     let operation = get("/api/services/{service}/operations", "Jaeger: the operations of a service");
     routes.add(operation.json::<Envelope<&str>>(200, "Their names."), operation_names);
@@ -88,6 +89,22 @@ pub(crate) fn declare(routes: &mut Routes) {
     let operation = get("/api/dependencies", "Jaeger: calls between services");
     let operation = operation.json::<Envelope<JaegerDependency<'_>>>(200, "Pairs of services.");
     add_question(routes, operation, "jaeger dependencies", calls);
+    v3::declare(routes);
+}
+
+/// The parameters of a query string, where any may be repeated. As in Jaeger, the first counts where only one is expected.
+#[derive(Deserialize)]
+#[serde(transparent)]
+struct Pairs(Vec<(String, String)>);
+
+impl Pairs {
+    fn all(&self, name: &str) -> impl Iterator<Item = String> {
+        self.0.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.clone())
+    }
+
+    fn first(&self, name: &str) -> Option<String> {
+        self.all(name).next()
+    }
 }
 
 fn envelope<T>(data: Vec<T>, cut_short: Option<CutShort>) -> Envelope<T> {
@@ -102,6 +119,13 @@ fn envelope_end(total: usize, cut_short: Option<CutShort>) -> EnvelopeEnd {
     EnvelopeEnd { errors, limit: 0, offset: 0, total }
 }
 
+/// The version of the API that an answer is for.
+#[derive(Clone, Copy)]
+enum Version {
+    V1,
+    V3,
+}
+
 /// Writes whole traces, as many as fit in memory: each is read after the previous one was serialized. `None` when none
 /// of them has a span.
 fn write_traces(
@@ -109,8 +133,13 @@ fn write_traces(
     snapshot: &Snapshot,
     ids: &[TraceId],
     mut cut_short: Option<CutShort>,
+    version: Version,
 ) -> Result<Option<Answer>, ApiError> {
     let mut text = question.text();
+    let begin = match version {
+        Version::V1 => "{\"data\":[",
+        Version::V3 => "{\"result\":{\"resourceSpans\":[",
+    };
     let mut total = 0;
     for id in ids {
         let trace = query::trace(snapshot, *id, TRACE_SPANS_MAX, question.guard)?;
@@ -120,8 +149,11 @@ fn write_traces(
             continue;
         }
         let written = text.piece(|text| {
-            text.write_all(if total == 0 { b"{\"data\":[" } else { b"," })?;
-            render::write_trace(*id, &trace, text)
+            text.write_all(if total == 0 { begin.as_bytes() } else { b"," })?;
+            match version {
+                Version::V1 => render::write_trace(*id, &trace, text),
+                Version::V3 => v3::write_trace(*id, &trace, text),
+            }
         });
         match written {
             Ok(()) => total += 1,
@@ -135,22 +167,22 @@ fn write_traces(
     if total == 0 && cut_short.is_none() {
         return Ok(None);
     }
-    let begin = if total == 0 { "{\"data\":[" } else { "" };
-    let end = format!("{begin}{}", end_after_list(&envelope_end(total, cut_short)));
+    let begin = if total == 0 { begin } else { "" };
+    let end = match version {
+        Version::V1 => format!("{begin}{}", end_after_list(&envelope_end(total, cut_short))),
+        Version::V3 => format!("{begin}]}}{}}}", v3::error_member(cut_short)),
+    };
     Ok(Some(text.into_answer(JSON, end)))
 }
 
-fn lately(question: &Question<'_>) -> ServicesRequest {
-    let start = question.state.clock.now().saturating_sub(LOOK_BACK);
-    ServicesRequest { filter: Filter::All, range: TimeRange { start, end: Timestamp::MAX } }
-}
+/// Names are listed as long as their spans are kept. Parts answer from their summaries.
+static ALL_SPANS: ServicesRequest = ServicesRequest { filter: Filter::All, range: TimeRange::ALL };
 
 /// `GET /api/services`
 async fn services(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, ()| {
-        let answer = insights::services(&question.snapshot(), &lately(question), question.guard)?;
-        let names: Vec<&str> = answer.groups.iter().map(|group| &*group.service).collect();
-        question.json(&envelope(names, answer.cut_short))
+        let (names, cut_short) = insights::service_labels(&question.snapshot(), &ALL_SPANS, question.guard)?;
+        question.json(&envelope(names, cut_short))
     };
     state.ask(&access, "jaeger services", (), work).await
 }
@@ -162,7 +194,7 @@ async fn operation_names(
     Path(service): Path<String>,
 ) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, service: String| {
-        let answer = insights::operations(&question.snapshot(), &service, &lately(question), question.guard)?;
+        let answer = insights::operations(&question.snapshot(), &service, &ALL_SPANS, question.guard)?;
         let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
         let mut names: Vec<&str> = operations.map(|operation| &*operation.name).collect();
         names.dedup();
@@ -171,7 +203,7 @@ async fn operation_names(
     state.ask(&access, "jaeger operation names", service, work).await
 }
 
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, JsonSchema)]
 struct OperationsParams {
     #[schemars(required)]
     service: Option<String>,
@@ -179,27 +211,45 @@ struct OperationsParams {
     span_kind: Option<String>,
 }
 
+impl<'de> Deserialize<'de> for OperationsParams {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<OperationsParams, D::Error> {
+        let pairs = Pairs::deserialize(deserializer)?;
+        let span_kind = pairs.first("spanKind").or_else(|| pairs.first("span_kind"));
+        Ok(OperationsParams { service: pairs.first("service"), span_kind })
+    }
+}
+
 fn operations(question: &Question<'_>, params: OperationsParams) -> Result<Answer, ApiError> {
+    with_operations(question, params, |operations, cut_short| question.json(&envelope(operations, cut_short)))
+}
+
+fn with_operations(
+    question: &Question<'_>,
+    params: OperationsParams,
+    write: impl FnOnce(Vec<JaegerOperation<'_>>, Option<CutShort>) -> Result<Answer, ApiError>,
+) -> Result<Answer, ApiError> {
     let OperationsParams { service, span_kind } = params;
     let service = service.ok_or_else(|| ApiError::parameter("service", "service is the name of a service"))?;
-    let answer = insights::operations(&question.snapshot(), &service, &lately(question), question.guard)?;
+    let answer = insights::operations(&question.snapshot(), &service, &ALL_SPANS, question.guard)?;
     let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
     let wanted = operations.filter(|operation| {
         span_kind.as_deref().is_none_or(|kind| kind.is_empty() || kind.eq_ignore_ascii_case(operation.kind.name()))
     });
     let shown = wanted.map(|operation| JaegerOperation { name: &operation.name, span_kind: operation.kind.name() });
-    question.json(&envelope(shown.collect(), answer.cut_short))
+    write(shown.collect(), answer.cut_short)
 }
 
 /// The parameters of `GET /api/traces`. Unknown ones are ignored, as in Jaeger.
-#[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, JsonSchema)]
 struct TracesParams {
     service: Option<String>,
     operation: Option<String>,
-    /// A JSON object of names and values.
-    tags: Option<String>,
-    /// `name:value`.
-    tag: Option<String>,
+    /// A JSON object of names and values. May be repeated.
+    #[serde(default)]
+    tags: Vec<String>,
+    /// `name:value`. May be repeated.
+    #[serde(default)]
+    tag: Vec<String>,
     /// In microseconds since 1970.
     start: Option<String>,
     end: Option<String>,
@@ -208,32 +258,58 @@ struct TracesParams {
     min_duration: Option<String>,
     #[serde(rename = "maxDuration")]
     max_duration: Option<String>,
-    /// Returns this one trace instead of searching.
-    #[serde(rename = "traceID")]
-    trace_id: Option<String>,
+    /// Returns this trace instead of searching. May be repeated.
+    #[serde(default, rename = "traceID")]
+    trace_ids: Vec<String>,
+}
+
+impl<'de> Deserialize<'de> for TracesParams {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<TracesParams, D::Error> {
+        let pairs = Pairs::deserialize(deserializer)?;
+        Ok(TracesParams {
+            service: pairs.first("service"),
+            operation: pairs.first("operation"),
+            tags: pairs.all("tags").collect(),
+            tag: pairs.all("tag").collect(),
+            start: pairs.first("start"),
+            end: pairs.first("end"),
+            limit: pairs.first("limit"),
+            min_duration: pairs.first("minDuration"),
+            max_duration: pairs.first("maxDuration"),
+            trace_ids: pairs.all("traceID").collect(),
+        })
+    }
 }
 
 fn found(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiError> {
-    if let Some(id) = params.trace_id {
-        return one(question, id);
+    if !params.trace_ids.is_empty() {
+        return by_ids(question, &params.trace_ids, Version::V1);
     }
-    let now = question.state.clock.now();
+    let times = (micros("start", params.start.as_deref())?, micros("end", params.end.as_deref())?);
+    match search(question, &params, times, Version::V1)? {
+        Some(written) => Ok(written),
+        None => question.json(&envelope(Vec::<&str>::new(), None)),
+    }
+}
+
+/// `None` when nothing matches.
+fn search(
+    question: &Question<'_>,
+    params: &TracesParams,
+    (start, end): (Option<Timestamp>, Option<Timestamp>),
+    version: Version,
+) -> Result<Option<Answer>, ApiError> {
+    let start = start.unwrap_or_else(|| question.state.clock.now().saturating_sub(LOOK_BACK));
     let request = TracesRequest {
-        filter: filter_of(&params)?,
-        range: TimeRange {
-            start: micros("start", params.start.as_deref())?.unwrap_or_else(|| now.saturating_sub(LOOK_BACK)),
-            end: micros("end", params.end.as_deref())?.unwrap_or(Timestamp::MAX),
-        },
+        filter: filter_of(params)?,
+        range: TimeRange { start, end: end.unwrap_or(Timestamp::MAX) },
         order: TracesOrder::Newest,
         limit: number("limit", params.limit.as_deref(), 1..=TRACES_MAX, TRACES_DEFAULT)?,
     };
     let snapshot = question.snapshot();
     let found = query::traces(&snapshot, &request, question.guard)?;
     let ids: Vec<TraceId> = found.traces.iter().map(|trace| trace.trace_id).collect();
-    match write_traces(question, &snapshot, &ids, found.cut_short)? {
-        Some(written) => Ok(written),
-        None => question.json(&envelope(Vec::<&str>::new(), None)),
-    }
+    write_traces(question, &snapshot, &ids, found.cut_short, version)
 }
 
 /// `GET /api/traces/{trace_id}`
@@ -242,23 +318,38 @@ async fn trace(
     access: Access,
     Path(trace_id): Path<String>,
 ) -> Result<Answer, ApiError> {
-    state.ask(&access, "jaeger trace", trace_id, one).await
+    state.ask(&access, "jaeger trace", trace_id, |question, id| by_ids(question, &[id], Version::V1)).await
 }
 
-fn one(question: &Question<'_>, id: String) -> Result<Answer, ApiError> {
-    let id = parse_trace_id(&id)?;
-    let written = write_traces(question, &question.snapshot(), &[id], None)?;
-    written.ok_or_else(|| ApiError::new(ErrorClass::NotFound, format!("there is no trace {id}")))
+/// Writes each of these traces that exists, once. Fails when none does.
+fn by_ids(question: &Question<'_>, texts: &[String], version: Version) -> Result<Answer, ApiError> {
+    if texts.len() > TRACES_MAX {
+        return Err(ApiError::parameter("traceID", format!("a request names at most {TRACES_MAX} traces")));
+    }
+    let mut ids = texts.iter().map(|text| parse_trace_id(text)).collect::<Result<Vec<_>, _>>()?;
+    let mut seen = HashSet::new();
+    ids.retain(|id| seen.insert(*id));
+    write_traces(question, &question.snapshot(), &ids, None, version)?.ok_or_else(|| {
+        let ids: Vec<String> = ids.iter().map(TraceId::to_string).collect();
+        ApiError::new(ErrorClass::NotFound, format!("there is no trace {}", ids.join(" or ")))
+    })
 }
 
 /// The parameters of `GET /api/dependencies`.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, JsonSchema)]
 struct DependenciesParams {
     /// Milliseconds since 1970.
     #[serde(rename = "endTs")]
     end: Option<String>,
     /// Milliseconds before that.
     lookback: Option<String>,
+}
+
+impl<'de> Deserialize<'de> for DependenciesParams {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<DependenciesParams, D::Error> {
+        let pairs = Pairs::deserialize(deserializer)?;
+        Ok(DependenciesParams { end: pairs.first("endTs"), lookback: pairs.first("lookback") })
+    }
 }
 
 fn calls(question: &Question<'_>, params: DependenciesParams) -> Result<Answer, ApiError> {
@@ -310,15 +401,15 @@ fn filter_of(params: &TracesParams) -> Result<Filter, ApiError> {
         let field = Field::Record(RecordField::Duration);
         parts.push(Filter::Compare { field, comparison, literal: Literal::Amount(amount) });
     }
-    if let Some(text) = given(&params.tags) {
+    for text in params.tags.iter().filter(|text| !text.is_empty()) {
         let wrong = |_| ApiError::parameter("tags", "tags is a JSON object of names and values");
-        let tags: Map<String, Value> = serde_json::from_str(&text).map_err(wrong)?;
+        let tags: Map<String, Value> = serde_json::from_str(text).map_err(wrong)?;
         for (name, value) in &tags {
             let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
             parts.push(tag(name, &value));
         }
     }
-    if let Some(text) = given(&params.tag) {
+    for text in params.tag.iter().filter(|text| !text.is_empty()) {
         let (name, value) =
             text.split_once(':').ok_or_else(|| ApiError::parameter("tag", "tag has the form name:value"))?;
         parts.push(tag(name, value));

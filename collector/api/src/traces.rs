@@ -55,6 +55,9 @@ struct TraceSummary<'a> {
     duration_nano: i64,
     /// Spans that failed.
     errors: u64,
+    /// Only while `root` is null: its first span, which names the trace instead.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first: Option<RootSpan<'a>>,
     /// In a search: the spans that match the query.
     #[serde(skip_serializing_if = "Option::is_none")]
     matched: Option<u64>,
@@ -102,7 +105,7 @@ struct TraceEnd {
     cut_short: CutShortReason,
     /// The oldest log records are missing.
     has_more_logs: bool,
-    /// The oldest spans are missing.
+    /// Spans are missing. Roots are kept first, then errors, then the longest.
     has_more_spans: bool,
     took_ms: f64,
 }
@@ -141,13 +144,13 @@ fn search(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiEr
 }
 
 fn summary(trace: &query::TraceSummary) -> TraceSummary<'_> {
-    let root = trace.root.as_ref();
     let services = trace.services.iter();
     TraceSummary {
         duration_nano: trace.end.0.saturating_sub(trace.start.0),
         errors: trace.errors,
+        first: trace.first.as_ref().map(root_span),
         matched: None,
-        root: root.map(|root| RootSpan { name: &root.name, service: &root.service, span_id: root.span_id.map(Text) }),
+        root: trace.root.as_ref().map(root_span),
         services: services
             .map(|of| TraceService { errors: of.errors, service: &of.service, spans: of.spans })
             .collect(),
@@ -156,6 +159,10 @@ fn summary(trace: &query::TraceSummary) -> TraceSummary<'_> {
         time_unix_nano: Text(trace.start.0),
         trace_id: Text(trace.trace_id),
     }
+}
+
+fn root_span(span: &query::RootSpan) -> RootSpan<'_> {
+    RootSpan { name: &span.name, service: &span.service, span_id: span.span_id.map(Text) }
 }
 
 /// The id of a trace as people and programs write it. Some leave out zeros at its beginning.

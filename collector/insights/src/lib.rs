@@ -25,8 +25,8 @@ pub use names::{
 pub use nothing::{CountedFilter, Near, NothingAnswer, NothingRequest, nothing};
 pub use services::{
     Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ProxyFigures, SeriesAnswer, ServiceBucket,
-    ServicesAnswer, ServicesRequest, of_service, operations, qualified_services, service_graph, service_series,
-    services,
+    ServicesAnswer, ServicesRequest, of_service, operations, qualified_services, service_graph, service_labels,
+    service_series, services,
 };
 
 #[cfg(test)]

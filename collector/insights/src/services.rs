@@ -135,6 +135,18 @@ pub fn services(
     Ok(ServicesAnswer { groups: groups.collect(), scanned, cut_short, work })
 }
 
+/// The labels of the services that have spans, in order. It never pairs spans, so it is cheap over long ranges.
+pub fn service_labels(
+    snapshot: &Snapshot,
+    request: &ServicesRequest,
+    guard: &QueryGuard,
+) -> Result<(Vec<Box<str>>, Option<CutShort>), QueryError> {
+    let traffic = count(request.of(snapshot), Wanted::Requests, guard)?;
+    let nodes = Graph::of(&traffic.counts, &traffic.names(request.of(snapshot))).nodes;
+    let labels = nodes.into_iter().filter_map(|((_, service), tally)| tally.last.map(|_| service));
+    Ok((labels.collect(), traffic.cut_short))
+}
+
 /// The labels of those senders in a range whose name alone does not tell them apart.
 pub fn qualified_services(snapshot: &Snapshot, range: TimeRange) -> BTreeMap<model::ServiceId, Box<str>> {
     let Senders { names, ids, .. } = Senders::of(snapshot, range);

@@ -89,7 +89,7 @@ pub fn search(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) 
 }
 
 /// Builds the records, newest first, as far as memory and time allow.
-fn materialise(
+pub(crate) fn materialise(
     sources: &Sources,
     found: &[FoundRecord],
     answer: &mut SearchAnswer,

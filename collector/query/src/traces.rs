@@ -6,17 +6,19 @@
 //! Start at [`traces`] and [`trace`].
 
 mod ids;
+mod kept;
 mod summary;
 
 pub use summary::{RootSpan, ServiceShare, TraceSummary};
 
 use crate::limits::PIPES_GRACE;
-use crate::scan::scan_all;
-use crate::search::{SearchRequest, search};
+use crate::scan::{Scan, Window, scan_all};
+use crate::search::{SearchAnswer, materialise};
 use crate::work::Work;
 use basics::Reservation;
-use evaluate::{CutShort, QueryError, QueryGuard};
+use evaluate::{CutShort, QueryError, QueryGuard, Stop};
 use ids::{newest, slowest};
+use kept::Kept;
 use model::{Field, Filter, Record, TimeRange, TraceId};
 use signals::Snapshot;
 use std::time::Duration;
@@ -109,7 +111,8 @@ pub fn of_id(trace_id: TraceId) -> Filter {
 pub struct TraceAnswer {
     /// Its spans, or log records that name it, oldest first.
     pub records: Vec<Record>,
-    /// There are more than were asked for; the oldest are missing.
+    /// There are more than were asked for. Of spans, roots are kept first, then errors, then the longest; of log
+    /// records, the newest.
     pub has_more: bool,
     /// Why some may be missing.
     pub cut_short: Option<CutShort>,
@@ -125,20 +128,17 @@ pub fn trace(
     records_max: usize,
     guard: &QueryGuard,
 ) -> Result<TraceAnswer, QueryError> {
-    let request = SearchRequest {
-        filter: of_id(trace_id),
-        range: TimeRange::ALL,
-        limit: records_max.saturating_add(1),
-        before: None,
-        after_sequence: None,
-    };
-    let mut found = search(snapshot, &request, guard)?;
+    let scan = Scan::new(snapshot, &of_id(trace_id), Window::of(TimeRange::ALL))?;
+    let mut kept = Kept::new(records_max);
+    let progress = scan.newest_first(&mut kept, guard);
+    let has_more = kept.has_left_out();
+    let mut found = SearchAnswer::default();
+    let stop = materialise(&scan.sources, &kept.into_reading_order(), &mut found, guard).err().or(progress.stop);
+    progress.stop.map(Stop::cut_short).transpose()?;
     let memory = found.take_memory();
     let mut records = found.records;
-    records.reverse();
-    let has_more = records.len() > records_max;
-    records.drain(..records.len().saturating_sub(records_max));
-    let (cut_short, work) = (found.cut_short, found.work);
+    records.sort_unstable_by_key(|record| record.position);
+    let (cut_short, work) = (scan.cut_short(stop)?, scan.sources.work());
     Ok(TraceAnswer { records, has_more, cut_short, work, _memory: memory.into_iter().collect() })
 }
 

@@ -189,7 +189,7 @@ fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
         "/api/v1/series" => &["match[]=up"],
         "/api/v1/labels" => &["", "limit=1"],
         "/api/v1/traces/{trace_id}" => &["", "compact=true"],
-        "/api/operations" | "/api/traces" => &["service=bank"],
+        "/api/operations" | "/api/v3/operations" | "/api/traces" => &["service=bank"],
         _ if path.ends_with("/search") && !path.contains("/traces/") => &["explain=true", "q=absent+usr:anna&why=true"],
         _ if path.ends_with("/query") => {
             &["", "q=*|top+5+service&explain=true", "q=absent|limit+5&why=true", "q=*|limit+5"]

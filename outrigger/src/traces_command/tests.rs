@@ -35,3 +35,11 @@ fn services_whose_names_are_near_are_told() {
     assert_eq!(near_services(&json!({ "near": [] })), None);
     assert_eq!(near_services(&Value::Null), None);
 }
+
+#[test]
+fn a_trace_without_its_root_is_named_by_its_first_span() {
+    let shown = |trace: Value| format!("{} {}", trace_service(&trace), trace_name(&trace));
+    let span = json!({ "service": "pay", "name": "charge" });
+    assert_eq!(shown(json!({ "root": span })), "pay charge");
+    assert_eq!(shown(json!({ "root": null, "first": span })), "pay charge (not the root)");
+}

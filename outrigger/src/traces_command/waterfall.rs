@@ -29,8 +29,11 @@ pub(super) fn drawn(answer: &Value, columns: usize) -> String {
         drawing.span(number, &mut is_drawn, &mut out);
     }
     drawing.view.logs_of(drawing.logs.get("").map_or(&[], Vec::as_slice), 0, &mut out);
-    if answer["has_more_spans"] == true || answer["has_more_logs"] == true {
-        out.push_str("the trace is longer than one answer: its oldest spans or records are missing\n");
+    if answer["has_more_spans"] == true {
+        out.push_str("the trace is longer than one answer: its root, its errors and its longest spans are shown\n");
+    }
+    if answer["has_more_logs"] == true {
+        out.push_str("the trace is longer than one answer: its oldest log records are missing\n");
     }
     out
 }
@@ -43,8 +46,8 @@ fn headline(answer: &Value, logs: usize) -> String {
     let spans = trace["spans"].as_u64().unwrap_or(0);
     format!(
         "{} {}  {}  {}, {} failed, {}  {}  {}\n",
-        text(&trace["root"]["service"]),
-        text(&trace["root"]["name"]),
+        super::trace_service(trace),
+        super::trace_name(trace),
         duration(&trace["duration_nano"]),
         counted(spans, "span"),
         trace["errors"],

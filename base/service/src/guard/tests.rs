@@ -209,3 +209,24 @@ fn a_header_block_has_a_ceiling() {
     let too_long = "v".repeat(limit - overhead + 1);
     assert_eq!(Guard::default().check(&request(GET, "/", &[("x-a", &too_long)])), Err(Refusal::HeaderTooLarge));
 }
+
+#[test]
+fn an_encoded_slash_passes_only_within_a_name() {
+    let guard = Guard::default().with_names_in(["/services/{service}/operations"]);
+    for name in ["shop%2Fcart", "a%2fb%2Fc", "%2Fusr%2Fbin%2Fapp.py", "https:%2F%2Fshop"] {
+        assert_eq!(guard.check(&request(GET, &format!("/services/{name}/operations"), &[])), Ok(()), "{name}");
+    }
+    for path in [
+        "/services/..%2Fmetrics/operations",
+        "/services/a%2f..%2F../operations",
+        "/services/a%2F%2e%2e/operations",
+        "/services/a%2F%5Cb/operations",
+        "/services/a%2F%00/operations",
+        "/services/a%2Foperations",
+        "/services%2Fa/b/operations",
+        "/services/a%2Fb/operations/more",
+        "/ui/a%2Fb/operations",
+    ] {
+        assert_eq!(guard.check(&request(GET, path, &[])), Err(Refusal::Path), "{path}");
+    }
+}

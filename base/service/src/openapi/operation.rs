@@ -199,6 +199,11 @@ impl Operation {
         self
     }
 
+    /// Its path, with parameters in braces.
+    pub fn path(&self) -> &str {
+        &self.path
+    }
+
     pub(super) fn path_parameters(&self) -> impl Iterator<Item = &str> {
         self.path.split('/').filter_map(|segment| segment.strip_prefix('{')?.strip_suffix('}'))
     }

@@ -47,7 +47,7 @@ struct JaegerSpan<'a> {
     tags: Vec<JaegerTag<'a>>,
     #[serde(rename = "traceID")]
     trace_id: Text<TraceId>,
-    warnings: (),
+    warnings: Option<&'a [String]>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -78,17 +78,40 @@ struct JaegerTag<'a> {
 pub(super) fn write_trace(id: TraceId, trace: &TraceAnswer, out: &mut impl Write) -> io::Result<()> {
     let mut processes = Processes::default();
     let labels = ServiceLabels::of(trace.records.iter());
+    let warnings = Some(warnings(trace)).filter(|warnings| !warnings.is_empty());
+    let warned = warned_span(trace);
     out.write_all(b"{\"spans\":[")?;
     for (place, record) in trace.records.iter().enumerate() {
         out.write_all(if place > 0 { b"," } else { b"" })?;
-        serde_json::to_writer(&mut *out, &span(id, record, processes.number_of(&record.stream, &labels)))?;
+        let mut span = span(id, record, processes.number_of(&record.stream, &labels));
+        span.warnings = warnings.as_deref().filter(|_| warned.is_some_and(|warned| std::ptr::eq(warned, record)));
+        serde_json::to_writer(&mut *out, &span)?;
     }
     out.write_all(b"],\"processes\":{")?;
     for (place, (text, number)) in processes.by_text.iter().enumerate() {
         write!(out, "{}\"p{number}\":{text}", if place > 0 { "," } else { "" })?;
     }
-    let warnings = trace.cut_short.map(|reason| vec![format!("spans may be missing: {}", reason.name())]);
     write!(out, "}},\"traceID\":\"{id}\",\"warnings\":{}}}", text_of(&warnings))
+}
+
+/// Says why spans of a trace are missing.
+pub(super) fn warnings(trace: &TraceAnswer) -> Vec<String> {
+    let too_long = trace.has_more.then(|| {
+        let count = trace.records.len();
+        format!(
+            "the trace is too long: only {count} spans are shown, with its root, its errors and its longest spans first"
+        )
+    });
+    too_long
+        .into_iter()
+        .chain(trace.cut_short.map(|reason| format!("spans may be missing: {}", reason.name())))
+        .collect()
+}
+
+/// The span that carries the warnings of its trace, since Grafana shows only those of spans: the root, or the first.
+pub(super) fn warned_span(trace: &TraceAnswer) -> Option<&Record> {
+    let is_root = |record: &&Record| record.span.is_some_and(|span| span.parent_span_id.is_none());
+    trace.records.iter().find(is_root).or(trace.records.first())
 }
 
 /// The processes of a trace, which are numbered from 1 on.
@@ -165,7 +188,7 @@ fn span(trace_id: TraceId, record: &Record, process: usize) -> JaegerSpan<'_> {
         start_time: record.position.time.0.div_euclid(NANOS_PER_MICRO),
         tags,
         trace_id: Text(trace_id),
-        warnings: (),
+        warnings: None,
     }
 }
 
@@ -183,14 +206,14 @@ fn log(event: &Value) -> JaegerLog<'_> {
     JaegerLog { fields, timestamp: time.div_euclid(NANOS_PER_MICRO) }
 }
 
-fn at<'v>(value: &'v Value, key: &str) -> Option<&'v Value> {
+pub(super) fn at<'v>(value: &'v Value, key: &str) -> Option<&'v Value> {
     match value {
         Value::Map(entries) => entries.iter().find(|(name, _)| &**name == key).map(|(_, value)| value),
         _ => None,
     }
 }
 
-fn text_at(value: &Value, key: &str) -> String {
+pub(super) fn text_at(value: &Value, key: &str) -> String {
     match at(value, key) {
         Some(Value::Str(text)) => text.to_string(),
         _ => String::new(),

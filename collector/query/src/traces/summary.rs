@@ -6,6 +6,7 @@ use basics::Timestamp;
 use evaluate::{QueryError, QueryGuard, Question, Stop};
 use model::{Filter, Record, ServiceId, ServiceNames, SpanId, SpanStatus, TraceId};
 use signals::RecordColumns;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
 /// A trace in one line.
@@ -19,6 +20,8 @@ pub struct TraceSummary {
     pub end: Timestamp,
     /// Its first span without a parent; `None` while that is missing.
     pub root: Option<RootSpan>,
+    /// While the root is missing, its first span, which names the trace instead.
+    pub first: Option<RootSpan>,
     /// How many spans it has.
     pub spans: u64,
     /// How many of them failed.
@@ -62,13 +65,23 @@ struct Seen<'a> {
     service: &'a ServiceId,
 }
 
+/// The least span names its trace: one without a parent, then the earliest, then the longest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    has_parent: bool,
+    start: i64,
+    duration: Reverse<i64>,
+}
+
 /// A summary that is being made.
 #[derive(Debug, Default)]
 pub(super) struct Draft {
     start: Option<i64>,
     end: i64,
     /// Services get their labels when all of them are known.
-    root: Option<(ServiceId, RootSpan)>,
+    named_by: Option<(Rank, ServiceId, RootSpan)>,
+    /// What was reserved for `named_by`.
+    name_bytes: u64,
     spans: u64,
     errors: u64,
     matched: u64,
@@ -94,15 +107,8 @@ impl Draft {
         }
     }
 
-    /// True when a root that starts at this time would come before the known one.
-    fn has_no_root_before(&self, start: i64) -> bool {
-        self.root.as_ref().is_none_or(|(_, root)| start < root.start.0)
-    }
-
-    fn offer_root(&mut self, start: i64, make: impl FnOnce() -> (ServiceId, RootSpan)) {
-        if self.has_no_root_before(start) {
-            self.root = Some(make());
-        }
+    fn would_be_named_by(&self, rank: Rank) -> bool {
+        self.named_by.as_ref().is_none_or(|(known, ..)| rank < *known)
     }
 
     fn absorb(&mut self, other: Draft) {
@@ -113,8 +119,8 @@ impl Draft {
         self.errors += other.errors;
         self.matched += other.matched;
         other.services.iter().for_each(|(service, spans, errors)| self.share(service, *spans, *errors));
-        if let Some(root) = other.root {
-            self.offer_root(root.1.start.0, || root);
+        if other.named_by.as_ref().is_some_and(|(rank, ..)| self.would_be_named_by(*rank)) {
+            self.named_by = other.named_by;
         }
     }
 
@@ -130,12 +136,16 @@ impl Draft {
         }
         let share = |(service, (spans, errors))| ServiceShare { service, spans, errors };
         let mut services: Vec<ServiceShare> = by_label.into_iter().map(share).collect();
-        services.sort_by_key(|share| std::cmp::Reverse(share.spans));
+        services.sort_by_key(|share| Reverse(share.spans));
+        let (rank, service, span) = self.named_by?;
+        let span = Some(RootSpan { service: names.label(&service), ..span });
+        let (root, first) = if rank.has_parent { (None, span) } else { (span, None) };
         Some(TraceSummary {
             trace_id,
             start: Timestamp(self.start?),
             end: Timestamp(self.end),
-            root: self.root.map(|(service, root)| RootSpan { service: names.label(&service), ..root }),
+            root,
+            first,
             spans: self.spans,
             errors: self.errors,
             matched: self.matched,
@@ -154,13 +164,14 @@ impl TraceSummary {
             let start = record.position.time;
             let is_error = span.status == SpanStatus::Error;
             draft.add(&Seen { start: start.0, duration: span.duration_nanos, is_error, is_match: false, service });
-            if span.parent_span_id.is_none() {
+            let has_parent = span.parent_span_id.is_some();
+            let rank = Rank { has_parent, start: start.0, duration: Reverse(span.duration_nanos) };
+            if draft.would_be_named_by(rank) {
                 let mut name = String::new();
                 record.body.plain_text(&mut name);
                 let span_id = record.span_id;
-                draft.offer_root(start.0, || {
-                    (service.clone(), RootSpan { span_id, service: "".into(), name: name.into(), start })
-                });
+                let span = RootSpan { span_id, service: "".into(), name: name.into(), start };
+                draft.named_by = Some((rank, service.clone(), span));
             }
         }
         let names = draft.service_ids().collect();
@@ -264,12 +275,16 @@ impl Accumulator for Summaries {
                 is_match: asked.has(place),
                 service,
             });
-            if spans.parent_span_id(row).is_none() && draft.has_no_root_before(start) {
+            let has_parent = spans.parent_span_id(row).is_some();
+            let rank = Rank { has_parent, start, duration: Reverse(spans.durations()[row]) };
+            if draft.would_be_named_by(rank) {
                 let name = columns.body().value(row);
-                held.take((service_bytes + name.len()) as u64)?;
+                let bytes = (service_bytes + name.len()) as u64;
+                held.take(bytes.saturating_sub(draft.name_bytes))?;
+                draft.name_bytes = draft.name_bytes.max(bytes);
                 let span_id = columns.span_id(row);
                 let root = RootSpan { span_id, service: "".into(), name: name.into(), start: Timestamp(start) };
-                draft.root = Some((service.clone(), root));
+                draft.named_by = Some((rank, service.clone(), root));
             }
         }
         Ok(())

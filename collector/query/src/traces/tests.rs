@@ -2,18 +2,29 @@ use super::*;
 use crate::tests::fixture::{TENANT, patient_guard};
 use basics::{Clock, MemoryBudget, Timestamp};
 use model::Signal;
+use parts::PartSettings;
 use signals::{NewRecords, RecordStore};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use testkit::faulty_disk::FaultyDisk;
 use testkit::spans::{failed, span, span_batch_of};
 
 /// Each request is a batch of its own, so that the spans of a trace are stored apart.
 fn snapshot_of(requests: &[Vec<Record>]) -> Snapshot {
-    let store = RecordStore::new(Signal::Spans);
+    stored(requests, false)
+}
+
+fn stored(requests: &[Vec<Record>], is_sealed: bool) -> Snapshot {
+    let (disk, settings) = (Arc::new(FaultyDisk::new(1)), PartSettings { group_records: 9, ..PartSettings::SEALED });
+    let store = RecordStore::open_with(Signal::Spans, disk, std::path::Path::new("/data/spans"), settings).unwrap();
     for (position, spans) in (1..).zip(requests) {
         let batch = span_batch_of(spans);
         let received = Timestamp(0);
         store.append(vec![NewRecords { tenant: TENANT, position, received, batch, ordinals: None, reservation: None }]);
+        if is_sealed {
+            assert!(store.freeze());
+            store.seal().unwrap();
+        }
     }
     store.snapshot(TENANT)
 }
@@ -118,4 +129,49 @@ fn one_trace_comes_with_all_its_spans_in_order() {
     let cut = trace(&dataset(), id, 2, &patient_guard()).unwrap();
     assert_eq!((cut.records.len(), cut.has_more), (2, true));
     assert!(trace(&dataset(), TraceId::new([9; 16]).unwrap(), 2, &patient_guard()).unwrap().records.is_empty());
+}
+
+#[test]
+fn a_trace_that_is_too_long_keeps_its_root_then_errors_then_the_longest() {
+    let steps = (10..60).map(|id| span("job", "step", (1, id, 1), id.into(), 5)).collect();
+    let early = vec![
+        span("job", "root", (1, 1, 0), 1, 2),
+        failed(span("job", "failed", (1, 2, 1), 2, 1)),
+        span("job", "long", (1, 3, 1), 3, 900),
+    ];
+    let requests = [early, steps];
+    for is_sealed in [false, true] {
+        let snapshot = stored(&requests, is_sealed);
+        let kept = |limit| {
+            let found = trace(&snapshot, TraceId::new([1; 16]).unwrap(), limit, &patient_guard()).unwrap();
+            (found.records.iter().map(|record| record.position.time.0).collect::<Vec<_>>(), found.has_more)
+        };
+        assert_eq!(kept(1), (vec![1], true));
+        assert_eq!(kept(2), (vec![1, 2], true));
+        assert_eq!(kept(4), (vec![1, 2, 3, 59], true));
+        assert_eq!((kept(52).1, kept(53).1, kept(53).0.len()), (true, false, 53));
+    }
+}
+
+#[test]
+fn a_trace_without_its_root_is_named_by_its_first_span() {
+    let late = vec![span("bank", "charge", (1, 3, 2), 20, 5)];
+    let tied = vec![span("pay", "inner", (1, 4, 2), 10, 5), span("pay", "outer", (1, 2, 1), 10, 50)];
+    let root = vec![span("gateway", "root", (1, 1, 0), 30, 5)];
+    let requests = [late, tied, root];
+    for is_sealed in [false, true] {
+        for (count, root, first) in
+            [(1, None, Some("bank charge")), (2, None, Some("pay outer")), (3, Some("gateway root"), None)]
+        {
+            let snapshot = stored(&requests[..count], is_sealed);
+            let listed =
+                traces(&snapshot, &request("", TracesOrder::Newest, 1), &patient_guard()).unwrap().traces.remove(0);
+            let whole = trace(&snapshot, listed.trace_id, 10, &patient_guard()).unwrap();
+            for summary in [TraceSummary::of(listed.trace_id, &whole.records).unwrap(), listed] {
+                let [found_root, found_first] = [summary.root, summary.first]
+                    .map(|span| span.map(|span| format!("{} {}", span.service, span.name)));
+                assert_eq!((found_root.as_deref(), found_first.as_deref()), (root, first));
+            }
+        }
+    }
 }

@@ -119,7 +119,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Jaeger: the services of the last 24 hours */
+        /** Jaeger: the services that have spans */
         get: {
             parameters: {
                 query?: never;
@@ -231,12 +231,12 @@ export interface paths {
                     service?: string;
                     /** @description In microseconds since 1970. */
                     start?: string;
-                    /** @description `name:value`. */
-                    tag?: string;
-                    /** @description A JSON object of names and values. */
-                    tags?: string;
-                    /** @description Returns this one trace instead of searching. */
-                    traceID?: string;
+                    /** @description `name:value`. May be repeated. */
+                    tag?: string[];
+                    /** @description A JSON object of names and values. May be repeated. */
+                    tags?: string[];
+                    /** @description Returns this trace instead of searching. May be repeated. */
+                    traceID?: string[];
                 };
                 header?: never;
                 path?: never;
@@ -4780,6 +4780,221 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v3/operations": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Jaeger v3: the operations of a service */
+        get: {
+            parameters: {
+                query: {
+                    service: string;
+                    spanKind?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The operations. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            /** @description Why the answer is incomplete. */
+                            error?: {
+                                /** Format: uint16 */
+                                httpCode: number;
+                                message: string;
+                            } | null;
+                            operations: components["schemas"]["JaegerOperation"][];
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v3/services": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Jaeger v3: the services that have spans */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Their names. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            /** @description Why the answer is incomplete. */
+                            error?: {
+                                /** Format: uint16 */
+                                httpCode: number;
+                                message: string;
+                            } | null;
+                            services: string[];
+                        };
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v3/traces": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Jaeger v3: searches traces */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A JSON object of names and values. */
+                    "query.attributes"?: string;
+                    "query.duration_max"?: string;
+                    "query.duration_min"?: string;
+                    "query.operation_name"?: string;
+                    /** @description Maximum number of traces; also read as `query.num_traces`. */
+                    "query.search_depth"?: string;
+                    "query.service_name"?: string;
+                    "query.start_time_max"?: string;
+                    /** @description RFC 3339. */
+                    "query.start_time_min"?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Their spans. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            /** @description Why the answer is incomplete. */
+                            error?: {
+                                /** Format: uint16 */
+                                httpCode: number;
+                                message: string;
+                            } | null;
+                            result: {
+                                /** @description As in OTLP's JSON. */
+                                resourceSpans: unknown[];
+                            };
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v3/traces/{trace_id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Jaeger v3: one trace */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    trace_id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Its spans. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            /** @description Why the answer is incomplete. */
+                            error?: {
+                                /** Format: uint16 */
+                                httpCode: number;
+                                message: string;
+                            } | null;
+                            result: {
+                                /** @description As in OTLP's JSON. */
+                                resourceSpans: unknown[];
+                            };
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/metrics/fleet": {
         parameters: {
             query?: never;
@@ -6724,7 +6939,7 @@ export interface components {
             startTime: number;
             tags: components["schemas"]["JaegerTag"][];
             traceID: string;
-            warnings: null;
+            warnings: string[] | null;
         };
         JaegerTag: {
             key: string;
@@ -7704,7 +7919,7 @@ export interface components {
             cut_short: components["schemas"]["CutShortReason"];
             /** @description The oldest log records are missing. */
             has_more_logs: boolean;
-            /** @description The oldest spans are missing. */
+            /** @description Spans are missing. Roots are kept first, then errors, then the longest. */
             has_more_spans: boolean;
             logs: components["schemas"]["Record"][];
             /** @description With `compact=true`: the resources and scopes of the spans. */
@@ -7733,6 +7948,8 @@ export interface components {
              * @description Spans that failed.
              */
             errors: number;
+            /** @description Only while `root` is null: its first span, which names the trace instead. */
+            first?: components["schemas"]["RootSpan"];
             /**
              * Format: uint64
              * @description In a search: the spans that match the query.

@@ -33,6 +33,8 @@ export interface TraceSummary {
   duration_nano: number;
   /** Null when the first span is missing. */
   root: { service: string; name: string; span_id: string } | null;
+  /** While the root is missing, the earliest span. */
+  first?: { service: string; name: string };
   spans: number;
   errors: number;
   matched?: number;

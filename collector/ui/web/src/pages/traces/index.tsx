@@ -28,14 +28,14 @@ const text = texts({
     title: 'Traces', label: 'Search traces', hint: 'service:checkout status:error duration>250ms, or a trace id',
     above: (most: string) => `${most} spans`, below: (most: string) => `${most} failed`,
     traces: (count: string) => `${count} ${count === '1' ? 'trace' : 'traces'}`, newest: 'Newest', slowest: 'Slowest', errors: 'Only errors',
-    spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`, failed: (count: string) => `${count} failed`, rootless: 'its first span has not arrived',
+    spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`, failed: (count: string) => `${count} failed`, rootless: 'its root span has not arrived',
     more: 'More', error: 'error',
   },
   ko: {
     title: '트레이스', label: '트레이스 검색', hint: 'service:checkout status:error duration>250ms 또는 트레이스 ID',
     above: (most: string) => `스팬 ${most}`, below: (most: string) => `실패 ${most}`,
     traces: (count: string) => `트레이스 ${count}개`, newest: '최신순', slowest: '느린순', errors: '오류만',
-    spans: (count: string) => `스팬 ${count}개`, failed: (count: string) => `실패 ${count}개`, rootless: '첫 스팬이 아직 도착하지 않음',
+    spans: (count: string) => `스팬 ${count}개`, failed: (count: string) => `실패 ${count}개`, rootless: '루트 스팬이 아직 도착하지 않음',
     more: '더 보기', error: '오류',
   },
 });
@@ -94,12 +94,14 @@ export default function TracesPage() {
 
 function Row({ trace, most }: { trace: TraceSummary; most: number }) {
   const time = ofNanoseconds(trace.time_unix_nano);
+  const named = trace.root ?? trace.first;
   return (
     <li class={trace.errors > 0 ? 'e' : undefined}>
       <time title={told(time)}>{precise(time)}</time>
       {trace.errors > 0 ? <abbr title={text().error}>E</abbr> : <i />}
       <a href={href(`/trace/${trace.trace_id}`)}>
-        {trace.root ? <><b class={colourOf(trace.root.service)}>{trace.root.service}</b> {trace.root.name}</> : <em>{text().rootless}</em>}
+        {named && <><b class={colourOf(named.service)}>{named.service}</b> {named.name}</>}
+        {!trace.root && <em> ({text().rootless})</em>}
       </a>
       <span class="took">{duration(trace.duration_nano)}</span>
       <span class="long"><i style={{ width: `${Math.max(0.5, (trace.duration_nano / most) * 100)}%` }} /></span>
