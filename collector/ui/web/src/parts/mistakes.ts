@@ -21,7 +21,7 @@ const KOREAN: [english: string, korean: string][] = [
   ['a range reads [a TO b], {a TO b} leaves its ends out, * leaves a side open; text with brackets needs quotes', '범위는 [a TO b]로 씁니다. {a TO b}는 양 끝을 빼고, *는 한쪽을 열어 둡니다. 대괄호가 든 글자는 따옴표로 묶으세요'],
   ['one end of this range is a number and the other is text', '범위의 한쪽은 숫자이고 다른 쪽은 글자입니다'],
   ['one end of this range is an IPv4 address and the other an IPv6 address', '범위의 한쪽은 IPv4이고 다른 쪽은 IPv6입니다'],
-  ['no address lies in this range: its start comes after its end', '범위의 시작 주소가 끝 주소보다 뒤에 있습니다'],
+  ['this range is empty: its start comes after its end', '범위의 시작 주소가 끝 주소보다 뒤에 있습니다'],
   ['the slash is followed by the prefix length, 0 to {}; quotes make it text', '슬래시 뒤에는 고정할 비트 수를 0~{}로 씁니다. 글자로 찾으려면 따옴표로 묶으세요'],
   ['= and in ask for whole values; use : with stars, or quotes where the star is meant itself', '=와 in은 값 전체를 비교합니다. 별표는 :와 함께 쓰고, 별표 글자는 따옴표로 묶으세요'],
   ['a word has at most {} stars inside; in quotes a star is itself', '단어 안의 별표는 {}개까지입니다. 별표 글자는 따옴표로 묶으세요'],
