@@ -1,11 +1,12 @@
 //! The allocator, and when it returns freed memory to the system.
 //!
 //! mimalloc keeps freed pages for a second or longer, because reusing them is cheaper than new ones. Under a load of large
-//! requests that doubles the resident memory, and a container is killed for it. So while more than the memory budget is
-//! resident, freed pages are returned at once.
+//! requests that doubles the resident memory, and a container is killed for it. So while more than half of the memory
+//! budget is resident, pages are returned when they are freed. Above the whole budget, older free pages are collected too.
 
 use service::Shutdown;
 use service::telemetry::resident_bytes;
+use std::ffi::{c_int, c_long};
 use std::time::Duration;
 
 #[global_allocator]
@@ -15,17 +16,26 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How often freed pages are returned while it is above the budget. A thread allocates some 10 MiB in that time.
 const PURGE_INTERVAL: Duration = Duration::from_millis(10);
+/// `mi_option_purge_delay` in mimalloc.h: for how many milliseconds a freed page is kept.
+const PURGE_DELAY: c_int = 15;
 
-#[expect(unsafe_code, reason = "the crate `mimalloc` links this function and does not wrap it")]
-// SAFETY: this is its signature in mimalloc.h, and any thread may call it at any time.
+#[expect(unsafe_code, reason = "the crate `mimalloc` links these functions and does not wrap them")]
+// SAFETY: these are their signatures in mimalloc.h. Any thread may collect at any time. An option is one word, which only one
+// task writes; other threads see the old delay or the new one.
 unsafe extern "C" {
     safe fn mi_collect(force: bool);
+    safe fn mi_option_get(option: c_int) -> c_long;
+    safe fn mi_option_set(option: c_int, value: c_long);
 }
 
-/// Returns freed pages whenever more than `budget_bytes` are resident, until the process stops.
+/// Returns freed pages sooner as the resident memory nears `budget_bytes`, until the process stops.
 pub(crate) async fn purge_above(budget_bytes: u64, shutdown: Shutdown) {
+    let usual_delay = mi_option_get(PURGE_DELAY);
     loop {
-        let is_above = resident_bytes().is_some_and(|bytes| bytes > budget_bytes);
+        let resident = resident_bytes().unwrap_or(0);
+        // From half on, because a burst between two checks can take the other half.
+        mi_option_set(PURGE_DELAY, if resident > budget_bytes / 2 { 0 } else { usual_delay });
+        let is_above = resident > budget_bytes;
         if is_above {
             basics::carry_on(tokio::task::spawn_blocking(|| mi_collect(true)).await, "the next round tries again");
         }
