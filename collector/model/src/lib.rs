@@ -62,7 +62,7 @@ pub use series::{
 pub use service::{PROXIED_SERVICE_KEY, ServiceId, ServiceNames, UNNAMED_SERVICE, is_placeholder_service};
 pub use severity::{Level, Severity};
 pub use signal::Signal;
-pub use span::{AddedAttribute, AddedAttributes, Span, SpanKind, SpanStatus};
+pub use span::{AddedAttribute, AddedAttributes, SAMPLING_WEIGHT_MAX, Span, SpanKind, SpanStatus, sampling_weight};
 pub use stream::{Attributes, EntityRef, Stream};
 pub use telemetry::Telemetry;
 pub use text_column::TextColumn;

@@ -29,6 +29,23 @@ impl Span {
     }
 }
 
+/// How many spans a sampled span stands for, by the threshold in its W3C `tracestate`: 4 for `ot=th:c`.
+///
+/// OpenTelemetry calls this the adjusted count. It need not be a whole number. It is 1 without a valid threshold, and at
+/// most [`SAMPLING_WEIGHT_MAX`].
+pub fn sampling_weight(trace_state: &str) -> f64 {
+    let own = trace_state.split(',').find_map(|member| member.trim_matches([' ', '\t']).strip_prefix("ot="));
+    let threshold = own.and_then(|own| own.split(';').find_map(|field| field.strip_prefix("th:")));
+    let Some(digits) = threshold.filter(|digits| digits.len() <= 14) else { return 1.0 };
+    // The digits are a hexadecimal fraction: the share of spans that were dropped.
+    let dropped =
+        digits.chars().rev().try_fold(0.0, |rest, digit| Some((f64::from(digit.to_digit(16)?) + rest) / 16.0));
+    dropped.map_or(1.0, |dropped: f64| (1.0 / (1.0 - dropped)).min(SAMPLING_WEIGHT_MAX))
+}
+
+/// The most that one span counts for, so that sums of weights stay exact.
+pub const SAMPLING_WEIGHT_MAX: f64 = 16_777_216.0;
+
 /// The role of a span in a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum SpanKind {

@@ -18,3 +18,20 @@ fn added_attributes_keep_their_order_whatever_is_added_first() {
     assert_eq!(added.iter().map(AddedAttribute::key).collect::<Vec<_>>(), ["status_message", "links"]);
     assert_eq!(added.count(), 2);
 }
+
+#[test]
+fn a_span_counts_for_as_many_as_its_threshold_says() {
+    for (state, want) in [
+        ("ot=th:0", 1.0),
+        ("ot=th:8", 2.0),
+        ("ot=th:c", 4.0),
+        ("ot=th:4", 4.0 / 3.0),
+        ("a=th:8, ot=rv:1234567890abcd;th:f0 ,b=c", 16.0),
+        ("ot=th:ffffffffffffff", SAMPLING_WEIGHT_MAX),
+    ] {
+        assert!((sampling_weight(state) - want).abs() < 1e-12, "{state}");
+    }
+    for state in ["", "ot=", "ot=th:", "ot=th:g", "ot=th:+8", "ot=th:800000000000000", "not=th:8", "ot=path:8"] {
+        assert!((sampling_weight(state) - 1.0).abs() < 1e-12, "{state}");
+    }
+}
