@@ -363,13 +363,18 @@ fn messages_of_a_consumer_that_dies_in_mid_lease_go_to_the_next_one() {
     });
     until("everything is taken", || super::count(&broker, "in") == 0);
     // It has them, and is never heard of again.
-    let held = bridge.pull(json!({ "max_messages": 40, "lease_ms": 4_000 }));
+    const LEASE: Duration = Duration::from_secs(4);
+    let leased = Instant::now();
+    let held = bridge.pull(json!({ "max_messages": 40, "lease_ms": LEASE.as_millis() }));
     assert_eq!(held.len(), 40);
     let others = consumed(bridge.address);
-    assert!(held.iter().all(|message| others.iter().all(|id| message["id"] != id.as_str())), "they are leased");
+    let is_held = |message: &Value| others.iter().all(|id| message["id"] != id.as_str());
+    assert!(held.iter().all(is_held) || leased.elapsed() >= LEASE, "they are leased");
     let begun = Instant::now();
     let mut found = others;
-    while found.len() < answered.lock().unwrap().len() && begun.elapsed() < PATIENCE {
+    // Counting would not do: `found` also has the messages whose confirmation came after the publisher had stopped.
+    let is_complete = |found: &[String]| answered.lock().unwrap().is_subset(&found.iter().cloned().collect());
+    while !is_complete(&found) && begun.elapsed() < PATIENCE {
         found.extend(consumed(bridge.address));
     }
     check_account("after the lease", &answered, &found, 0);
