@@ -198,7 +198,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let (spans, spans_plan) = open_signal(id, Signal::Spans, &settings, &disk, &budget, &admission)?;
     let metrics_settings = MetricsSettings {
         data_dir: &settings.data_dir,
-        fleet: settings.metrics,
+        fleet: settings.metrics.clone(),
         retention: settings.metrics_retention,
         rules: settings.retention_of(Telemetry::Metrics, settings.metrics_retention, tenants.clone()),
         memory_bytes: budget.limit_bytes(),

@@ -153,6 +153,10 @@ pub struct MetricsConfig {
     /// and the metric and label with the most series are reported.
     #[schemars(range(min = 1, max = 10_000_000))]
     pub series: u32,
+    /// Attributes of resources that become labels of each series sent by OTLP, such as `service.name`, which boards made
+    /// for OpenTelemetry filter by. Otherwise only `target_info` has them.
+    #[schemars(length(max = 64))]
+    pub resource_labels: Vec<String>,
     /// How long their history is kept. Older samples are rejected when they arrive.
     #[schemars(extend("x-least" = "1h"))]
     pub retention: ConfigDuration,
@@ -229,6 +233,7 @@ impl Default for MetricsConfig {
     fn default() -> Self {
         MetricsConfig {
             series: FleetSettings::default().series_max,
+            resource_labels: Vec::new(),
             retention: ConfigDuration(IngestSettings::default().retention),
             retention_rules: Vec::new(),
             retention_bytes: None,
@@ -305,7 +310,10 @@ impl CollectorConfig {
             },
             logs: self.logs.settings(),
             spans: self.traces.settings(),
-            metrics: FleetSettings { series_max: self.metrics.series },
+            metrics: FleetSettings {
+                series_max: self.metrics.series,
+                resource_labels: self.metrics.resource_labels.iter().map(|key| key.as_str().into()).collect(),
+            },
             rules: self.rules.settings(),
             forward: self.forward.iter().map(ForwardConfig::settings).collect(),
             retention_rules: self

@@ -86,7 +86,7 @@ pub enum Metric {
     /// Fleet: points that are not shown.
     FleetLeftOutPoints,
     /// Fleet: points that show two writers of one series.
-    FleetWriterChanges,
+    FleetFurtherWriterPoints,
     /// Forwarded requests, by outcome.
     ForwardedRequests,
     /// Requests waiting to be forwarded.
@@ -138,7 +138,7 @@ impl Metric {
         Metric::FleetSeries,
         Metric::FleetMemoryBytes,
         Metric::FleetLeftOutPoints,
-        Metric::FleetWriterChanges,
+        Metric::FleetFurtherWriterPoints,
         Metric::ForwardedRequests,
         Metric::ForwardWaitingRequests,
         Metric::ForwardKeptRequests,
@@ -303,10 +303,10 @@ impl Metric {
                  kind of metric has (conflict).",
                 &["reason"],
             ),
-            Metric::FleetWriterChanges => MetricDef::counter(
-                "outrigger_fleet_writer_changes_total",
-                "Points whose start time shows that two senders take turns in one series, which makes its rates \
-                 wrong. Set service.instance.id.",
+            Metric::FleetFurtherWriterPoints => MetricDef::counter(
+                "outrigger_fleet_further_writer_points_total",
+                "Points of a second process in one series, which got a series with the label outrigger_writer. Set \
+                 service.instance.id.",
                 &[],
             ),
             Metric::ForwardedRequests => MetricDef::counter(
@@ -467,7 +467,7 @@ fn read_fleet(samples: &mut Samples, metrics: &MetricComponents) {
     set(samples, Metric::FleetMemoryBytes, &[], stats.memory_bytes);
     set(samples, Metric::FleetLeftOutPoints, &["limit"], stats.over_limit);
     set(samples, Metric::FleetLeftOutPoints, &["conflict"], stats.conflicting);
-    set(samples, Metric::FleetWriterChanges, &[], stats.writer_changes);
+    set(samples, Metric::FleetFurtherWriterPoints, &[], stats.further_writer_points);
 }
 
 fn read_forwarded(samples: &mut Samples, forwarded: &[Arc<ForwardRoute>]) {

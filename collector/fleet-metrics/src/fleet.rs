@@ -5,7 +5,8 @@ mod forget;
 use crate::exposition::{Format, Scrape, lock};
 use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
 use crate::snapshot::{self, SnapshotContent};
-use crate::table::{Family, Table};
+use crate::table::{Culprit, Family, Table};
+use crate::writers::TwoWriters;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp};
 use model::{DecodedMetrics, DecodedRecords, SeriesSink};
 use std::collections::BTreeMap;
@@ -14,15 +15,17 @@ use std::sync::{Arc, Mutex};
 use wire::remote_write::WrittenMetadata;
 
 /// What an operator may set.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FleetSettings {
     /// Most series of a tenant.
     pub series_max: u32,
+    /// The attributes of resources that become labels of each series sent by OTLP.
+    pub resource_labels: Vec<Box<str>>,
 }
 
 impl Default for FleetSettings {
     fn default() -> Self {
-        FleetSettings { series_max: SERIES_MAX }
+        FleetSettings { series_max: SERIES_MAX, resource_labels: Vec::new() }
     }
 }
 
@@ -53,8 +56,8 @@ pub struct FleetStats {
     pub over_limit: u64,
     /// Points whose metric has the name of another kind of metric.
     pub conflicting: u64,
-    /// Points whose start time showed that two writers take turns in their series.
-    pub writer_changes: u64,
+    /// Points whose start time showed that they come from a further writer of their series.
+    pub further_writer_points: u64,
 }
 
 /// The metadata of a metric.
@@ -83,17 +86,6 @@ pub struct LimitReached {
     pub values: u64,
 }
 
-/// Two senders write one series, because their resources do not tell them apart.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TwoWriters {
-    /// The tenant.
-    pub tenant: TenantId,
-    /// The metric.
-    pub metric: Box<str>,
-    /// The labels `instance` and `job` that both have, as a scrape shows them.
-    pub source: Box<str>,
-}
-
 impl FleetMetrics {
     /// Starts without any series. `seed` must be hard to guess: it keeps attackers from choosing names whose hashes
     /// collide.
@@ -117,7 +109,7 @@ impl FleetMetrics {
         batch: DecodedMetrics,
         sink: Option<&mut dyn SeriesSink>,
     ) {
-        self.change(&self.table(tenant), |table| table.take(batch, received, sink));
+        self.change(&self.table(tenant), |table| table.take(batch, &self.settings.resource_labels, received, sink));
     }
 
     /// Keeps the metadata of a remote write request. Call it within [`FleetMetrics::advance`].
@@ -199,14 +191,23 @@ impl FleetMetrics {
         reached
     }
 
-    /// Names a series that had two writers since the last call, for each tenant at most once in ten minutes.
-    pub fn find_two_writers(&self, now: Timestamp) -> Vec<TwoWriters> {
-        let find = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
-            let mut table = lock(&table);
-            let (family, source) = table.find_two_writers(now)?;
-            Some(TwoWriters { tenant, metric: family.name.clone(), source: source.labels.clone() })
+    /// The jobs of a tenant whose replicas write the same series.
+    pub fn two_writers(&self, tenant: TenantId) -> Vec<TwoWriters> {
+        lock(&self.table(tenant)).writers.jobs().cloned().collect()
+    }
+
+    /// Those of all tenants that no earlier call has returned.
+    pub fn new_two_writers(&self) -> Vec<(TenantId, TwoWriters)> {
+        let news = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
+            lock(&table).writers.news().into_iter().map(move |found| (tenant, found))
         };
-        self.tables().into_iter().filter_map(find).collect()
+        self.tables().into_iter().flat_map(news).collect()
+    }
+
+    /// The largest metric of a tenant, while its new series are being left out.
+    pub fn limit_reached(&self, tenant: TenantId) -> Option<LimitReached> {
+        let Culprit { metric, label, values } = lock(&self.table(tenant)).culprit.clone()?;
+        Some(LimitReached { tenant, metric, label, values })
     }
 
     /// Figures over all tenants.
@@ -218,7 +219,7 @@ impl FleetMetrics {
             stats.memory_bytes += table.bytes;
             stats.over_limit += table.left_out.over_limit;
             stats.conflicting += table.left_out.conflicting;
-            stats.writer_changes += table.writer_changes;
+            stats.further_writer_points += table.writers.points;
         }
         stats
     }

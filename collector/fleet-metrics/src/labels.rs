@@ -36,6 +36,14 @@ impl Labels {
         }
     }
 
+    /// Adds an attribute unless a label has its name already.
+    pub(crate) fn add_if_absent(&mut self, key: &str, value: &str) {
+        let name = label_name(cut(key, LABEL_BYTES_MAX));
+        if !self.pairs.iter().any(|label| Some(&label.name) == name.as_ref()) {
+            self.add(key, value.to_owned());
+        }
+    }
+
     /// How many there are.
     pub(crate) fn len(&self) -> usize {
         self.pairs.len()
@@ -87,6 +95,16 @@ pub(crate) fn push_label(out: &mut String, name: &str, value: &str) {
     out.push_str("=\"");
     push_escaped(out, cut(value, LABEL_BYTES_MAX), true);
     out.push('"');
+}
+
+/// A text of labels with one more, which replaces any of its name. An empty value removes it.
+pub(crate) fn with_label(text: &str, name: &str, value: &str) -> Box<str> {
+    let mut labels: Vec<_> = pairs(text).filter(|(other, _)| *other != name).chain([(name, value)]).collect();
+    labels.retain(|(_, value)| !value.is_empty());
+    labels.sort_by_key(|(name, _)| *name);
+    let mut text = String::new();
+    labels.into_iter().for_each(|(name, value)| push_label(&mut text, name, &unescaped(value)));
+    text.into()
 }
 
 /// Appends a text with its line ends and backslashes escaped, and its quotes too if `is_quoted`.

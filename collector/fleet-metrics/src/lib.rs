@@ -33,9 +33,11 @@ mod snapshot;
 mod spans;
 mod starts;
 mod table;
+mod writers;
 
 pub use exposition::{Format, Scrape};
-pub use fleet::{FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached, TwoWriters};
+pub use fleet::{FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached};
+pub use writers::TwoWriters;
 
 #[doc(hidden)]
 pub mod fuzz {

@@ -82,11 +82,14 @@ pub const EXEMPLAR_AGE_MAX: Duration = Duration::from_secs(86_400);
 /// Start times that differ by less may be the same moment, read from a clock twice.
 pub const START_JITTER_MS: i64 = 1_000;
 
-/// A series has one writer again after this many points without a sign of another. Until then its starts are ignored.
-pub const CALM_POINTS: u8 = 16;
+/// Further writers of one series that get a series of their own. The points of others are left out, and counted.
+pub const WRITERS_MAX: usize = 256;
 
-/// A series with two writers is reported at most this often for a tenant.
-pub const TWO_WRITERS_REPORT_EVERY: Duration = Duration::from_secs(600);
+/// Jobs of a tenant that are named for having two writers. Others are told apart all the same.
+pub const TWO_WRITERS_SHOWN_MAX: usize = 64;
+
+/// Such a job is named for this long after its writers last took turns.
+pub const TWO_WRITERS_SHOWN_FOR: Duration = Duration::from_secs(600);
 
 /// Most metrics of a tenant whose metadata from remote write is kept; that of further ones is not.
 pub const DESCRIBED_MAX: usize = 50_000;

@@ -119,7 +119,9 @@ impl Series {
         let zero_at_ms = if self.value == SeriesValue::Ended {
             self.starts = StartWatch::Unknown;
             self.begin(times);
-            times.began().map(millis).filter(|_| times.is_fresh() && self.born != born)
+            // Only what is counted begins at 0; a gauge had no value before its first.
+            let is_counted = matches!(kind, MetricKind::Counter(_) | MetricKind::Histogram(_));
+            times.began().map(millis).filter(|_| is_counted && times.is_fresh() && self.born != born)
         } else if matches!(kind, MetricKind::Counter(_) | MetricKind::Histogram(_)) && value != PointValue::Missing {
             let has_fallen = self.has_fallen(&value);
             let restart_ms = self.starts.judge(before, times.interval(), has_fallen);
@@ -149,10 +151,12 @@ impl Series {
     }
 
     /// A total that is lower than before was reset.
-    fn has_fallen(&self, value: &PointValue) -> bool {
+    pub(crate) fn has_fallen(&self, value: &PointValue) -> bool {
         match (&self.value, value) {
             (SeriesValue::Number(old, _), new) => number_of(new).is_some_and(|new| new < *old),
             (SeriesValue::Histogram(old), PointValue::Histogram(new)) => new.count < old.count,
+            (SeriesValue::Native(old), PointValue::Exponential(new)) => new.count < old.histogram.count,
+            (SeriesValue::Summary(old), PointValue::Summary(new)) => new.count < old.count,
             _ => false,
         }
     }

@@ -14,7 +14,7 @@ use std::ops::Deref;
 use wire::remote_write::{MetricType, WrittenMetadata};
 
 const MAGIC: &[u8; 8] = b"OTRFLEET";
-const VERSION: u32 = 3;
+const VERSION: u32 = 4;
 const CHECKSUM_BYTES: usize = 4;
 
 /// A value's kind in the file.
@@ -96,8 +96,7 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
         StartWatch::Steady => [1, 0],
         StartWatch::Moving => [2, 0],
         StartWatch::Suspected { delay_ms } => [3, delay_ms],
-        StartWatch::Shared { calm_points, is_repeated } => [4 + u8::from(is_repeated), calm_points],
-        StartWatch::Restarted => [6, 0],
+        StartWatch::Restarted => [4, 0],
     });
     out.0.push(u8::from(series.is_repeated));
     match &series.value {
@@ -184,6 +183,7 @@ pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<SnapshotC
         let tenant = TenantId(rest.u32().ok_or(SHORT)?);
         let mut table = Table::new(seed, series_max);
         rest.table(&mut table).ok_or("one of its series cannot be read")?;
+        table.find_writers();
         tables.push((tenant, table));
     }
     if rest.0.is_empty() { Ok(SnapshotContent { position, tables }) } else { Err("bytes follow its last series") }
@@ -282,8 +282,7 @@ impl<'a> SnapshotReader<'a> {
             [1, _] => StartWatch::Steady,
             [2, _] => StartWatch::Moving,
             [3, delay_ms] => StartWatch::Suspected { delay_ms },
-            [code @ (4 | 5), calm_points] => StartWatch::Shared { calm_points, is_repeated: code == 5 },
-            [6, _] => StartWatch::Restarted,
+            [4, _] => StartWatch::Restarted,
             _ => return None,
         };
         let is_repeated = self.byte()? != 0;

@@ -2,12 +2,11 @@
 //!
 //! A sender that follows the specification keeps the start until it restarts. Some senders instead move it along with
 //! each point and still send totals; taken at their word, each of their points would count in full. The two are told
-//! apart by what their starts have done so far. A start that moves back shows a second writer, whose points are no
-//! restarts either.
+//! apart by what their starts have done so far. The points of a second process never come here (`writers.rs`).
 //!
 //! Start at [`StartWatch::judge`].
 
-use crate::limits::{CALM_POINTS, FRESH, START_JITTER_MS};
+use crate::limits::{FRESH, START_JITTER_MS};
 
 /// The start and the time of a point, in milliseconds. A start of 0 is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,16 +30,9 @@ pub(crate) enum StartWatch {
     /// The same, but the last start was a restart if the next point repeats it. The restart is placed `delay_ms` later,
     /// so that it follows the point before.
     Suspected { delay_ms: u8 },
-    /// A point of another writer came, and `calm_points` have followed it. Once is usual when a process is replaced.
-    Shared { calm_points: u8, is_repeated: bool },
 }
 
 impl StartWatch {
-    /// Whether the last point showed again that two writers take turns.
-    pub(crate) fn has_alternated(self) -> bool {
-        self == StartWatch::Shared { calm_points: 0, is_repeated: true }
-    }
-
     /// Learns from a point that follows `before`. Returns the time of a restart, which is after the last point of the
     /// previous run. `has_fallen` says that a count is lower than before.
     pub(crate) fn judge(&mut self, before: Interval, point: Interval, has_fallen: bool) -> Option<i64> {
@@ -49,18 +41,6 @@ impl StartWatch {
         }
         let follows = before.start_ms != 0 && point.start_ms >= before.time_ms;
         let moved_ms = point.start_ms - before.start_ms;
-        // Replicas often start within the jitter of each other, but the total of one writer does not fall.
-        let is_twin = has_fallen && !follows && (1..=START_JITTER_MS).contains(&moved_ms.abs());
-        if moved_ms < -START_JITTER_MS || is_twin {
-            *self = StartWatch::Shared { calm_points: 0, is_repeated: matches!(self, StartWatch::Shared { .. }) };
-            return None;
-        }
-        if let StartWatch::Shared { calm_points, .. } = self
-            && *calm_points < CALM_POINTS
-        {
-            *calm_points += 1;
-            return None;
-        }
         if moved_ms == 0 {
             let StartWatch::Suspected { delay_ms } = std::mem::replace(self, StartWatch::Steady) else { return None };
             // A start at the time of its first point says that the true one is unknown.
@@ -77,7 +57,7 @@ impl StartWatch {
                 follows
                     && (before.time_ms + START_JITTER_MS + 1..point.time_ms - START_JITTER_MS).contains(&point.start_ms)
             }
-            StartWatch::Moving | StartWatch::Suspected { .. } | StartWatch::Shared { .. } => false,
+            StartWatch::Moving | StartWatch::Suspected { .. } => false,
         };
         *self = match *self {
             StartWatch::Steady | StartWatch::Restarted if is_restart => StartWatch::Restarted,

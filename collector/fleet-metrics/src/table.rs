@@ -16,13 +16,14 @@ use crate::history::{Recorded, Taken, record_point};
 use crate::labels::{Labels, cut, pairs};
 use crate::limits::{
     FORGET_AFTER, HELP_BYTES_MAX, LABEL_BYTES_MAX, METRIC_NAME_BYTES_MAX, NAME_CHARGE_BYTES, SCRAPERS_MAX,
-    SERIES_CHARGE_BYTES, STREAM_BYTES_MAX, TWO_WRITERS_REPORT_EVERY,
+    SERIES_CHARGE_BYTES, STREAM_BYTES_MAX,
 };
 use crate::names::{Ending, metric_name};
 use crate::native::Growth;
 use crate::series::{PointTimes, Series, SeriesValue, temporality_of};
 use crate::spans::SpanSeries;
 use crate::starts::StartWatch;
+use crate::writers::Writers;
 use basics::Timestamp;
 use model::{DecodedMetrics, MetricHead, MetricKind, PointValue, SeriesSink};
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -57,12 +58,7 @@ pub(crate) struct Table {
     /// The metadata from remote write, by the name of its metric.
     pub(crate) described: BTreeMap<Box<str>, Described>,
     pub(crate) left_out: LeftOut,
-    /// How often a series changed back from one writer to another.
-    pub(crate) writer_changes: u64,
-    /// The slot of the last such series since the last call of [`Table::find_two_writers`].
-    shared: Option<u32>,
-    /// When one was last reported.
-    reported_shared: Timestamp,
+    pub(crate) writers: Writers,
     /// The largest metric, while new series are being refused.
     pub(crate) culprit: Option<Culprit>,
     /// Points over the limit at the last search for the culprit.
@@ -169,6 +165,7 @@ struct Stream {
     /// `None` when a limit prevented a new source.
     source: Option<u32>,
     scope: std::sync::Arc<[(Box<str>, Box<str>)]>,
+    promoted: std::sync::Arc<[(Box<str>, Box<str>)]>,
 }
 
 /// A hasher that passes a precomputed hash through.
@@ -211,9 +208,7 @@ impl Table {
             growth_bytes_max: u64::MAX,
             described: BTreeMap::new(),
             left_out: LeftOut::default(),
-            writer_changes: 0,
-            shared: None,
-            reported_shared: Timestamp::MIN,
+            writers: Writers::default(),
             culprit: None,
             looked_at: 0,
             counted: SpanSeries::default(),
@@ -225,9 +220,15 @@ impl Table {
         }
     }
 
-    /// Adds points.
-    pub(crate) fn take(&mut self, batch: DecodedMetrics, received: Timestamp, mut sink: Option<&mut dyn SeriesSink>) {
-        let streams: Vec<Stream> = batch.streams.iter().map(|stream| self.stream(stream, received)).collect();
+    /// Adds points. `promoted` names the attributes of resources that become labels.
+    pub(crate) fn take(
+        &mut self,
+        batch: DecodedMetrics,
+        promoted: &[Box<str>],
+        received: Timestamp,
+        mut sink: Option<&mut dyn SeriesSink>,
+    ) {
+        let streams: Vec<Stream> = batch.streams.iter().map(|stream| self.stream(stream, promoted, received)).collect();
         let heads: Vec<u128> =
             batch.metrics.iter().map(|head| self.head_hash(head, streams[head.stream as usize].hash)).collect();
         let keys: Vec<u64> = batch.attributes.keys.iter().map(|key| self.text_hash(key)).collect();
@@ -265,11 +266,13 @@ impl Table {
             // An exemplar without a trace leads nowhere.
             own_exemplars.extend(sent.map(|(_, exemplar)| *exemplar).filter(|exemplar| exemplar.trace_id != [0; 16]));
             let growth = self.growth();
-            let Some(series) = place.and_then(|place| self.series.get_mut(place)) else { continue };
-            let before = series.bytes();
             let (start, time) = (batch.start_unix_nano[row], batch.time_unix_nano[row]);
-            let times = PointTimes { start, time, received, shown };
-            let (kind, is_newer) = (batch.metrics[metric].kind, time > series.time);
+            let (kind, times) = (batch.metrics[metric].kind, PointTimes { start, time, received, shown });
+            let Some((place, times)) = place.and_then(|place| self.writer_of(place, (kind, &value), times)) else {
+                continue;
+            };
+            let Some(series) = self.series.get_mut(place) else { continue };
+            let before = series.bytes();
             let taken = match value {
                 PointValue::Exponential(sent) => {
                     Taken::Native(series.take_native(temporality_of(kind), Some(*sent), times, growth))
@@ -279,10 +282,6 @@ impl Table {
                 }
                 other => series.take(kind, other, times, &mut self.bounds),
             };
-            if is_newer && series.is_repeated && series.starts.has_alternated() {
-                self.writer_changes += 1;
-                self.shared = place;
-            }
             if let Some(sink) = sink.as_deref_mut()
                 && let Some(family) = self.families.get(series.family)
             {
@@ -333,6 +332,7 @@ impl Table {
         for (key, value) in &*stream.scope {
             labels.add(key, value.to_string());
         }
+        stream.promoted.iter().for_each(|(key, value)| labels.add_if_absent(key, value));
         let labels = labels.beside_source().without(|name| matches!(name, "le" | "quantile")).into_text();
         let family = Family::new(name.into(), kind, unit.into(), cut(&head.description, HELP_BYTES_MAX).into());
         self.series_of(family, number, labels)
@@ -349,11 +349,8 @@ impl Table {
             self.left_out.conflict = Some(family.name);
             return None;
         }
-        if let Some(number) = known {
-            let hash = self.labels_hash(number, source, &labels);
-            if let Some(place) = self.places.get(&hash) {
-                return Some(*place);
-            }
+        if let Some(place) = known.and_then(|number| self.find_series(number, source, &labels)) {
+            return Some(place);
         }
         if !self.has_capacity() {
             self.left_out.over_limit += 1;
@@ -380,6 +377,16 @@ impl Table {
             value,
             recorded: Recorded::default(),
         }))
+    }
+
+    pub(crate) fn find_series(&self, family: u32, source: u32, labels: &str) -> Option<u32> {
+        self.places.get(&self.labels_hash(family, source, labels)).copied()
+    }
+
+    /// Like [`Table::series_of`], for a family that exists.
+    pub(crate) fn series_in(&mut self, family: u32, source: u32, labels: Box<str>) -> Option<u32> {
+        let Family { name, kind, .. } = self.families.get(family)?;
+        self.series_of(Family::new(name.clone(), *kind, Box::default(), Box::default()), source, labels)
     }
 
     fn is_any_name_taken(&self, family: &Family) -> bool {
@@ -433,6 +440,7 @@ impl Table {
         self.forget_streams();
         let series = &self.series;
         self.counted.sweep(|place| series.get(place).is_some());
+        self.writers.sweep(now, |place| series.get(place).is_some());
         if !old.is_empty() {
             self.places.retain(|_, place| series.get(*place).is_some());
             self.families.iter_mut().for_each(|(_, family)| family.series.retain(|place| series.get(*place).is_some()));
@@ -476,14 +484,6 @@ impl Table {
         self.culprit.as_ref().filter(|_| is_news)
     }
 
-    /// The metric and the source of a series that had two writers since the last call, unless one was reported recently.
-    pub(crate) fn find_two_writers(&mut self, now: Timestamp) -> Option<(&Family, &Source)> {
-        let is_due = self.reported_shared <= now.saturating_sub(TWO_WRITERS_REPORT_EVERY);
-        let series = self.series.get(self.shared.take().filter(|_| is_due)?)?;
-        self.reported_shared = now;
-        self.families.get(series.family).zip(self.sources.get(series.source))
-    }
-
     /// Forgets the hashes of points as sent, but not those of labels: a sender that reorders its attributes each time
     /// would fill the memory with them.
     fn forget_forms(&mut self) {
@@ -502,7 +502,7 @@ impl Table {
     }
 
     /// The resource and scope of a batch, usually cached from an earlier one.
-    fn stream(&mut self, stream: &model::Stream, received: Timestamp) -> Stream {
+    fn stream(&mut self, stream: &model::Stream, promoted: &[Box<str>], received: Timestamp) -> Stream {
         let form = source::form(stream);
         let hash = xxh3_128_with_seed(&form, self.seed);
         if let Some(known) = self.streams.get(&hash)
@@ -511,7 +511,7 @@ impl Table {
             source.seen = source.seen.max(received);
             return known.clone();
         }
-        let new = Source::of(stream, received);
+        let new = Source::of(stream, promoted, received);
         let source = match self.source_numbers.get(&new.labels) {
             Some(number) => {
                 if let Some(known) = self.sources.get_mut(*number) {
@@ -527,7 +527,8 @@ impl Table {
             }
             None => None,
         };
-        let found = Stream { hash, source, scope: source::scope_labels(stream).into() };
+        let (scope, promoted) = (source::scope_labels(stream).into(), source::promoted_labels(stream, promoted).into());
+        let found = Stream { hash, source, scope, promoted };
         if source.is_some() {
             self.stream_bytes += form.len();
             self.streams.insert(hash, found.clone());

@@ -139,6 +139,12 @@ impl Fleet {
         Fleet { metrics, now: Cell::new(Timestamp(BEGIN)), position: Cell::new(1), stream, history }
     }
 
+    /// Gives the sender's resource one more attribute.
+    pub(crate) fn of(mut self, (key, value): (&str, &str)) -> Fleet {
+        self.stream.resource.push((key.into(), Value::Str(value.into())));
+        self
+    }
+
     pub(crate) fn pass(&self, time: Duration) {
         self.now.set(self.now.get().saturating_add(time));
     }
@@ -415,7 +421,7 @@ fn no_series_stands_there_twice_whatever_senders_call_it() {
 
 #[test]
 fn at_the_ceiling_new_series_are_left_out_and_the_label_at_fault_is_named() {
-    let fleet = Fleet::with(FleetSettings { series_max: 10 });
+    let fleet = Fleet::with(FleetSettings { series_max: 10, ..FleetSettings::default() });
     let heads = [counter("logins", Temporality::Delta), counter("sent", Temporality::Delta)];
     fleet.send(&heads, vec![point(1, PointValue::Int(1))]);
     for user in 0..30 {
@@ -610,7 +616,7 @@ fn a_sender_may_use_the_names_that_are_counted_from_spans() {
 
 #[test]
 fn senders_that_call_themselves_anew_each_time_do_not_fill_the_memory() {
-    let fleet = Fleet::with(FleetSettings { series_max: 10 });
+    let fleet = Fleet::with(FleetSettings { series_max: 10, ..FleetSettings::default() });
     for number in 0..1_000 {
         let source = from(&[("service.instance.id", number.to_string()), ("os.name", "linux".repeat(1_000))]);
         fleet.send_from(source, &[counter("sent", Temporality::Delta)], vec![point(0, PointValue::Int(1))]);
@@ -682,4 +688,21 @@ fn fleet_snapshot() {
     let fleet = Fleet::new();
     assert_eq!(fleet.metrics.restore(&seed.bytes), Ok(7));
     assert_eq!(fleet.metrics.stats().series, 5);
+}
+
+#[test]
+fn chosen_attributes_of_the_resource_are_labels_unless_the_point_has_its_own() {
+    let resource_labels = ["service.name", "deployment.environment.name", "absent"].map(Box::from).into();
+    let fleet = Fleet::with(FleetSettings { resource_labels, ..FleetSettings::default() })
+        .of(("deployment.environment.name", "live"))
+        .of(("os.type", "linux"));
+    let own = point(0, PointValue::Int(2)).with("deployment_environment.name", "canary");
+    fleet.send(&[head("depth", "", MetricKind::Gauge)], vec![point(0, PointValue::Int(1)), own]);
+    let want = [
+        r#"depth{job="shop",deployment_environment_name="live",service_name="shop"} 1"#,
+        r#"depth{job="shop",deployment_environment_name="canary",service_name="shop"} 2"#,
+    ];
+    assert_eq!(fleet.samples("depth"), want);
+    let info = r#"target_info{job="shop",deployment_environment_name="live",os_type="linux",service_name="shop"} 1"#;
+    assert_eq!(fleet.samples("target_info"), [info]);
 }

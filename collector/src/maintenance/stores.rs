@@ -127,7 +127,7 @@ impl MaintainedStore for MaintainedMetrics {
         let (mut tasks, now) = (self.tasks.lock().unwrap_or_else(PoisonError::into_inner), self.clock.monotonic());
         if now >= tasks.evict_at {
             tasks.evict_at = now + EVICT_INTERVAL;
-            self.fleet.find_two_writers(self.clock.now()).iter().for_each(log_two_writers);
+            self.fleet.new_two_writers().iter().for_each(log_two_writers);
             self.fleet.tend(self.clock.now()).iter().for_each(log_limit);
             let refused = self.history.refused_series();
             if refused > std::mem::replace(&mut tasks.refused_series, refused) {
@@ -145,13 +145,13 @@ impl MaintainedStore for MaintainedMetrics {
     }
 }
 
-fn log_two_writers(found: &TwoWriters) {
-    let TwoWriters { tenant, metric, source } = found;
+fn log_two_writers((tenant, found): &(basics::TenantId, TwoWriters)) {
     tracing::warn!(
         %tenant,
-        metric = &**metric,
-        source = &**source,
-        "two senders write the same series, so its rates are wrong; set service.instance.id to another value for each replica"
+        job = &*found.job,
+        metric = &*found.metric,
+        "several processes write the same series, and their gauges overwrite each other; set service.instance.id to another \
+         value for each replica"
     );
 }
 

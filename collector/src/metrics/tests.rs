@@ -22,7 +22,6 @@ fn names_end_in_their_unit_and_counters_in_total() {
         "points",
         "alerts",
         "values",
-        "changes",
     ];
     let mut names = BTreeSet::new();
     for metric in Metric::ALL {

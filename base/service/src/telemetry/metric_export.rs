@@ -154,7 +154,8 @@ fn unit(name: &str) -> &'static str {
     } else if bare.ends_with("_bytes") {
         "By"
     } else {
-        "1"
+        // With the unit `1`, receivers would append `_ratio` to the name of a gauge.
+        ""
     }
 }
 

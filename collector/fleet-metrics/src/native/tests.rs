@@ -43,8 +43,9 @@ fn check(temporality: Temporality, points: &[(u32, i64, i64)], want: &[&str]) {
             let [start, time] = [start, time].map(|seconds| BEGIN + seconds * 1_000_000_000);
             fleet.now.set(fleet.now.get().max(Timestamp(time)));
             let histogram = PointValue::Exponential(Box::new(exponential(12, &[(7, *count)])));
+            let resource = vec![("service.instance.id".into(), model::Value::Str("one".into()))];
             let mut batch = DecodedMetrics {
-                streams: vec![Stream::default()],
+                streams: vec![Stream { resource, ..Stream::default() }],
                 metrics: wait(temporality).to_vec(),
                 metric: vec![0],
                 start_unix_nano: vec![start.cast_unsigned() / start_unit],

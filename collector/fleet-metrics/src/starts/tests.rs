@@ -12,7 +12,7 @@ const OLD: i64 = -3_600;
 /// Sends one point a minute from second 0 on, each as its start in seconds and its value. The collector restarts
 /// between them.
 fn send(kind: MetricKind, points: impl IntoIterator<Item = (i64, PointValue)>) -> Fleet {
-    let fleet = Fleet::new();
+    let fleet = Fleet::new().of(("service.instance.id", "shop-1"));
     for (time, (start, value)) in (0..).step_by(60).zip(points) {
         let since = Duration::from_secs(u64::try_from(time - start).unwrap());
         fleet.send(&[head("orders", "", kind)], vec![point(0, value).since(since)]);
@@ -67,15 +67,6 @@ fn a_start_that_is_unknown_or_was_corrected_is_no_restart() {
 }
 
 #[test]
-fn points_of_two_writers_are_no_restarts() {
-    check(&[(OLD, 100), (-90, 101), (OLD, 102), (OLD, 103), (-90, 104), (OLD, 105), (-90, 9)], &[]);
-    let mut alone_again = vec![(OLD, 1), (-90, 2), (OLD, 3)];
-    alone_again.extend([(-90, 4); 18]);
-    alone_again.push((1_230, 5));
-    check(&alone_again, &[1_230.0]);
-}
-
-#[test]
 fn a_histogram_restarts_as_a_whole() {
     let points = [(OLD, [1, 1]), (OLD, [5, 1]), (90, [2, 9])];
     let points = points.map(|(start, counts)| (start, histogram(&[1.0], &counts, 4.0)));
@@ -94,6 +85,14 @@ fn a_sum_that_may_fall_is_not_0_at_a_restart() {
 }
 
 #[test]
+fn a_gauge_is_not_0_at_its_start() {
+    for kind in [MetricKind::Gauge, MetricKind::UpDownCounter(Temporality::Cumulative)] {
+        let history = send(kind, [(-15, PointValue::Int(7))]).history.into_inner();
+        assert_eq!(history.of("orders", JOB), [(0.0, 7.0)]);
+    }
+}
+
+#[test]
 fn a_scraper_sees_a_restart_with_a_higher_count_at_0_first() {
     let fleet = count(&[(OLD, 5), (OLD, 10)]);
     let seen = || fleet.scrape_as(crate::Format::Text, Some("prometheus"));
@@ -103,53 +102,4 @@ fn a_scraper_sees_a_restart_with_a_higher_count_at_0_first() {
     fleet.pass(MINUTE);
     assert!(seen().ends_with(" 0\n"));
     assert!(seen().ends_with(" 15\n"));
-}
-
-/// Sends points of a counter five seconds apart, each as its start in milliseconds and its total.
-fn take_turns(fleet: &Fleet, temporality: Temporality, points: &[(i64, i64)]) {
-    for (start_ms, total) in points {
-        let since = (fleet.now.get().0 - crate::tests::BEGIN) / 1_000_000 - start_ms;
-        let since = Duration::from_millis(u64::try_from(since).unwrap());
-        fleet.send(&[counter("orders", temporality)], vec![point(0, PointValue::Int(*total)).since(since)]);
-        fleet.pass(Duration::from_secs(5));
-    }
-}
-
-#[test]
-fn two_writers_are_counted_and_named_once_in_ten_minutes() {
-    // The second pair started within a second of each other.
-    for other_ms in [-60_000, -899_800] {
-        let fleet = Fleet::new();
-        let round = || {
-            take_turns(&fleet, Temporality::Cumulative, &[(-900_000, 5_000), (other_ms, 100)].repeat(3));
-            fleet.metrics.find_two_writers(fleet.now.get())
-        };
-        let want = [crate::TwoWriters {
-            tenant: crate::tests::TENANT,
-            metric: "orders_total".into(),
-            source: "job=\"shop\"".into(),
-        }];
-        assert_eq!(round(), want);
-        let changes = fleet.metrics.stats().writer_changes;
-        assert_eq!(round(), []);
-        assert_eq!(fleet.metrics.stats().writer_changes, changes + 3);
-        fleet.pass(10 * MINUTE);
-        assert_eq!(fleet.metrics.find_two_writers(fleet.now.get()), [], "they have stopped");
-        assert_eq!(round(), want);
-    }
-}
-
-#[test]
-fn one_overlap_a_jittering_start_and_deltas_are_not_two_writers() {
-    let cases = [
-        (Temporality::Cumulative, vec![(-900_000, 50), (-1_000, 1), (-900_000, 51), (-1_000, 2), (-1_000, 3)]),
-        (Temporality::Cumulative, [(-900_000, 5), (-900_002, 5)].repeat(4)),
-        (Temporality::Delta, [(-900_000, 50), (-60_000, 1)].repeat(4)),
-    ];
-    for (temporality, points) in cases {
-        let fleet = Fleet::new();
-        take_turns(&fleet, temporality, &points);
-        assert_eq!(fleet.metrics.stats().writer_changes, 0, "{points:?}");
-        assert_eq!(fleet.metrics.find_two_writers(fleet.now.get()), []);
-    }
 }

@@ -22,8 +22,8 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    /// The source of a stream.
-    pub(crate) fn of(stream: &Stream, seen: Timestamp) -> Source {
+    /// The source of a stream. The attributes that make `job` and `instance` stay in its info if they are `promoted`.
+    pub(crate) fn of(stream: &Stream, promoted: &[Box<str>], seen: Timestamp) -> Source {
         let text =
             |key: &str| stream.resource.iter().find(|(name, _)| &**name == key).map(|(_, value)| value_text(value));
         let mut labels = Labels::default();
@@ -44,7 +44,7 @@ impl Source {
         let mut info = Labels::default();
         for (key, value) in &stream.resource {
             let is_own = matches!(&**key, "service.name" | "service.namespace" | "service.instance.id");
-            if !is_own && info.len() < RESOURCE_LABELS_MAX {
+            if (!is_own || promoted.contains(key)) && info.len() < RESOURCE_LABELS_MAX {
                 info.add(key, value_text(value));
             }
         }
@@ -87,6 +87,12 @@ pub(crate) fn scope_labels(stream: &Stream) -> Vec<(Box<str>, Box<str>)> {
         labels.push((format!("otel.scope.{key}").into(), value_text(value).into()));
     }
     labels
+}
+
+/// The attributes of the resource that the operator chose as labels of each series.
+pub(crate) fn promoted_labels(stream: &Stream, promoted: &[Box<str>]) -> Vec<(Box<str>, Box<str>)> {
+    let chosen = stream.resource.iter().filter(|(key, _)| promoted.contains(key));
+    chosen.map(|(key, value)| (key.clone(), value_text(value).into())).collect()
 }
 
 /// All that a series takes from its stream, as bytes to hash.

@@ -17,7 +17,7 @@ fn counters_gauges_and_histograms_keep_their_meaning() {
     let found = metrics(&registry.samples(), started, started + Duration::from_secs(1));
 
     let [requests, used, wait] = found.as_slice() else { panic!("{found:?}") };
-    assert_eq!((requests.name.as_str(), requests.unit.as_str()), ("test_requests_total", "1"));
+    assert_eq!((requests.name.as_str(), requests.unit.as_str()), ("test_requests_total", ""));
     let Some(metric::Data::Sum(sum)) = &requests.data else { panic!("{requests:?}") };
     assert!(sum.is_monotonic);
     assert_eq!(sum.aggregation_temporality, 2, "cumulative");
