@@ -289,6 +289,11 @@ fn errors(row: &Value) -> String {
     format!("{errors} ({:.1} %)", errors as f64 * 100.0 / requests as f64)
 }
 
+/// A line for each wrong clock of a trace.
+fn clock_lines(trace: &Value) -> String {
+    list(trace, "clock_skews").iter().map(|skew| text(&skew["message"]) + "\n").collect()
+}
+
 fn trace_service(trace: &Value) -> String {
     text(&trace[if trace["first"].is_object() { "first" } else { "root" }]["service"])
 }

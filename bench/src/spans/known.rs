@@ -25,8 +25,9 @@ pub(super) struct Known {
     slowest: Vec<Vec<BinaryHeap<Reverse<i64>>>>,
     /// Of each service, when a span of it failed, and in which trace.
     failed: Vec<Vec<(i64, [u8; 16])>>,
-    /// Who asks whom: how many asked in each minute, and how many of them in vain.
-    calls: BTreeMap<(&'static str, String), Vec<[u64; 2]>>,
+    /// Who asks whom: how many asked in each minute, and how many of them in vain; then the same for the
+    /// calls that were still running when the minute began.
+    calls: BTreeMap<(&'static str, String), Vec<[u64; 4]>>,
     first_minutes: usize,
 }
 
@@ -67,8 +68,10 @@ impl Known {
 
     fn add(&mut self, trace: &Trace, start: i64) {
         for span in &trace.spans {
-            let minute = usize::try_from((span.start - start) / MINUTE).unwrap_or(0).min(MINUTES - 1);
-            keep(&mut self.slowest[span.service][minute.min(self.first_minutes)], span.duration);
+            let minute_of = |time: i64| usize::try_from((time - start) / MINUTE).unwrap_or(0).min(MINUTES - 1);
+            // A span is in each range that it overlaps.
+            let (minute, last) = (minute_of(span.start), minute_of(span.start + (span.duration - 1).max(0)));
+            keep(&mut self.slowest[span.service][last.min(self.first_minutes)], span.duration);
             let has_failed = span.fate != Fate::Fine;
             if has_failed {
                 self.failed[span.service].push((span.start, trace.id));
@@ -79,9 +82,12 @@ impl Known {
                 Work::Query(_) => service.store.node(),
                 Work::Serve(_) | Work::Compute(_) => continue,
             };
-            let counts = self.calls.entry((service.name, callee)).or_insert_with(|| vec![[0; 2]; MINUTES]);
+            let counts = self.calls.entry((service.name, callee)).or_insert_with(|| vec![[0; 4]; MINUTES]);
             counts[minute][0] += 1;
             counts[minute][1] += u64::from(has_failed);
+            for later in &mut counts[minute + 1..=last] {
+                (later[2], later[3]) = (later[2] + 1, later[3] + u64::from(has_failed));
+            }
         }
     }
 
@@ -90,8 +96,8 @@ impl Known {
         heaps.for_each(|(own, other)| other.into_iter().for_each(|Reverse(duration)| keep(own, duration)));
         self.failed.iter_mut().zip(other.failed).for_each(|(own, other)| own.extend(other));
         for (call, minutes) in other.calls {
-            let own = self.calls.entry(call).or_insert_with(|| vec![[0; 2]; MINUTES]);
-            own.iter_mut().zip(minutes).for_each(|(own, other)| *own = [own[0] + other[0], own[1] + other[1]]);
+            let own = self.calls.entry(call).or_insert_with(|| vec![[0; 4]; MINUTES]);
+            own.iter_mut().zip(minutes).for_each(|(own, other)| *own = std::array::from_fn(|at| own[at] + other[at]));
         }
         self
     }
@@ -123,7 +129,9 @@ impl Known {
     pub(super) fn calls(&self, first_minute: usize) -> Vec<(String, String, u64, u64)> {
         let hour = first_minute..first_minute + 60;
         let counted = self.calls.iter().map(|((from, to), minutes)| {
-            let sum = |what: usize| minutes[hour.clone()].iter().map(|counts| counts[what]).sum::<u64>();
+            let sum = |what: usize| {
+                minutes[hour.clone()].iter().map(|counts| counts[what]).sum::<u64>() + minutes[first_minute][what + 2]
+            };
             ((*from).to_owned(), to.clone(), sum(0), sum(1))
         });
         counted.filter(|(_, _, requests, _)| *requests > 0).collect()

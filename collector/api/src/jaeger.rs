@@ -17,7 +17,7 @@ use crate::traces::parse_trace_id;
 use axum::extract::{Path, State};
 use basics::{ErrorClass, Timestamp};
 use http::StatusCode;
-use insights::{NodeKind, ServicesRequest};
+use insights::ServicesRequest;
 use model::{Amount, AmountKind, Comparison, Field, Filter, Literal, RecordField, TimeRange, TraceId};
 use query::{CutShort, TracesOrder, TracesRequest};
 use render::JaegerTrace;
@@ -304,7 +304,7 @@ fn search(
         filter: filter_of(params)?,
         range: TimeRange { start, end: end.unwrap_or(Timestamp::MAX) },
         order: TracesOrder::Newest,
-        limit: number("limit", params.limit.as_deref(), 1..=TRACES_MAX, TRACES_DEFAULT)?,
+        limit: number("limit", params.limit.as_deref(), 1..=usize::MAX, TRACES_DEFAULT)?.min(TRACES_MAX),
     };
     let snapshot = question.snapshot();
     let found = query::traces(&snapshot, &request, question.guard)?;
@@ -362,12 +362,8 @@ fn calls(question: &Question<'_>, params: DependenciesParams) -> Result<Answer, 
     let start = end.saturating_sub(millis("lookback", lookback)?.unwrap_or(LOOK_BACK));
     let request = ServicesRequest { filter: Filter::All, range: TimeRange { start, end } };
     let graph = insights::service_graph(&question.snapshot(), &request, question.guard)?;
-    let services = graph.nodes.iter().filter(|node| node.kind == NodeKind::Service);
-    let services: HashSet<&str> = services.map(|node| &*node.name).collect();
-    // Jaeger knows services only.
-    let edges = graph.edges.iter().filter(|edge| services.contains(&*edge.from) && services.contains(&*edge.to));
-    let shown = edges.map(|edge| JaegerDependency {
-        call_count: edge.figures.requests,
+    let shown = graph.dependencies.iter().map(|edge| JaegerDependency {
+        call_count: edge.calls,
         child: &edge.to,
         parent: &edge.from,
         source: "",

@@ -7,7 +7,7 @@ use crate::limits::{LINKED_TRACES_MAX, TRACE_LOGS_MAX, TRACE_SPANS_MAX};
 use crate::params::{parse_filter, snapshot_of};
 use crate::question::Question;
 use crate::routes::{Access, ApiState, Routes};
-use crate::traces::parse_trace_id;
+use crate::traces::{ClockSkew, parse_trace_id};
 use axum::extract::{Path, State};
 use basics::{ErrorClass, Timestamp};
 use insights::{RequestStep, journey};
@@ -26,6 +26,9 @@ struct Journey {
 
 #[derive(Serialize, JsonSchema)]
 struct JourneyTrace {
+    /// Services whose clock differs from that of the root. The steps are corrected for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    clock_skews: Option<Vec<ClockSkew>>,
     cut_short: CutShortReason,
     duration_nano: i64,
     relation: Relation,
@@ -158,13 +161,15 @@ fn one(
     relation: Relation,
     guard: &QueryGuard,
 ) -> Result<Option<JourneyTrace>, QueryError> {
-    let spans = query::trace(spans, id, TRACE_SPANS_MAX, guard)?;
+    let mut spans = query::trace(spans, id, TRACE_SPANS_MAX, guard)?;
+    spans.correct_clocks();
     let logs = query::trace(logs, id, TRACE_LOGS_MAX, guard)?;
     let steps = journey(&spans.records, &logs.records);
     let Some(start) = steps.iter().map(|step| step.start).min() else { return Ok(None) };
     let end = steps.iter().map(|step| step.start.0.saturating_add(step.duration_nanos)).max().unwrap_or(start.0);
     let whole = end.saturating_sub(start.0);
     Ok(Some(JourneyTrace {
+        clock_skews: ClockSkew::list(&spans.clock_skews),
         cut_short: CutShortReason::of(spans.cut_short.into_iter().chain(logs.cut_short).min()),
         duration_nano: whole,
         relation,

@@ -51,7 +51,10 @@ struct Traces<'a> {
 
 #[derive(Serialize, JsonSchema)]
 struct TraceSummary<'a> {
-    /// From the start of its first span to the end of its last.
+    /// Services whose clock differs from that of the root. The times of spans are not corrected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    clock_skews: Option<Vec<ClockSkew>>,
+    /// From the start of its first span to the end of its last, by the clock of the root.
     duration_nano: i64,
     /// Spans that failed.
     errors: u64,
@@ -70,6 +73,27 @@ struct TraceSummary<'a> {
     time_unix_nano: Text<i64>,
     /// 32 hexadecimal digits.
     trace_id: Text<TraceId>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ClockSkew {
+    /// Such as "the clock of stock is 5 s behind".
+    message: String,
+    /// An estimate of how far the clock is ahead; negative when it is behind.
+    offset_nano: i64,
+    service: Box<str>,
+}
+
+impl ClockSkew {
+    /// `None` without any.
+    pub(crate) fn list(skews: &[query::ClockSkew]) -> Option<Vec<ClockSkew>> {
+        let shown = |skew: &query::ClockSkew| ClockSkew {
+            message: skew.to_string(),
+            offset_nano: skew.offset_nanos,
+            service: skew.service.clone(),
+        };
+        (!skews.is_empty()).then(|| skews.iter().map(shown).collect())
+    }
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -146,6 +170,7 @@ fn search(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiEr
 fn summary(trace: &query::TraceSummary) -> TraceSummary<'_> {
     let services = trace.services.iter();
     TraceSummary {
+        clock_skews: ClockSkew::list(&trace.clock_skews),
         duration_nano: trace.end.0.saturating_sub(trace.start.0),
         errors: trace.errors,
         first: trace.first.as_ref().map(root_span),
@@ -211,7 +236,8 @@ fn whole(question: &Question<'_>, (trace_id, params): (String, TraceParams)) -> 
     let digits = trace_id.trim().len();
     let trace_id = parse_trace_id(&trace_id)?;
     let spans = query::trace(&snapshot_of(&state.spans.store, question.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
-    let logs = query::trace(&snapshot_of(&state.logs.store, question.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
+    let mut logs = query::trace(&snapshot_of(&state.logs.store, question.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
+    spans.adopt_logs(&mut logs.records);
     let whole = WholeTrace { spans, logs };
     if whole.spans.records.is_empty() && whole.logs.records.is_empty() && whole.cut_short().is_none() {
         let message = match digits {

@@ -22,11 +22,11 @@ pub use limits::NAME_BYTES_MAX;
 pub use names::{
     FoundName, MetricSources, Name, NameKind, NameSources, NamesAnswer, NamesError, NamesRequest, TenantNames,
 };
-pub use nothing::{CountedFilter, Near, NothingAnswer, NothingRequest, nothing};
+pub use nothing::{CountedFilter, Near, NothingAnswer, NothingRequest, field_of, nothing};
 pub use services::{
-    Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ProxyFigures, SeriesAnswer, ServiceBucket,
-    ServicesAnswer, ServicesRequest, of_service, operations, qualified_services, service_graph, service_labels,
-    service_series, services,
+    Dependency, Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ProxyFigures, SeriesAnswer,
+    ServiceBucket, ServicesAnswer, ServicesRequest, of_service, operations, qualified_services, service_graph,
+    service_labels, service_series, services,
 };
 
 #[cfg(test)]

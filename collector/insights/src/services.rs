@@ -2,7 +2,7 @@
 //!
 //! A *request* is a span that answers others (server, consumer), or one without a parent. Work within a service and its
 //! calls to others are not requests. A sidecar's span is one only if the service itself reports none for it. Quantiles
-//! are within half a per cent of the exact ones.
+//! are within half a per cent of the exact ones. A sampled span counts for as many as its trace state says.
 //!
 //! Start at [`services`] and [`service_graph`].
 
@@ -10,7 +10,7 @@ mod graph;
 mod peers;
 mod series;
 
-pub use graph::{Edge, GraphAnswer, Node, NodeKind, service_graph};
+pub use graph::{Dependency, Edge, GraphAnswer, Node, NodeKind, service_graph};
 pub(crate) use peers::{NamedBy, peer_of, proxy_facts_of};
 pub use series::{SeriesAnswer, ServiceBucket, service_series};
 
@@ -20,7 +20,7 @@ use graph::Graph;
 use model::{Field, Filter, ProxyRefusal, SpanKind, TimeRange, UNNAMED_SERVICE};
 use query::{CutShort, QueryError, QueryGuard, Work};
 use signals::Snapshot;
-use signals::traffic::Durations;
+use signals::traffic::{AdjustedCount, Durations, Weight, WeightedDurations};
 use std::collections::BTreeMap;
 
 /// What is asked.
@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 pub struct ServicesRequest {
     /// Which spans count.
     pub filter: Filter,
-    /// When they must have begun.
+    /// The range that they must overlap.
     pub range: TimeRange,
 }
 
@@ -127,7 +127,7 @@ pub fn services(
             operation: None,
             figures,
             proxy,
-            spans: tally.spans,
+            spans: tally.spans.rounded(),
             last: Timestamp(tally.last?),
         })
     });
@@ -177,7 +177,7 @@ pub fn operations(
         let class = &traffic.counts.classes()[class];
         let key = (names.label(&class.service), class.name.as_deref().unwrap_or(""), class.kind.number());
         let (requests, last) = found.entry(key).or_insert((Requests::default(), total.last));
-        requests.absorb(&total.durations, class.is_error);
+        requests.absorb_weighted(&total.durations, class.weight, class.is_error);
         *last = total.last.max(*last);
     }
     let groups = found.into_iter().map(|((service, name, kind), (requests, last))| {
@@ -192,21 +192,26 @@ pub fn operations(
 /// Requests, counted.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Requests {
-    errors: u64,
-    durations: Durations,
+    errors: AdjustedCount,
+    durations: WeightedDurations,
 }
 
 impl Requests {
     /// Counts a request. Returns the additional bytes that it needs.
     pub(crate) fn add(&mut self, nanos: i64, is_error: bool) -> u64 {
-        self.errors += u64::from(is_error);
-        self.durations.add(nanos)
+        self.errors += Weight::ONE.times(is_error.into());
+        self.durations.of_weight(Weight::ONE).add(nanos)
     }
 
     /// Counts requests that all failed, or all did not.
     pub(crate) fn absorb(&mut self, durations: &Durations, are_errors: bool) {
-        self.errors += if are_errors { durations.count() } else { 0 };
-        self.durations.absorb(durations);
+        self.absorb_weighted(durations, Weight::ONE, are_errors);
+    }
+
+    /// Like [`Requests::absorb`], for sampled requests.
+    fn absorb_weighted(&mut self, durations: &Durations, weight: Weight, are_errors: bool) {
+        self.errors += weight.times(if are_errors { durations.count() } else { 0 });
+        self.durations.of_weight(weight).absorb(durations);
     }
 
     /// Adds the counts of another worker.
@@ -217,7 +222,13 @@ impl Requests {
 
     pub(crate) fn figures(&self) -> Figures {
         let [p50_nanos, p95_nanos, p99_nanos] = self.durations.percentiles([50, 95, 99]);
-        Figures { requests: self.durations.count(), errors: self.errors, p50_nanos, p95_nanos, p99_nanos }
+        Figures {
+            requests: self.durations.count().rounded(),
+            errors: self.errors.rounded(),
+            p50_nanos,
+            p95_nanos,
+            p99_nanos,
+        }
     }
 }
 

@@ -12,7 +12,9 @@ pub(crate) use operations::OperationTables;
 
 use basics::Reservation;
 use model::{Filter, ServiceNames, Stream, TimeRange};
-use query::engine::{Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_with_summaries};
+use query::engine::{
+    Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, Window, scan_with_summaries,
+};
 use query::{CutShort, QueryError, QueryGuard, Work};
 use signals::traffic::{Calls, Classes, Classifier, Courses, Detail, Names, Pairing, Share, Table, Totals};
 use signals::{RecordColumns, Snapshot};
@@ -126,7 +128,9 @@ impl Counter<'_> {
             accepted.inspect_err(|error| stop = Some(*error))
         };
         let make = || Ok(Reader { counts: Counts::new(wanted, share), wanted, is_first: share.number == 0, held: 0 });
-        let scan = scan_with_summaries(snapshot, &filter, range, guard, accept, make)?;
+        // A course has each span in the slot of its start.
+        let window = if matches!(wanted, Wanted::Courses(_)) { Window::of(range) } else { Window::overlapping(range) };
+        let scan = scan_with_summaries(snapshot, &filter, window, guard, accept, make)?;
         traffic.scanned = traffic.scanned.max(scan.scanned);
         traffic.cut_short = traffic.cut_short.into_iter().chain(scan.cut_short).min();
         traffic.work = traffic.work.and(scan.work);
@@ -325,10 +329,10 @@ impl Senders {
             senders.names.add(&id);
             senders.ids.insert(id);
         };
-        for batch in snapshot.batches().iter().filter(|batch| !batch.time_range().intersect(range).is_empty()) {
+        for batch in snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty()) {
             batch.streams().iter().filter(|stream| seen.insert(Arc::as_ptr(stream))).for_each(&mut add);
         }
-        for part in snapshot.parts().iter().filter(|part| !part.time_range().intersect(range).is_empty()) {
+        for part in snapshot.parts().iter().filter(|part| !part.entry().extent().intersect(range).is_empty()) {
             // The scan reports a part that cannot be opened.
             part.part().streams().iter().flat_map(|streams| streams.iter()).for_each(&mut add);
         }

@@ -10,6 +10,7 @@
 
 use crate::attributes::{AttributeEntries, AttributeLayout, Encoded, Strings, TypedKey, downcast, encode};
 use crate::layout::{COMMON_COLUMNS, Layout};
+use crate::overhang::Overhang;
 use crate::part::schema::FileLayout;
 use crate::part::{Group, KeyPlace, PartError, PassedPage, StoredGroup, TextPages, plain_times};
 use arrow_array::{Array, ArrayRef, Int64Array, RecordBatch, StringArray, UInt32Array, UInt64Array, new_null_array};
@@ -50,6 +51,7 @@ pub struct Batch {
     attribute_layout: AttributeLayout,
     collector: CollectorId,
     times: TimeRange,
+    overhang: Overhang,
     sequences: Range<u64>,
     text_bytes: u64,
 }
@@ -128,6 +130,7 @@ impl Batch {
         debug_assert!(is_sorted(&new.time, &new.sequence), "a batch is sorted by (time, sequence)");
         let sequences = sequence_range(&new.sequence);
         let times = time_range(&new.time);
+        let overhang = layout.overhang(&new.time, |column| &*new.own[column]);
         let mut fields: Vec<FieldRef> = layout.batch_fields().cloned().collect();
         let mut columns: Vec<ArrayRef> = vec![
             Arc::new(Int64Array::from(new.time)),
@@ -154,6 +157,7 @@ impl Batch {
             attribute_layout: layout.attribute_layout(),
             collector: layout.collector(),
             times,
+            overhang,
             sequences,
             text_bytes,
         }
@@ -198,6 +202,7 @@ impl Batch {
             attribute_layout: layout.attribute_layout(),
             collector: layout.collector(),
             times: TimeRange { start: Timestamp(0), end: Timestamp(1) },
+            overhang: Overhang::default(),
             sequences: 0..1,
             text_bytes: 0,
         }
@@ -227,6 +232,7 @@ impl Batch {
             attribute_layout,
             collector: layout.collector(),
             times: group.time_range(),
+            overhang: group.facts().overhang,
             sequences: group.sequence_range(),
             text_bytes: group.text_bytes(),
             columns: Columns::Stored(Box::new(Stored {
@@ -259,6 +265,7 @@ impl Batch {
             attribute_layout,
             collector: layout.collector(),
             times: group.facts.times(),
+            overhang: group.facts.overhang,
             sequences: group.facts.sequences(),
             text_bytes: group.facts.text_bytes,
         }
@@ -423,6 +430,11 @@ impl Batch {
     /// The times the batch holds.
     pub fn time_range(&self) -> TimeRange {
         self.times
+    }
+
+    /// Covers its records from their starts to their ends.
+    pub fn extent(&self) -> TimeRange {
+        self.overhang.extend(self.times)
     }
 
     /// The lowest sequence, and one past the highest.

@@ -45,6 +45,7 @@ pub fn lay_out(
         day: DAY,
         time_min: Timestamp::MIN,
         time_max: Timestamp::MAX,
+        overhang: crate::Overhang::default(),
         sequence_min: 0,
         sequence_max: u64::MAX,
         records: 1,

@@ -2,9 +2,11 @@
 
 use crate::attributes::{AttributeLayout, Spellings, rest_entry};
 use crate::batch::Batch;
+use crate::overhang::Overhang;
 use crate::part::Summaries;
+use arrow_array::Array;
 use arrow_array::cast::AsArray;
-use arrow_array::types::UInt8Type;
+use arrow_array::types::{Int64Type, UInt8Type};
 use arrow_schema::{DataType, Field, FieldRef};
 use model::CollectorId;
 use std::sync::Arc;
@@ -17,6 +19,8 @@ pub struct Layout {
     message: Option<Message>,
     /// Which of the own columns holds the severity.
     severity: Option<usize>,
+    /// Which of the own columns holds how long a record lasts.
+    duration: Option<usize>,
     common: [FieldRef; COMMON_COLUMNS],
     attributes: [FieldRef; 2],
     spellings: Spellings,
@@ -68,6 +72,7 @@ impl Layout {
             own: own.into_iter().map(|column| Arc::new(column.field)).collect(),
             message,
             severity: None,
+            duration: None,
             spellings: Spellings::default(),
             collector: CollectorId::default(),
             summaries: None,
@@ -108,6 +113,17 @@ impl Layout {
     /// The severities of a batch; none without such a column.
     pub(crate) fn severities<'a>(&self, batch: &'a Batch) -> &'a [u8] {
         self.severity.map_or(&[], |column| batch.own_column(column).as_primitive::<UInt8Type>().values())
+    }
+
+    /// Names the `Int64` column that holds how many nanoseconds a record lasts.
+    #[must_use]
+    pub fn with_duration(self, column: usize) -> Layout {
+        Layout { duration: Some(column), ..self }
+    }
+
+    /// The overhang of records with these times, whose own columns `own` returns by index.
+    pub(crate) fn overhang<'a>(&self, times: &[i64], own: impl FnOnce(usize) -> &'a dyn Array) -> Overhang {
+        Overhang::of(times, self.duration.map_or(&[], |column| own(column).as_primitive::<Int64Type>().values()))
     }
 
     pub(crate) fn collector(&self) -> CollectorId {

@@ -27,6 +27,7 @@ pub mod limits;
 pub mod manifest;
 mod merge;
 pub mod merge_plan;
+mod overhang;
 mod part;
 pub mod retention;
 pub mod series;
@@ -38,6 +39,7 @@ pub use head::{Head, HeadSnapshot, HeadStats};
 pub use hidden::HiddenSequences;
 pub use layout::{Layout, Message, OwnColumn, Storage};
 pub use manifest::PartId;
+pub use overhang::Overhang;
 pub use part::{
     Activity, BytesRead, FileFacts, KeyPlace, MergeFailure, Part, PartError, PartFiles, PartSettings, PassedPage,
     PieceSummary, Rollup, RollupPiece, RollupSlot, StoredGroup, StringColumn, Summaries, Summarizer, TableReader,

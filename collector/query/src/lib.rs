@@ -13,7 +13,7 @@
 //! (`evaluate`), services and findings (`insights`), JSON (`api`).
 //!
 //! Start at [`search`], [`histogram`], [`pipeline`] and [`matching`], for spans at [`traces`]. The pipes are listed in
-//! `pipeline.rs`.
+//! `pipeline.rs`. LogQL starts at [`lines`].
 
 mod answer;
 mod context;
@@ -23,6 +23,7 @@ mod found_rows;
 pub mod fuzz;
 mod histogram;
 mod limits;
+mod lines;
 mod matching;
 mod newest;
 mod patterns;
@@ -40,13 +41,18 @@ pub use evaluate::{CutShort, Job, QueryError, QueryGuard, SeriesGuard, WorkerPoo
 pub use export::{ExportAnswer, ExportEnd, ExportRequest, ExportRow, export};
 pub use fields::{FieldFacts, FieldsAnswer, FieldsRequest, fields};
 pub use histogram::{HistogramAnswer, HistogramBucket, HistogramRequest, histogram};
+pub use lines::{CountAnswer, CountRequest, LineSteps, LinesRequest, Windows, count_lines, label_keys, lines};
 pub use matching::{MatchingAnswer, MatchingRequest, matching};
 pub use patterns::{PatternFacts, PatternsAnswer, PatternsRequest, patterns};
-pub use pipeline::{Cell, PipelineAnswer, PipelineRecord, PipelineRequest, PipelineRows, pipeline};
+pub use pipeline::{
+    Cell, PipelineAnswer, PipelineRecord, PipelineRequest, PipelineRows, SlidingRequest, pipeline, pipeline_with_late,
+    sliding,
+};
 pub use search::{SearchAnswer, SearchRequest, search};
 pub use tail::{TailAnswer, TailRequest, newest_sequence, tail};
 pub use traces::{
-    RootSpan, ServiceShare, TraceAnswer, TraceSummary, TracesAnswer, TracesOrder, TracesRequest, trace, traces,
+    ClockSkew, RootSpan, ServiceShare, TraceAnswer, TraceSummary, TracesAnswer, TracesOrder, TracesRequest, trace,
+    traces,
 };
 pub use work::Work;
 

@@ -30,6 +30,9 @@ pub(crate) const HELD_STEP_BYTES: u64 = 16 * 1_024;
 /// Memory of a hash table entry without its key's bytes: its slot, twice since tables grow by doubling, and allocator
 /// overhead.
 pub const ENTRY_BYTES: u64 = 96;
+/// A search for the oldest lines reads the first 32,768th of its range, then the first 4,096th, and so on. Reading each
+/// share again adds a seventh to the work.
+pub(crate) const FORWARD_SHARES: [u32; 6] = [32_768, 4_096, 512, 64, 8, 1];
 /// Patterns returned when the pipe names no number.
 pub(crate) const PATTERNS_DEFAULT: usize = 100;
 /// With up to this many buckets, the trends of all patterns are counted in one pass. With more, they would take too
@@ -41,3 +44,5 @@ pub(crate) const PARSED_FIELDS_MAX: usize = 256;
 pub(crate) const CONTEXT_HITS_MAX: usize = 100;
 /// How long a pipeline, or a list of traces, may take beyond its deadline to make an answer of what was found in time.
 pub(crate) const PIPES_GRACE: Duration = Duration::from_secs(2);
+/// Most spans of a listed trace that a worker keeps, to find copies and wrong clocks. A longer trace is listed as stored.
+pub(crate) const OUTLINES_MAX: usize = 131_072;

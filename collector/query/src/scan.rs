@@ -77,11 +77,11 @@ pub struct ScanAnswer<T> {
 pub fn scan_all<A: ParallelAccumulator>(
     snapshot: &Snapshot,
     filter: &Filter,
-    range: TimeRange,
+    window: impl Into<Window>,
     guard: &QueryGuard,
     make: impl Fn() -> Result<A, QueryError> + Sync,
 ) -> Result<ScanAnswer<A::Output>, QueryError> {
-    let scan = Scan::new(snapshot, filter, Window::of(range))?;
+    let scan = Scan::new(snapshot, filter, window.into())?;
     let (outputs, Progress { scanned, stop, memory, .. }) = scan.in_any_order(guard, make)?;
     Ok(ScanAnswer { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
 }
@@ -115,7 +115,7 @@ impl Scan {
 
     /// The requested range, narrowed by the filter's conditions on time.
     pub(crate) fn range(&self) -> TimeRange {
-        self.window.range
+        self.window.starts()
     }
 
     /// Always reads the slice with the newest unread record next. One thread does it: a second one would read what

@@ -15,7 +15,7 @@ use signals::{RecordColumns, Snapshot};
 pub struct SearchRequest {
     /// What must match.
     pub filter: Filter,
-    /// When it must have been.
+    /// When it must have been. A span must overlap it.
     pub range: TimeRange,
     /// Most records in the answer.
     pub limit: usize,
@@ -62,7 +62,8 @@ pub fn search(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) 
         answer.cut_short = CutShort::first(snapshot.is_replaying(), false, None);
         return Ok(answer);
     }
-    let window = Window { range: request.range, before: request.before, after_sequence: request.after_sequence };
+    let window =
+        Window { before: request.before, after_sequence: request.after_sequence, ..Window::overlapping(request.range) };
     let scan = Scan::new(snapshot, &request.filter, window)?;
     let mut newest = Newest::new(request.limit);
     let progress = scan.newest_first(&mut newest, guard);

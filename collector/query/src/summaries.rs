@@ -77,12 +77,12 @@ impl SummarizedPiece {
 pub fn scan_with_summaries<A: ParallelAccumulator>(
     snapshot: &Snapshot,
     filter: &Filter,
-    range: TimeRange,
+    window: impl Into<Window>,
     guard: &QueryGuard,
     mut accept: impl FnMut(&SummarizedPiece) -> Result<bool, Stop>,
     make: impl Fn() -> Result<A, QueryError> + Sync,
 ) -> Result<ScanAnswer<A::Output>, QueryError> {
-    let mut scan = Scan::new(snapshot, filter, Window::of(range))?;
+    let mut scan = Scan::new(snapshot, filter, window.into())?;
     let taken = take(&mut scan, guard, &mut accept);
     let (outputs, read) = match taken.stop {
         None => scan.in_any_order(guard, make)?,

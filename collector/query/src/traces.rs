@@ -1,14 +1,17 @@
 //! Finds traces that have a matching span, and reads one trace whole.
 //!
 //! A trace is just its spans: nothing is stored about traces as such, so a span that comes late or is in another part
-//! counts like any other.
+//! counts like any other. Copies of a span, shared span ids and wrong clocks are dealt with here, for every API.
 //!
 //! Start at [`traces`] and [`trace`].
 
+mod clocks;
 mod ids;
 mod kept;
+mod outline;
 mod summary;
 
+pub use clocks::ClockSkew;
 pub use summary::{RootSpan, ServiceShare, TraceSummary};
 
 use crate::limits::PIPES_GRACE;
@@ -16,11 +19,14 @@ use crate::scan::{Scan, Window, scan_all};
 use crate::search::{SearchAnswer, materialise};
 use crate::work::Work;
 use basics::Reservation;
+use clocks::Clocks;
 use evaluate::{CutShort, QueryError, QueryGuard, Stop};
 use ids::{newest, slowest};
 use kept::Kept;
-use model::{Field, Filter, Record, TimeRange, TraceId};
+use model::{Field, Filter, Record, ServiceId, TimeRange, TraceId, Value};
+use outline::{Outline, repair_ids};
 use signals::Snapshot;
+use std::collections::HashMap;
 use std::time::Duration;
 use summary::{Gathered, Summaries};
 
@@ -29,7 +35,7 @@ use summary::{Gathered, Summaries};
 pub struct TracesRequest {
     /// What a span must match for its trace to be found.
     pub filter: Filter,
-    /// When that span must have begun.
+    /// The range that this span must overlap.
     pub range: TimeRange,
     /// Which traces are wanted.
     pub order: TracesOrder,
@@ -109,8 +115,12 @@ pub fn of_id(trace_id: TraceId) -> Filter {
 /// A trace.
 #[derive(Debug, Default)]
 pub struct TraceAnswer {
-    /// Its spans, or log records that name it, oldest first.
+    /// Its spans, each once and with an id of its own, or log records that name it. Oldest first, with times as sent.
     pub records: Vec<Record>,
+    /// The clocks that differ from that of its root.
+    pub clock_skews: Vec<ClockSkew>,
+    /// For each span, how far its clock is ahead.
+    clock_offsets: Vec<i64>,
     /// There are more than were asked for. Of spans, roots are kept first, then errors, then the longest; of log
     /// records, the newest.
     pub has_more: bool,
@@ -139,7 +149,64 @@ pub fn trace(
     let mut records = found.records;
     records.sort_unstable_by_key(|record| record.position);
     let (cut_short, work) = (scan.cut_short(stop)?, scan.sources.work());
-    Ok(TraceAnswer { records, has_more, cut_short, work, _memory: memory.into_iter().collect() })
+    let _memory = memory.into_iter().collect();
+    let mut answer = TraceAnswer { records, has_more, cut_short, work, _memory, ..TraceAnswer::default() };
+    answer.repair();
+    Ok(answer)
+}
+
+/// The attribute of a span that got a new id, with the one that it was sent with.
+const SENT_SPAN_ID_KEY: &str = "outrigger.sent_span_id";
+
+impl TraceAnswer {
+    /// Moves each span to the clock of the root, for figures that compare the times of several services.
+    pub fn correct_clocks(&mut self) {
+        for (record, offset) in self.records.iter_mut().zip(std::mem::take(&mut self.clock_offsets)) {
+            record.position.time.0 = record.position.time.0.saturating_sub(offset);
+        }
+    }
+
+    /// Gives log records the new id of the span that they were written in.
+    pub fn adopt_logs(&self, logs: &mut [Record]) {
+        let renamed = self.records.iter().filter_map(|span| match span.attributes.first()? {
+            (key, Value::Str(id)) if **key == *SENT_SPAN_ID_KEY => {
+                Some(((id.parse().ok(), span.stream.service()), span.span_id))
+            }
+            _ => None,
+        });
+        let renamed: HashMap<_, _> = renamed.collect();
+        for log in logs.iter_mut().filter(|log| log.span_id.is_some()) {
+            let id = renamed.get(&(log.span_id, log.stream.service())).copied();
+            log.span_id = id.unwrap_or(log.span_id);
+        }
+    }
+
+    /// The outlines take less memory than the records have reserved for their texts, which are not written yet.
+    fn repair(&mut self) {
+        let mut outlines: Vec<Outline> = self.records.iter().filter_map(Outline::of).collect();
+        if outlines.is_empty() {
+            return;
+        }
+        repair_ids(&mut outlines);
+        let mut kept = outlines.iter().peekable();
+        self.records.retain_mut(|record| {
+            let Some(outline) = kept.next_if(|outline| outline.sequence == record.position.sequence) else {
+                return false;
+            };
+            if let Some(sent) =
+                std::mem::replace(&mut record.span_id, outline.id).filter(|sent| Some(*sent) != outline.id)
+            {
+                record.attributes.insert(0, (SENT_SPAN_ID_KEY.into(), Value::Str(sent.to_string().into())));
+            }
+            record.span.iter_mut().for_each(|span| span.parent_span_id = outline.parent);
+            true
+        });
+        let clocks = Clocks::of(&outlines);
+        if clocks.offsets.iter().any(|offset| *offset != 0) {
+            let services: Vec<ServiceId> = outlines.iter().map(|span| span.stream.service_id()).collect();
+            (self.clock_skews, self.clock_offsets) = (clocks.skews(&services.iter().collect()), clocks.offsets);
+        }
+    }
 }
 
 #[cfg(test)]

@@ -8,10 +8,10 @@ use arrow_array::{Array, FixedSizeBinaryArray, Int64Array, StringArray, UInt8Arr
 use arrow_schema::{DataType, Field};
 use basics::Timestamp;
 use model::{
-    AddedAttributes, MESSAGE_KEYS, Record, Severity, Signal, Span, SpanId, SpanKind, SpanStatus, TraceId, Value,
-    ValueKind, message_in_body,
+    AddedAttribute, AddedAttributes, MESSAGE_KEYS, Record, Severity, Signal, Span, SpanId, SpanKind, SpanStatus,
+    TraceId, Value, ValueKind, message_in_body,
 };
-use parts::{Batch, Layout, OwnColumn, PassedPage, Storage, Texts};
+use parts::{AttributeColumn, Batch, Layout, OwnColumn, PassedPage, RestColumn, Storage, Texts};
 use std::borrow::Cow;
 use std::ops::Range;
 
@@ -295,6 +295,15 @@ impl<'a> SpanView<'a> {
         SpanId::new(self.parent_span_ids().value(row).try_into().expect("the column is that wide"))
     }
 
+    /// The values of one of the fields that are kept as attributes. No attribute is read when no span has it.
+    pub fn added(&self, attribute: AddedAttribute) -> AddedColumn<'a> {
+        let sets = own::<UInt8Array>(self.batch, spans::ADDED).values();
+        let bit = AddedAttributes::default().with(attribute).0;
+        let is_used = sets.iter().fold(0, |all, set| all | set) & bit != 0;
+        let columns = is_used.then(|| (self.batch.attribute_columns(attribute.key()).collect(), self.batch.rest()));
+        AddedColumn { key: attribute.key(), bit, sets, columns }
+    }
+
     /// A span's own fields.
     pub fn span(&self, row: usize) -> Span {
         Span {
@@ -304,6 +313,31 @@ impl<'a> SpanView<'a> {
             status: self.status(row),
             added: AddedAttributes(own::<UInt8Array>(self.batch, spans::ADDED).values()[row]),
         }
+    }
+}
+
+/// One [`AddedAttribute`] of the spans of a batch.
+#[derive(Debug)]
+pub struct AddedColumn<'a> {
+    key: &'static str,
+    bit: u8,
+    sets: &'a [u8],
+    columns: Option<(Vec<AttributeColumn<'a>>, RestColumn<'a>)>,
+}
+
+impl<'a> AddedColumn<'a> {
+    /// The text of a span, which for a list is its text form.
+    #[inline]
+    pub fn text(&self, row: usize) -> Option<&'a str> {
+        let (typed, rest) = self.columns.as_ref().filter(|_| self.sets[row] & self.bit != 0)?;
+        // It follows the attributes that were sent, and only the first of a key may be in a column.
+        let in_rest = rest.entries(row).rfind(|entry| rest.key(*entry) == self.key).map(|entry| rest.text(entry));
+        in_rest.or_else(|| {
+            typed.iter().find_map(|column| match column {
+                AttributeColumn::Str(texts) if texts.is_valid(row) => Some(texts.value(row)),
+                _ => None,
+            })
+        })
     }
 }
 

@@ -23,8 +23,8 @@ mod store;
 mod streams;
 pub mod traffic;
 
-pub use assemble::{NewRecords, batches_of};
-pub use columns::{RecordColumns, SpanView};
+pub use assemble::{NewRecords, batches_of, first_sequence_of};
+pub use columns::{AddedColumn, RecordColumns, SpanView};
 pub use parts::retention::{DaysLeft, RetentionRule, RetentionRules, RetentionSettings};
 pub use parts::{
     LivePart, PartId, PartSettings, PartStats, RebuildReport, SealReport, StoreBackup, StoreCheck, StoreError,

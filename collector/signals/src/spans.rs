@@ -49,6 +49,7 @@ pub(crate) fn layout() -> Layout {
         Some(Message { text: NAME, kind: None }),
     )
     .with_severity(SEVERITY)
+    .with_duration(DURATION)
     .summarized(crate::traffic::SUMMARIES)
 }
 

@@ -20,6 +20,7 @@ mod courses;
 mod durations;
 mod pairing;
 mod totals;
+mod weight;
 
 pub use calls::{Calls, Link, Relation, Share};
 pub use class::{Classes, KEY_TEXT_BYTES_MAX, SpanClass};
@@ -28,6 +29,7 @@ pub use courses::{Courses, Slot, nanos_of_step, step_of};
 pub use durations::Durations;
 pub use pairing::Pairing;
 pub use totals::{Total, Totals};
+pub use weight::{AdjustedCount, Weight, WeightedDurations};
 
 use crate::columns::RecordColumns;
 use parts::{Batch, Summaries, Summarizer};

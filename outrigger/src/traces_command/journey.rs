@@ -21,6 +21,7 @@ pub(super) fn drawn(answer: &Value) -> String {
             &mut text,
             format_args!("trace {}{relation}, {}\n", plain(&trace["trace_id"]), duration(&trace["duration_nano"])),
         );
+        text.push_str(&super::clock_lines(trace));
         for step in list(trace, "steps") {
             push(&mut text, format_args!("{}\n", line(step)));
         }

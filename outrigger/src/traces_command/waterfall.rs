@@ -17,7 +17,7 @@ const BAR_COLUMNS_MIN: usize = 16;
 /// The whole trace as text.
 pub(super) fn drawn(answer: &Value, columns: usize) -> String {
     let (spans, logs) = (list(answer, "spans"), list(answer, "logs"));
-    let mut out = headline(answer, logs.len());
+    let mut out = headline(answer, logs.len()) + &super::clock_lines(&answer["trace"]);
     let drawing = Drawing::of(spans, logs, columns);
     // Spans whose parent is missing are not indented: each is the root of a partial branch.
     let mut is_drawn = vec![false; spans.len()];

@@ -94,7 +94,7 @@ pub(super) fn write_trace(id: TraceId, trace: &TraceAnswer, out: &mut impl Write
     write!(out, "}},\"traceID\":\"{id}\",\"warnings\":{}}}", text_of(&warnings))
 }
 
-/// Says why spans of a trace are missing.
+/// Says why spans of a trace are missing, and which clocks are wrong.
 pub(super) fn warnings(trace: &TraceAnswer) -> Vec<String> {
     let too_long = trace.has_more.then(|| {
         let count = trace.records.len();
@@ -105,6 +105,7 @@ pub(super) fn warnings(trace: &TraceAnswer) -> Vec<String> {
     too_long
         .into_iter()
         .chain(trace.cut_short.map(|reason| format!("spans may be missing: {}", reason.name())))
+        .chain(trace.clock_skews.iter().map(ToString::to_string))
         .collect()
 }
 

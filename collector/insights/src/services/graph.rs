@@ -2,7 +2,8 @@
 //!
 //! A call is the caller's span (client, producer); the span that answers it names it as its parent. A call that no span
 //! answers goes to the service at its address, or else to a database, a cache, a queue or an external server, according
-//! to the caller's attributes. Messages go through their queue. Calls within a service are not edges, so a service and
+//! to the caller's attributes. Messages go through their queue if either side names one, whether the consumer has its
+//! producer as its parent or as a link. Calls within a service are not edges, so a service and
 //! its sidecar are one node.
 //!
 //! Spans are paired by [`signals::traffic`]. This file names the nodes and adds up the links. Start at [`Graph::of`].
@@ -12,7 +13,7 @@ use crate::traffic::{Counts, Wanted, count};
 use model::{PeerKind, ProxyRefusal, ProxyRole, ServiceNames};
 use query::{CutShort, QueryError, QueryGuard, Work};
 use signals::Snapshot;
-use signals::traffic::{Durations, Relation, SpanClass, Total};
+use signals::traffic::{AdjustedCount, Durations, Relation, SpanClass, Total, Weight, WeightedDurations};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a node is.
@@ -80,6 +81,17 @@ pub struct Edge {
     pub proxy: Option<ProxyFigures>,
 }
 
+/// Calls and messages from one service to another, without the queues between them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Dependency {
+    /// The caller or producer.
+    pub from: Box<str>,
+    /// The callee or consumer.
+    pub to: Box<str>,
+    /// How many calls and messages there were.
+    pub calls: u64,
+}
+
 /// The graph.
 #[derive(Debug, Default)]
 pub struct GraphAnswer {
@@ -87,6 +99,8 @@ pub struct GraphAnswer {
     pub nodes: Vec<Node>,
     /// By caller and callee.
     pub edges: Vec<Edge>,
+    /// By caller and callee.
+    pub dependencies: Vec<Dependency>,
     /// How many spans were looked at.
     pub scanned: u64,
     /// Why not all spans were read.
@@ -103,7 +117,13 @@ pub fn service_graph(
 ) -> Result<GraphAnswer, QueryError> {
     let traffic = count(request.of(snapshot), Wanted::Calls, guard)?;
     let names = traffic.names(request.of(snapshot));
-    let Graph { nodes, edges, .. } = Graph::of(&traffic.counts, &names);
+    let Graph { nodes, edges, queued: mut calls, .. } = Graph::of(&traffic.counts, &names);
+    let is_service = |name: &str| nodes.contains_key(&(NodeKind::Service, name.into()));
+    for (pair, tally) in edges.iter().filter(|((from, to), _)| is_service(from) && is_service(to)) {
+        *calls.entry(pair.clone()).or_default() += tally.requests.durations.count();
+    }
+    let dependencies =
+        calls.into_iter().map(|((from, to), calls)| Dependency { from, to, calls: calls.rounded() }).collect();
     let nodes = nodes.into_iter().map(|((kind, name), tally)| {
         let (figures, proxy) = tally.figures();
         Node { name, kind, figures, proxy }
@@ -113,7 +133,7 @@ pub fn service_graph(
         Edge { from, to, figures, proxy }
     });
     let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
-    Ok(GraphAnswer { nodes: nodes.collect(), edges: edges.collect(), scanned, cut_short, work })
+    Ok(GraphAnswer { nodes: nodes.collect(), edges: edges.collect(), dependencies, scanned, cut_short, work })
 }
 
 type NodeKey = (NodeKind, Box<str>);
@@ -125,6 +145,31 @@ pub(super) struct Graph<'a> {
     counted_by_sidecar: BTreeSet<Box<str>>,
     pub(super) nodes: BTreeMap<NodeKey, Tally>,
     edges: BTreeMap<(Box<str>, Box<str>), Tally>,
+    /// The messages that went through a queue, by producer and consumer.
+    queued: BTreeMap<(Box<str>, Box<str>), AdjustedCount>,
+}
+
+/// The durations of some spans, and how many spans each stands for.
+#[derive(Clone, Copy)]
+struct Sampled<'a> {
+    durations: &'a Durations,
+    weight: Weight,
+}
+
+impl Sampled<'_> {
+    fn count(self) -> AdjustedCount {
+        self.weight.times(self.durations.count())
+    }
+
+    fn add_to(self, requests: &mut Requests, are_errors: bool) {
+        requests.absorb_weighted(self.durations, self.weight, are_errors);
+    }
+}
+
+/// A pair is seen as often as its rarer span is. But a call that names its target is counted without its answer too.
+fn weight_of(relation: Relation, parent: &SpanClass, child: &SpanClass) -> Weight {
+    let names_target = parent.peer.is_some() || parent.proxy.is_some();
+    if relation == Relation::Call && names_target { parent.weight } else { parent.weight.max(child.weight) }
 }
 
 /// The counts of a node or an edge.
@@ -132,10 +177,10 @@ pub(super) struct Graph<'a> {
 pub(super) struct Tally {
     requests: Requests,
     /// Attempts that a proxy reported as repeated. Each follows a failed attempt, which then was not the call's outcome.
-    repeated_attempts: u64,
+    repeated_attempts: AdjustedCount,
     proxy: Option<ProxyTally>,
     /// All spans of a service, and when the last one began.
-    pub(super) spans: u64,
+    pub(super) spans: AdjustedCount,
     pub(super) last: Option<i64>,
     /// The service itself, and not only its sidecar, reports spans.
     has_own_spans: bool,
@@ -143,10 +188,10 @@ pub(super) struct Tally {
 
 #[derive(Debug, Default)]
 struct ProxyTally {
-    requests: u64,
-    retries: u64,
-    refused: BTreeMap<ProxyRefusal, u64>,
-    time: Durations,
+    requests: AdjustedCount,
+    retries: AdjustedCount,
+    refused: BTreeMap<ProxyRefusal, AdjustedCount>,
+    time: WeightedDurations,
 }
 
 impl<'a> Graph<'a> {
@@ -158,17 +203,26 @@ impl<'a> Graph<'a> {
             .filter(|(proxy, _)| proxy.proxy == Some(ProxyRole::Inbound))
             .map(|(proxy, service)| (names.label(&proxy.service), names.label(&service.service)));
         let counted_by_sidecar = labels.filter(|(proxy, service)| proxy != service).map(|(proxy, _)| proxy).collect();
-        let mut graph = Graph { names, counted_by_sidecar, nodes: BTreeMap::new(), edges: BTreeMap::new() };
+        let mut graph = Graph {
+            names,
+            counted_by_sidecar,
+            nodes: BTreeMap::new(),
+            edges: BTreeMap::new(),
+            queued: BTreeMap::new(),
+        };
         for (class, total) in counts.totals.iter() {
             graph.add_spans(&classes[class], total);
         }
         for (link, durations) in counts.calls.links() {
             let (parent, child) = (&classes[link.parent], &classes[link.child]);
+            let durations = Sampled { durations, weight: weight_of(link.relation, parent, child) };
             match link.relation {
                 Relation::Unanswered => graph.add_unanswered(parent, durations),
                 Relation::Call => graph.add_call(parent, child, durations),
                 Relation::Retry => graph.add_retry(parent, child, durations.count()),
                 Relation::Message => graph.add_message(parent, child, durations),
+                Relation::Published => graph.add_published(parent, child, durations),
+                Relation::Delivered => graph.add_queued(parent, child, durations.count()),
                 Relation::Entry => graph.add_request_of_proxy(child, durations),
                 Relation::Proxy => graph.add_time_in_proxy(parent, child, durations),
             }
@@ -178,28 +232,28 @@ impl<'a> Graph<'a> {
 
     fn add_spans(&mut self, class: &SpanClass, total: &Total) {
         let is_counted = class.is_inbound_request() && self.counted_by_sidecar.contains(&self.label(class));
-        let node = self.service(class);
-        node.spans += total.spans;
+        let (node, spans) = (self.service(class), class.weight.times(total.spans));
+        node.spans += spans;
         node.last = node.last.max(Some(total.last));
         node.has_own_spans |= is_counted || matches!(class.proxy, None | Some(ProxyRole::Gateway));
         if is_counted || class.is_request() {
-            node.requests.absorb(&total.durations, class.is_error);
+            node.requests.absorb_weighted(&total.durations, class.weight, class.is_error);
         }
         if class.proxy.is_none() {
             return;
         }
         let proxy = node.proxy();
-        proxy.requests += if class.is_request() { total.spans } else { 0 };
-        proxy.retries += if class.facts.is_retry { total.spans } else { 0 };
-        proxy.refuse(class, total.spans);
+        proxy.requests += if class.is_request() { spans } else { AdjustedCount(0) };
+        proxy.retries += if class.facts.is_retry { spans } else { AdjustedCount(0) };
+        proxy.refuse(class, spans);
         if class.facts.refusal.is_some()
             && let Some(target) = self.target_of(class)
         {
-            self.edge(self.label(class), target).proxy().refuse(class, total.spans);
+            self.edge(self.label(class), target).proxy().refuse(class, spans);
         }
     }
 
-    fn add_unanswered(&mut self, call: &SpanClass, durations: &Durations) {
+    fn add_unanswered(&mut self, call: &SpanClass, durations: Sampled<'_>) {
         if call.proxy == Some(ProxyRole::Inbound) {
             return self.add_request_of_proxy(call, durations);
         }
@@ -211,18 +265,19 @@ impl<'a> Graph<'a> {
         self.edge(self.label(call), target).add_call(call, durations);
     }
 
-    fn add_call(&mut self, call: &SpanClass, answer: &SpanClass, durations: &Durations) {
+    fn add_call(&mut self, call: &SpanClass, answer: &SpanClass, durations: Sampled<'_>) {
         self.add_outbound(call, durations.count());
         let Some(edge) = self.edge_between(call, answer) else { return };
         // Without a span for the call, the answer tells how it went.
         let is_call_span = call.kind.is_call() || call.proxy.is_some();
-        edge.add_call(if is_call_span && call.proxy != Some(ProxyRole::Inbound) { call } else { answer }, durations);
+        let tells_outcome = is_call_span && call.proxy != Some(ProxyRole::Inbound);
+        edge.add_call(if tells_outcome && !(call.is_not_found && answer.is_error) { call } else { answer }, durations);
         if answer.proxy == Some(ProxyRole::Inbound) {
             edge.proxy().refuse(answer, durations.count());
         }
     }
 
-    fn add_retry(&mut self, call: &SpanClass, answer: &SpanClass, count: u64) {
+    fn add_retry(&mut self, call: &SpanClass, answer: &SpanClass, count: AdjustedCount) {
         if call.proxy.is_some() {
             self.service(call).proxy().retries += count;
         }
@@ -235,39 +290,58 @@ impl<'a> Graph<'a> {
         }
     }
 
-    fn add_message(&mut self, names_queue: &SpanClass, consumer: &SpanClass, durations: &Durations) {
-        let Some(queue) = &names_queue.peer else { return };
-        self.nodes.entry((queue.kind.into(), queue.name.clone())).or_default();
-        let to = (NodeKind::Service, self.label(consumer));
-        self.edge(queue.name.clone(), to).requests.absorb(durations, consumer.is_error);
+    fn add_message(&mut self, producer: &SpanClass, consumer: &SpanClass, durations: Sampled<'_>) {
+        let names_queue = [producer, consumer].into_iter().find(|span| span.has_peer(PeerKind::Queue));
+        let edge = match names_queue.and_then(|span| span.peer.as_ref()) {
+            Some(queue) => {
+                self.add_queued(producer, consumer, durations.count());
+                self.nodes.entry((NodeKind::Queue, queue.name.clone())).or_default();
+                Some(self.edge(queue.name.clone(), (NodeKind::Service, self.label(consumer))))
+            }
+            None => self.edge_between(producer, consumer),
+        };
+        edge.into_iter().for_each(|edge| durations.add_to(&mut edge.requests, consumer.is_error));
+    }
+
+    fn add_published(&mut self, producer: &SpanClass, consumer: &SpanClass, durations: Sampled<'_>) {
+        let Some(queue) = &consumer.peer else { return };
+        let queue = (NodeKind::Queue, queue.name.clone());
+        self.nodes.entry(queue.clone()).or_default().add_call(producer, durations);
+        self.edge(self.label(producer), queue).add_call(producer, durations);
+    }
+
+    fn add_queued(&mut self, producer: &SpanClass, consumer: &SpanClass, count: AdjustedCount) {
+        if let Some(pair) = self.labels_across(producer, consumer) {
+            *self.queued.entry(pair).or_default() += count;
+        }
     }
 
     /// Counts requests that only a proxy reported.
-    fn add_request_of_proxy(&mut self, span: &SpanClass, durations: &Durations) {
+    fn add_request_of_proxy(&mut self, span: &SpanClass, durations: Sampled<'_>) {
         if !span.facts.is_retry {
             let is_counted = self.counted_by_sidecar.contains(&self.label(span));
             let node = self.service(span);
             if !is_counted {
-                node.requests.absorb(durations, span.is_error);
+                durations.add_to(&mut node.requests, span.is_error);
             }
             node.proxy().requests += durations.count();
         }
     }
 
-    fn add_outbound(&mut self, call: &SpanClass, count: u64) {
+    fn add_outbound(&mut self, call: &SpanClass, count: AdjustedCount) {
         if call.proxy == Some(ProxyRole::Outbound) && !call.facts.is_retry {
             self.service(call).proxy().requests += count;
         }
     }
 
-    fn add_time_in_proxy(&mut self, proxy: &SpanClass, answer: &SpanClass, durations: &Durations) {
+    fn add_time_in_proxy(&mut self, proxy: &SpanClass, answer: &SpanClass, durations: Sampled<'_>) {
         let of_node = self.service(proxy).proxy();
-        of_node.time.absorb(durations);
+        of_node.time.of_weight(durations.weight).absorb(durations.durations);
         if proxy.proxy == Some(ProxyRole::Inbound) && !proxy.facts.is_retry {
             of_node.requests += durations.count();
         }
         if let Some(edge) = self.edge_between(proxy, answer) {
-            edge.proxy().time.absorb(durations);
+            edge.proxy().time.of_weight(durations.weight).absorb(durations.durations);
         }
     }
 
@@ -303,8 +377,13 @@ impl<'a> Graph<'a> {
 
     /// `None` within a service.
     fn edge_between(&mut self, from: &SpanClass, to: &SpanClass) -> Option<&mut Tally> {
+        self.labels_across(from, to).map(|(from, to)| self.edge(from, (NodeKind::Service, to)))
+    }
+
+    /// `None` within a service.
+    fn labels_across(&self, from: &SpanClass, to: &SpanClass) -> Option<(Box<str>, Box<str>)> {
         let (is_within, from, to) = (from.service.may_be(&to.service), self.label(from), self.label(to));
-        (!is_within && from != to).then(|| self.edge(from, (NodeKind::Service, to)))
+        (!is_within && from != to).then_some((from, to))
     }
 }
 
@@ -313,14 +392,14 @@ impl Tally {
         self.proxy.get_or_insert_default()
     }
 
-    fn add_call(&mut self, call: &SpanClass, durations: &Durations) {
-        let count = durations.count();
+    fn add_call(&mut self, call: &SpanClass, durations: Sampled<'_>) {
+        let (count, is_error) = (durations.count(), call.is_error && !call.is_not_found);
         if call.facts.is_retry {
             self.repeated_attempts += count;
-            self.requests.errors += if call.is_error { count } else { 0 };
+            self.requests.errors += if is_error { count } else { AdjustedCount(0) };
             self.proxy().retries += count;
         } else {
-            self.requests.absorb(durations, call.is_error);
+            durations.add_to(&mut self.requests, is_error);
         }
         if call.proxy.is_some() && !call.facts.is_retry {
             self.proxy().requests += count;
@@ -329,17 +408,17 @@ impl Tally {
 
     pub(super) fn figures(&self) -> (Figures, Option<ProxyFigures>) {
         let figures = self.requests.figures();
-        let errors = figures.errors.saturating_sub(self.repeated_attempts).min(figures.requests);
+        let errors = figures.errors.saturating_sub(self.repeated_attempts.rounded()).min(figures.requests);
         let proxy = self.proxy.as_ref().map(|proxy| {
             let [p50_nanos, p95_nanos] = proxy.time.percentiles([50, 95]);
             ProxyFigures {
                 // Where only the callee has a sidecar, the caller's spans count the calls that pass it.
-                requests: if proxy.requests == 0 { figures.requests } else { proxy.requests },
-                retries: proxy.retries,
-                refused: proxy.refused.iter().map(|(reason, count)| (*reason, *count)).collect(),
+                requests: if proxy.requests.0 == 0 { figures.requests } else { proxy.requests.rounded() },
+                retries: proxy.retries.rounded(),
+                refused: proxy.refused.iter().map(|(reason, count)| (*reason, count.rounded())).collect(),
                 p50_nanos,
                 p95_nanos,
-                is_only_source: self.spans > 0 && !self.has_own_spans,
+                is_only_source: self.spans.0 > 0 && !self.has_own_spans,
             }
         });
         (Figures { errors, ..figures }, proxy)
@@ -347,7 +426,7 @@ impl Tally {
 }
 
 impl ProxyTally {
-    fn refuse(&mut self, class: &SpanClass, count: u64) {
+    fn refuse(&mut self, class: &SpanClass, count: AdjustedCount) {
         if let Some(reason) = class.facts.refusal {
             *self.refused.entry(reason).or_default() += count;
         }

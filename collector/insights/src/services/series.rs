@@ -9,7 +9,7 @@ use basics::Timestamp;
 use model::ProxyRole;
 use query::{CutShort, QueryError, QueryGuard, Work};
 use signals::Snapshot;
-use signals::traffic::{Slot, nanos_of_step};
+use signals::traffic::{AdjustedCount, Slot, nanos_of_step};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -47,8 +47,10 @@ const ATTEMPTS: usize = 2;
 /// The requests that one layer of a service saw in a bucket.
 #[derive(Debug, Default)]
 struct Seen {
-    all: Slot,
-    errors: u64,
+    all: AdjustedCount,
+    errors: AdjustedCount,
+    /// By the step of their duration.
+    steps: BTreeMap<u8, AdjustedCount>,
 }
 
 /// Counts the requests of each service in buckets of this width. Multiples of a minute are answered from summaries.
@@ -74,8 +76,11 @@ pub fn service_series(
         let buckets = found.entry(names.label(&class.service)).or_default();
         for (_, start, slot) in of_class {
             let seen = &mut buckets.entry(*start).or_default()[layer];
-            seen.all.absorb(slot);
-            seen.errors += if class.is_error { slot.spans } else { 0 };
+            seen.all += class.weight.times(slot.spans);
+            seen.errors += class.weight.times(if class.is_error { slot.spans } else { 0 });
+            for (step, count) in &slot.steps {
+                *seen.steps.entry(*step).or_default() += class.weight.times(*count);
+            }
         }
     }
     let services = found.into_iter().map(|(service, buckets)| (service, buckets.into_iter().map(bucket).collect()));
@@ -85,11 +90,12 @@ pub fn service_series(
 
 fn bucket((start, [own, of_sidecar, attempts]): (i64, [Seen; 3])) -> ServiceBucket {
     // A gateway may make several attempts for a request, so they count only if it reports nothing else.
-    let own = if own.all.spans == 0 { attempts } else { own };
-    let Seen { all, errors } = if of_sidecar.all.spans > own.all.spans { of_sidecar } else { own };
-    let mut rank = (all.spans * 95).div_ceil(100);
+    let own = if own.steps.is_empty() { attempts } else { own };
+    let Seen { all, errors, steps } = if of_sidecar.all > own.all { of_sidecar } else { own };
+    let mut rank =
+        steps.values().map(|count| count.rounded()).fold(0, u64::saturating_add).saturating_mul(95).div_ceil(100);
     let mut p95_nanos = 0;
-    for (step, count) in all.steps {
+    for (step, count) in steps.into_iter().map(|(step, count)| (step, count.rounded())) {
         if rank <= count {
             let (from, until) = (nanos_of_step(step), nanos_of_step(step.saturating_add(1)));
             let within = i128::from(until - from) * (2 * i128::from(rank) - 1) / (2 * i128::from(count).max(1));
@@ -98,5 +104,5 @@ fn bucket((start, [own, of_sidecar, attempts]): (i64, [Seen; 3])) -> ServiceBuck
         }
         rank -= count;
     }
-    ServiceBucket { start: Timestamp(start), requests: all.spans, errors, p95_nanos }
+    ServiceBucket { start: Timestamp(start), requests: all.rounded(), errors: errors.rounded(), p95_nanos }
 }

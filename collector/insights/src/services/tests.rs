@@ -1,3 +1,4 @@
+mod as_sent;
 mod fleet;
 
 use super::*;

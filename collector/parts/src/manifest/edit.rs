@@ -1,6 +1,7 @@
 //! The contents of a manifest: parts, tombstones, and the edits that add and remove them.
 
 use super::limits::REASON_BYTES_MAX;
+use crate::overhang::Overhang;
 use basics::{TenantId, Timestamp};
 use model::TimeRange;
 use std::fmt;
@@ -44,6 +45,8 @@ pub struct PartEntry {
     pub time_min: Timestamp,
     /// Time of the newest record.
     pub time_max: Timestamp,
+    /// How long its records last beyond that.
+    pub overhang: Overhang,
     /// Lowest sequence of a record.
     pub sequence_min: u64,
     /// Highest sequence of a record.
@@ -71,6 +74,11 @@ impl PartEntry {
     /// The times of its records.
     pub fn time_range(&self) -> TimeRange {
         TimeRange { start: self.time_min, end: Timestamp(self.time_max.0.saturating_add(1)) }
+    }
+
+    /// Covers its records from their starts to their ends.
+    pub fn extent(&self) -> TimeRange {
+        self.overhang.extend(self.time_range())
     }
 
     /// The lowest sequence of its records, and one past the highest.

@@ -55,6 +55,7 @@ fn edits(manifest: &Manifest) -> Vec<Edit> {
         day: 20_000,
         time_min: Timestamp(1),
         time_max: Timestamp(2),
+        overhang: crate::Overhang::default(),
         sequence_min: 1,
         sequence_max: 2,
         records: 2,

@@ -2,6 +2,7 @@
 
 use super::edit::{Edit, PartEntry, PartFile, PartId, Tombstone, TombstoneId};
 use super::state::{ManifestState, Phase};
+use crate::overhang::Overhang;
 use basics::{ByteReader, TenantId, Timestamp};
 
 /// Kind and length before each edit.
@@ -15,6 +16,7 @@ const ADD_TOMBSTONE: u8 = 5;
 const DROP_TOMBSTONE: u8 = 6;
 const QUARANTINE: u8 = 7;
 const NEXT_IDS: u8 = 8;
+const ADD_PART_WITH_OVERHANG: u8 = 9;
 
 /// Encodes a state: the number of its commit, then the edits that build it from nothing.
 pub(super) fn encode(state: &ManifestState) -> Vec<u8> {
@@ -39,6 +41,11 @@ pub(super) fn put_edit(out: &mut Vec<u8>, edit: &Edit) {
     let start = out.len();
     out.extend_from_slice(&[0; EDIT_HEADER_BYTES]);
     let kind = match edit {
+        Edit::AddPart(part) if part.overhang != Overhang::default() => {
+            put_u32(out, part.overhang.0);
+            put_part(out, part);
+            ADD_PART_WITH_OVERHANG
+        }
         Edit::AddPart(part) => {
             put_part(out, part);
             ADD_PART
@@ -122,6 +129,10 @@ fn read_edit(input: &mut ByteReader<'_>) -> Option<Edit> {
     let mut body = ByteReader(input.take(length)?);
     let edit = match kind {
         ADD_PART => Edit::AddPart(read_part(&mut body)?),
+        ADD_PART_WITH_OVERHANG => {
+            let overhang = Overhang(body.u32().filter(|millis| (1..=Overhang::UNBOUNDED.0).contains(millis))?);
+            Edit::AddPart(PartEntry { overhang, ..read_part(&mut body)? })
+        }
         REMOVE_PART => Edit::RemovePart(PartId(body.u64()?)),
         SEALED => Edit::Sealed(body.u64()?),
         LEDGER_BASE => Edit::LedgerBase { tenant: TenantId(body.u32()?), stored: body.u64()? },
@@ -151,6 +162,7 @@ fn read_part(body: &mut ByteReader<'_>) -> Option<PartEntry> {
         day: i32::from_le_bytes(body.array()?),
         time_min: Timestamp(body.i64()?),
         time_max: Timestamp(body.i64()?),
+        overhang: Overhang::default(),
         sequence_min: body.u64()?,
         sequence_max: body.u64()?,
         records: body.u64()?,

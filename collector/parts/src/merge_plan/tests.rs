@@ -140,6 +140,7 @@ fn parts_in_quarantine_are_left_out() {
         day: DAY,
         time_min: at(1),
         time_max: at(2),
+        overhang: crate::Overhang::default(),
         sequence_min: 1,
         sequence_max: 2,
         records: 5,

@@ -62,7 +62,13 @@ impl<'a> Gatherer<'a> {
         let time: Vec<i64> = used.places.iter().map(|(batch, row)| batches[*batch].times()[*row]).collect();
         let sequence: Vec<u64> = used.places.iter().map(|(batch, row)| batches[*batch].sequences()[*row]).collect();
         let stream = stream_numbers(&batches, &used.places, streams);
+        let own_column = |index| {
+            let own: Vec<&dyn Array> = batches.iter().map(|batch| batch.own_column(index)).collect();
+            pick(&own, &used.places)
+        };
+        let own: Vec<ArrayRef> = (0..self.layout.own_columns()).map(own_column).collect();
         let mut facts = GroupFacts {
+            overhang: self.layout.overhang(&time, |column| &*own[column]),
             records: u32::try_from(rows.len()).expect("a row group has fewer than 2^32 records"),
             first_time: time.iter().copied().min().unwrap_or_default(),
             last_time: time.iter().copied().max().unwrap_or_default(),
@@ -77,10 +83,7 @@ impl<'a> Gatherer<'a> {
             Arc::new(UInt32Array::from(stream)),
         ];
         columns.extend(described);
-        for index in 0..self.layout.own_columns() {
-            let own: Vec<&dyn Array> = batches.iter().map(|batch| batch.own_column(index)).collect();
-            columns.push(pick(&own, &used.places));
-        }
+        columns.extend(own);
         if self.layout.message().is_some() {
             let shapes = shapes.into_iter().map(|shape| Some(shape).filter(|shape| *shape != UNSHAPED));
             columns.push(Arc::new(UInt32Array::from_iter(shapes)));

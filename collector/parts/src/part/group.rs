@@ -83,6 +83,11 @@ impl StoredGroup {
         self.contents.groups[self.number].times()
     }
 
+    /// Covers its records from their starts to their ends.
+    pub fn extent(&self) -> TimeRange {
+        self.contents.groups[self.number].extent()
+    }
+
     /// The lowest sequence, and one past the highest.
     pub fn sequence_range(&self) -> Range<u64> {
         self.contents.groups[self.number].sequences()

@@ -4,6 +4,7 @@ use basics::Timestamp;
 use model::TimeRange;
 use std::ops::Range;
 
+use crate::overhang::Overhang;
 use crate::part::index_file::{number, wide};
 
 /// The summary of a row group.
@@ -12,6 +13,7 @@ pub(crate) struct GroupFacts {
     pub(crate) records: u32,
     pub(crate) first_time: i64,
     pub(crate) last_time: i64,
+    pub(crate) overhang: Overhang,
     pub(crate) first_sequence: u64,
     pub(crate) last_sequence: u64,
     /// Bytes of all texts, unpacked.
@@ -27,6 +29,8 @@ pub(crate) struct GroupFacts {
 const FACTS_BYTES: usize = 56;
 const OTHER_MESSAGES: u32 = 1;
 const UNSHAPED: u32 = 2;
+/// The overhang is stored above the flags.
+const FLAG_BITS: u32 = 2;
 
 pub(crate) fn encode(groups: &[GroupFacts]) -> Vec<u8> {
     let mut out = Vec::with_capacity(groups.len() * FACTS_BYTES);
@@ -34,7 +38,7 @@ pub(crate) fn encode(groups: &[GroupFacts]) -> Vec<u8> {
         let flags =
             if group.has_other_messages { OTHER_MESSAGES } else { 0 } | if group.has_unshaped { UNSHAPED } else { 0 };
         out.extend(group.records.to_le_bytes());
-        out.extend(flags.to_le_bytes());
+        out.extend((group.overhang.0 << FLAG_BITS | flags).to_le_bytes());
         out.extend(group.first_time.to_le_bytes());
         out.extend(group.last_time.to_le_bytes());
         out.extend(group.first_sequence.to_le_bytes());
@@ -55,6 +59,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<Vec<GroupFacts>> {
         records: number(facts, 0),
         has_other_messages: number(facts, 4) & OTHER_MESSAGES != 0,
         has_unshaped: number(facts, 4) & UNSHAPED != 0,
+        overhang: Overhang(number(facts, 4) >> FLAG_BITS),
         first_time: wide(facts, 8).cast_signed(),
         last_time: wide(facts, 16).cast_signed(),
         first_sequence: wide(facts, 24),
@@ -71,6 +76,10 @@ impl GroupFacts {
         TimeRange { start: Timestamp(self.first_time), end: Timestamp(self.last_time.saturating_add(1)) }
     }
 
+    pub(crate) fn extent(&self) -> TimeRange {
+        self.overhang.extend(self.times())
+    }
+
     pub(crate) fn sequences(&self) -> Range<u64> {
         self.first_sequence..self.last_sequence.saturating_add(1)
     }
@@ -84,4 +93,10 @@ pub(crate) fn ranges(groups: &[GroupFacts]) -> Option<(TimeRange, Range<u64>)> {
     let last_sequence = groups.iter().map(|group| group.last_sequence).max()?;
     let whole = GroupFacts { first_time, last_time, first_sequence, last_sequence, ..GroupFacts::default() };
     Some((whole.times(), whole.sequences()))
+}
+
+/// The overhang of all row groups together.
+pub(crate) fn overhang(groups: &[GroupFacts]) -> Overhang {
+    let newest = groups.iter().map(|group| group.last_time).max().unwrap_or_default();
+    Overhang::between(newest, groups.iter().map(|group| group.extent().end.0 - 1).max().unwrap_or_default())
 }

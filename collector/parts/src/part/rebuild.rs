@@ -191,6 +191,7 @@ fn facts_of(batch: &Batch, layout: &Layout, [message_keys, value_keys]: [usize; 
         records: narrow(batch.len()),
         first_time: times.iter().copied().min().unwrap_or_default(),
         last_time: times.iter().copied().max().unwrap_or_default(),
+        overhang: layout.overhang(times, |column| batch.own_column(column)),
         first_sequence: sequences.iter().copied().min().unwrap_or_default(),
         last_sequence: sequences.iter().copied().max().unwrap_or_default(),
         text_bytes: text_bytes(batch, layout),

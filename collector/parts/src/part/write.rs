@@ -7,6 +7,7 @@ use crate::limits::{
     ATTRIBUTE_COLUMNS_MAX, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES, KEPT_BYTES, KEPT_SHARE_OF_BUDGET,
     PART_RECORDS_PER_VALUE_MAX, SHAPES_SHARE_OF_BUDGET, SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
 };
+use crate::overhang::Overhang;
 use crate::part::column_characters::ColumnCharacters;
 use crate::part::error::PartError;
 use crate::part::gather::{Gatherer, Group};
@@ -101,6 +102,8 @@ pub struct WrittenPart {
     pub text_bytes: u64,
     /// Their times.
     pub times: TimeRange,
+    /// How long they last beyond these.
+    pub overhang: Overhang,
     /// Their sequences.
     pub sequences: Range<u64>,
     /// How many row groups.
@@ -424,6 +427,7 @@ impl<'a> PartWriter<'a> {
             records: self.groups.iter().map(|group| u64::from(group.records)).sum(),
             text_bytes: self.groups.iter().map(|group| group.text_bytes).sum(),
             times,
+            overhang: group_facts::overhang(&self.groups),
             sequences,
             groups: u32::try_from(self.groups.len()).expect("a part has fewer than 2^32 row groups"),
             files: PartFiles { records, index },

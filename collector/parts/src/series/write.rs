@@ -69,6 +69,7 @@ impl WrittenSeries {
             records: self.samples,
             text_bytes: self.raw_bytes,
             times: TimeRange { start, end },
+            overhang: crate::Overhang::default(),
             sequences: positions,
             groups: self.groups,
             files: self.files,

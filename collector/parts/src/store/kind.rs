@@ -113,7 +113,7 @@ pub trait PartKind: Sized + Send + Sync {
 impl PartFormat {
     /// The manifest entry of a written part.
     pub(super) fn entry_of(self, id: PartId, tenant: TenantId, day: i32, written: &WrittenPart) -> PartEntry {
-        let WrittenPart { records, text_bytes, times, sequences, groups, files } = written;
+        let WrittenPart { records, text_bytes, times, overhang, sequences, groups, files } = written;
         let file = |(kind, _), facts: FileFacts| PartFile { kind, bytes: facts.bytes, crc: facts.tail_crc32c };
         PartEntry {
             id,
@@ -121,6 +121,7 @@ impl PartFormat {
             day,
             time_min: times.start,
             time_max: Timestamp(times.end.0 - 1),
+            overhang: *overhang,
             sequence_min: sequences.start,
             sequence_max: sequences.end - 1,
             records: *records,

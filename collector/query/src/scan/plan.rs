@@ -9,6 +9,7 @@
 
 use super::sources::Sources;
 use crate::limits::WORK_PER_GROUP;
+use basics::Timestamp;
 use evaluate::{Mask, QueryGuard, Question, Slice, Stop};
 use model::{RecordPosition, TimeRange};
 use parts::Batch;
@@ -20,11 +21,16 @@ use std::sync::Arc;
 /// Which records are asked about, before any filter.
 #[derive(Debug, Clone, Copy)]
 pub struct Window {
+    /// When they began.
     pub(crate) range: TimeRange,
+    /// Only records that began at this time or later, and spans that were still running then.
+    pub(crate) since: Timestamp,
     /// Only records strictly before this position.
     pub(crate) before: Option<RecordPosition>,
     /// Only records of a higher sequence.
     pub(crate) after_sequence: Option<u64>,
+    /// Records of a higher sequence are inside even if their time is before the range.
+    pub(crate) late_after: Option<u64>,
 }
 
 /// The slices that one worker has yet to read.
@@ -71,10 +77,42 @@ impl NextSlice {
     }
 }
 
+impl From<TimeRange> for Window {
+    fn from(range: TimeRange) -> Window {
+        Window::of(range)
+    }
+}
+
 impl Window {
-    /// All records of a range.
+    /// All records that began in a range.
     pub fn of(range: TimeRange) -> Window {
-        Window { range, before: None, after_sequence: None }
+        Window { range, since: Timestamp::MIN, before: None, after_sequence: None, late_after: None }
+    }
+
+    /// Like [`Window::of`], with the spans that began before the range and end after its start.
+    pub fn overlapping(range: TimeRange) -> Window {
+        let start = if range.is_empty() { range.start } else { Timestamp::MIN };
+        Window { since: range.start, ..Window::of(TimeRange { start, ..range }) }
+    }
+
+    /// The window for records with these sequences: it has no start if some of them may be late.
+    pub(crate) fn for_sequences(&self, sequences: Range<u64>) -> Window {
+        let has_late = self.late_after.is_some_and(|after| sequences.end.saturating_sub(1) > after);
+        if has_late { Window { range: TimeRange { start: Timestamp::MIN, ..self.range }, ..*self } } else { *self }
+    }
+
+    /// The range in which every record that began there is inside.
+    pub(crate) fn starts(&self) -> TimeRange {
+        TimeRange { start: self.range.start.max(self.since), ..self.range }
+    }
+
+    /// Tells for a row whether its record had not ended at `since`.
+    fn lasts<'a>(&self, batch: &'a Batch) -> impl Fn(usize) -> bool + 'a {
+        let (times, since) = (batch.times(), self.since.0);
+        let durations = RecordColumns::of(batch).spans().map_or(&[][..], |spans| spans.durations());
+        move |row| {
+            times[row] >= since || durations.get(row).is_some_and(|nanos| times[row].saturating_add(*nanos) > since)
+        }
     }
 
     /// The records of a sorted batch that may be inside, sequences aside.
@@ -83,7 +121,11 @@ impl Window {
             return 0..0;
         }
         let times = batch.times();
-        let start = times.partition_point(|time| *time < self.range.start.0);
+        let mut start = times.partition_point(|time| *time < self.starts().start.0);
+        if self.since > self.range.start && batch.extent().end > self.since {
+            let (first, lasts) = (times.partition_point(|time| *time < self.range.start.0), self.lasts(batch));
+            start = (first..start).find(|row| lasts(*row)).unwrap_or(start);
+        }
         let mut end = times.partition_point(|time| *time < self.range.end.0);
         if let Some(before) = self.before {
             end = end.min(first_row_from(batch, before));
@@ -96,16 +138,16 @@ impl Window {
         self.after_sequence.is_none_or(|after| sequences.end.saturating_sub(1) > after)
     }
 
-    /// True when a record with one of these times may be inside.
-    pub(crate) fn may_hold_times(&self, times: TimeRange) -> bool {
+    /// True when a record that began at one of these times, and is within `extent`, may be inside.
+    pub fn may_hold_times(&self, times: TimeRange, extent: TimeRange) -> bool {
         let is_before = self.before.is_none_or(|before| times.start <= before.time);
-        is_before && !self.range.intersect(times).is_empty()
+        is_before && extent.end > self.since && !self.range.intersect(times).is_empty()
     }
 
     /// The newest position that a record with one of these times can have inside.
     fn newest_of(&self, times: TimeRange) -> RecordPosition {
         let last = self.range.intersect(times).end.0.saturating_sub(1);
-        let newest = RecordPosition::last_at(basics::Timestamp(last));
+        let newest = RecordPosition::last_at(Timestamp(last));
         self.before.map_or(newest, |before| newest.min(before))
     }
 
@@ -119,7 +161,11 @@ impl Window {
         }
         if !batch.is_sorted() && self.range.intersect(batch.time_range()) != batch.time_range() {
             let times = &batch.times()[rows.clone()];
-            candidates = candidates.retain(|row| self.range.contains(basics::Timestamp(times[row])));
+            candidates = candidates.retain(|row| self.range.contains(Timestamp(times[row])));
+        }
+        if self.since > self.range.start.max(batch.time_range().start) {
+            let lasts = self.lasts(batch);
+            candidates = candidates.retain(|row| lasts(rows.start + row));
         }
         if let Some(before) = self.before.filter(|_| !batch.is_sorted()) {
             let position = batch.positions();
@@ -147,7 +193,7 @@ impl<'s> ReadPlan<'s> {
         slice_records: usize,
     ) -> ReadPlan<'s> {
         let in_memory = sources.in_memory().filter_map(|(source, batch)| {
-            let rows = window.rows_of(batch);
+            let rows = window.for_sequences(batch.sequence_range()).rows_of(batch);
             let last = rows.end.checked_sub(1).filter(|_| !rows.is_empty())?;
             Some(Unread { newest: batch.position(last), source, start: rows.start, end: rows.end, is_closed: false })
         });
@@ -217,7 +263,12 @@ impl<'s> ReadPlan<'s> {
 
     /// The records of a slice that are asked about. Here, and nowhere else, deleted ones are left out.
     fn candidates(&self, batch: &Batch, rows: Range<usize>) -> Mask {
-        let candidates = self.window.candidates(batch, rows.clone());
+        let window = self.window.for_sequences(batch.sequence_range());
+        let mut candidates = window.candidates(batch, rows.clone());
+        if let Some(after) = window.late_after.filter(|_| window.range != self.window.range) {
+            let (times, sequences) = (&batch.times()[rows.clone()], &batch.sequences()[rows.clone()]);
+            candidates = candidates.retain(|row| times[row] >= self.window.range.start.0 || sequences[row] > after);
+        }
         let hidden = self.sources.hidden();
         if !hidden.meets(batch.sequence_range()) {
             return candidates;
@@ -261,6 +312,8 @@ impl<'s> ReadPlan<'s> {
                 self.unread.push(Unread { newest, source: unread.source, start, end, is_closed: false });
             }
         }
+        // Notes damage to the durations, which may have left no slice to find it in.
+        self.sources.is_damaged(unread.source, batch);
     }
 
     /// Advances past a slice that has been read.

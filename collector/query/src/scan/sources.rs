@@ -125,7 +125,8 @@ impl Sources {
     /// noted.
     pub(crate) fn new(snapshot: &Snapshot, window: &Window) -> Sources {
         let is_missing = |part: &Arc<PartEntry>| {
-            window.may_hold_times(part.time_range()) && window.may_hold_sequences(part.sequence_range())
+            window.for_sequences(part.sequence_range()).may_hold_times(part.time_range(), part.extent())
+                && window.may_hold_sequences(part.sequence_range())
         };
         let has_damage = AtomicBool::new(snapshot.quarantined().iter().any(is_missing));
         let (in_memory, hidden) = (snapshot.batches().to_vec(), snapshot.hidden().clone());
@@ -135,7 +136,9 @@ impl Sources {
         let mut work = Work { batches: list.in_memory.len() as u64, ..Work::default() };
         for part in snapshot.parts() {
             work.parts += 1;
-            if !window.may_hold_times(part.time_range()) || !window.may_hold_sequences(part.sequence_range()) {
+            if !window.for_sequences(part.sequence_range()).may_hold_times(part.time_range(), part.entry().extent())
+                || !window.may_hold_sequences(part.sequence_range())
+            {
                 work.parts_outside += 1;
                 continue;
             }
@@ -145,7 +148,8 @@ impl Sources {
                     let known = list.stored.len();
                     let listed = groups.len();
                     let asked = groups.into_iter().filter(|group| {
-                        window.may_hold_times(group.time_range()) && window.may_hold_sequences(group.sequence_range())
+                        window.for_sequences(group.sequence_range()).may_hold_times(group.time_range(), group.extent())
+                            && window.may_hold_sequences(group.sequence_range())
                     });
                     list.stored.extend(asked.map(|group| Stored {
                         group,

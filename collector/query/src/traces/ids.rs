@@ -31,7 +31,7 @@ pub(super) fn newest(
     request: &TracesRequest,
     guard: &QueryGuard,
 ) -> Result<ChosenTraces, QueryError> {
-    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
+    let scan = Scan::new(snapshot, &request.filter, Window::overlapping(request.range))?;
     let mut newest = Newest { limit: request.limit, found: HashMap::new(), floor: None };
     let progress = scan.newest_first(&mut newest, guard);
     Ok(ChosenTraces {
@@ -120,7 +120,7 @@ pub(super) fn slowest(
     guard: &QueryGuard,
 ) -> Result<ChosenTraces, QueryError> {
     let make = || Ok(Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN });
-    let scan = scan_all(snapshot, &request.filter, request.range, guard, make)?;
+    let scan = scan_all(snapshot, &request.filter, Window::overlapping(request.range), guard, make)?;
     let mut all = Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN };
     for (trace_id, longest) in scan.outputs.into_iter().flatten() {
         let known = all.found.entry(trace_id).or_insert(longest);

@@ -1,16 +1,17 @@
 //! Chooses the records to return of a trace that has too many.
 //!
 //! Roots are kept first, then failed spans, then the longest. A parent usually lasts longer than its children, so what is
-//! kept is mostly still a tree. Of log records the newest are kept.
+//! kept is mostly still a tree. Copies of a span take one place. Of log records the newest are kept.
 
 use crate::newest::FoundRecord;
 use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches};
+use basics::Timestamp;
 use evaluate::{QueryGuard, Stop};
-use model::{RecordPosition, SpanStatus};
+use model::{RecordPosition, SpanId, SpanStatus};
 use signals::RecordColumns;
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::BTreeMap;
 
 /// The greater span is kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,19 +21,28 @@ struct SpanRank {
     duration_nanos: i64,
 }
 
-/// A log record has no rank.
-type Candidate = (Option<SpanRank>, FoundRecord);
+/// What tells records of one time apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Identity {
+    /// The id and kind of a span.
+    Span(SpanId, u8),
+    /// The sequence of a log record, or of a span without an id.
+    Sequence(u64),
+}
 
-/// The best records so far, with the least of them on top.
+/// A log record has no rank.
+type Candidate = (Option<SpanRank>, Timestamp, Identity);
+
+/// The best records so far, the least of them first.
 pub(super) struct Kept {
     limit: usize,
-    found: BinaryHeap<Reverse<Candidate>>,
+    found: BTreeMap<Candidate, FoundRecord>,
     has_left_out: bool,
 }
 
 impl Kept {
     pub(super) fn new(limit: usize) -> Kept {
-        Kept { limit, found: BinaryHeap::new(), has_left_out: false }
+        Kept { limit, found: BTreeMap::new(), has_left_out: false }
     }
 
     pub(super) fn has_left_out(&self) -> bool {
@@ -41,11 +51,11 @@ impl Kept {
 
     /// Roots and errors come first, in case memory runs out. The rest is ordered by time, as it is stored.
     pub(super) fn into_reading_order(self) -> Vec<FoundRecord> {
-        let mut found = self.found.into_vec();
-        found.sort_unstable_by_key(|Reverse((rank, found))| {
+        let mut found = Vec::from_iter(self.found);
+        found.sort_unstable_by_key(|((rank, ..), found)| {
             Reverse((rank.map(|rank| (rank.is_root, rank.is_error)), found.position))
         });
-        found.into_iter().map(|Reverse((_, found))| found).collect()
+        found.into_iter().map(|(_, found)| found).collect()
     }
 }
 
@@ -53,6 +63,8 @@ impl Accumulator for Kept {
     fn touch(&self, columns: RecordColumns<'_>) {
         touch_position(columns);
         if let Some(spans) = columns.spans() {
+            columns.span_ids();
+            spans.kinds();
             spans.durations();
             spans.statuses();
             spans.parent_span_ids();
@@ -68,16 +80,22 @@ impl Accumulator for Kept {
                 is_error: spans.status(row) == SpanStatus::Error,
                 duration_nanos: spans.durations()[row],
             });
-            let candidate = (rank, matches.found(row));
-            if self.found.len() < self.limit {
-                // The heap grows by doubling.
-                held.take(2 * size_of::<Candidate>() as u64)?;
-                self.found.push(Reverse(candidate));
+            let found = matches.found(row);
+            let of_span =
+                spans.and_then(|spans| Some(Identity::Span(matches.columns().span_id(row)?, spans.kinds()[row])));
+            let candidate = (rank, found.position.time, of_span.unwrap_or(Identity::Sequence(found.position.sequence)));
+            if let Some(copy) = self.found.get_mut(&candidate) {
+                *copy = found.max(*copy);
                 continue;
             }
-            self.has_left_out = true;
-            if let Some(mut least) = self.found.peek_mut().filter(|least| least.0 < candidate) {
-                *least = Reverse(candidate);
+            if self.found.len() < self.limit {
+                // The nodes of the tree are at least half full.
+                held.take(2 * size_of::<(Candidate, FoundRecord)>() as u64)?;
+            }
+            self.found.insert(candidate, found);
+            if self.found.len() > self.limit {
+                self.has_left_out = true;
+                self.found.pop_first();
             }
         }
         Ok(())
@@ -85,7 +103,7 @@ impl Accumulator for Kept {
 
     /// Only log records have one: a span of any age may be the root.
     fn floor(&self) -> Option<RecordPosition> {
-        let Reverse((rank, least)) = self.found.peek()?;
+        let ((rank, ..), least) = self.found.first_key_value()?;
         (self.has_left_out && rank.is_none()).then_some(least.position)
     }
 }

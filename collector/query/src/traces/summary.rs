@@ -1,6 +1,8 @@
 //! A one-line summary of a trace: where it began, how long it took, which services took part, and what failed.
 
-use crate::limits::ENTRY_BYTES;
+use super::clocks::{ClockSkew, Clocks};
+use super::outline::{Outline, repair_ids};
+use crate::limits::{ENTRY_BYTES, OUTLINES_MAX};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
 use basics::Timestamp;
 use evaluate::{QueryError, QueryGuard, Question, Stop};
@@ -8,15 +10,16 @@ use model::{Filter, Record, ServiceId, ServiceNames, SpanId, SpanStatus, TraceId
 use signals::RecordColumns;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 
 /// A trace in one line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TraceSummary {
     /// Its id.
     pub trace_id: TraceId,
-    /// When its first span began.
+    /// When its first span began, by the clock of its root.
     pub start: Timestamp,
-    /// When its last span ended.
+    /// When its last span ended, by the same clock.
     pub end: Timestamp,
     /// Its first span without a parent; `None` while that is missing.
     pub root: Option<RootSpan>,
@@ -30,6 +33,8 @@ pub struct TraceSummary {
     pub matched: u64,
     /// Its services, those with most spans first.
     pub services: Vec<ServiceShare>,
+    /// The clocks that differ from that of its root.
+    pub clock_skews: Vec<ClockSkew>,
 }
 
 /// The span that a trace began with.
@@ -56,21 +61,22 @@ pub struct ServiceShare {
     pub errors: u64,
 }
 
-/// What a summary needs of a span.
-struct Seen<'a> {
-    start: i64,
-    duration: i64,
-    is_error: bool,
-    is_match: bool,
-    service: &'a ServiceId,
-}
-
 /// The least span names its trace: one without a parent, then the earliest, then the longest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     has_parent: bool,
+    /// False for a call without a parent. A server's span that shares its id has no parent either.
+    may_be_child: bool,
     start: i64,
     duration: Reverse<i64>,
+}
+
+impl Rank {
+    fn of(span: &Outline) -> Rank {
+        let has_parent = span.parent.is_some();
+        let may_be_child = has_parent || !span.kind.is_call();
+        Rank { has_parent, may_be_child, start: span.start, duration: Reverse(span.duration) }
+    }
 }
 
 /// A summary that is being made.
@@ -87,17 +93,19 @@ pub(super) struct Draft {
     matched: u64,
     /// Each with its spans, and those that failed.
     services: Vec<(ServiceId, u64, u64)>,
+    /// All of its spans, unless they are too many.
+    outlines: Vec<Outline>,
 }
 
 impl Draft {
-    fn add(&mut self, span: &Seen<'_>) {
-        let end = span.start.saturating_add(span.duration.max(0));
+    fn add(&mut self, span: &Outline, service: &ServiceId) {
+        let end = span.end();
         self.end = self.start.map_or(end, |_| self.end.max(end));
         self.start = Some(self.start.map_or(span.start, |start| start.min(span.start)));
         self.spans += 1;
         self.errors += u64::from(span.is_error);
         self.matched += u64::from(span.is_match);
-        self.share(span.service, 1, u64::from(span.is_error));
+        self.share(service, 1, u64::from(span.is_error));
     }
 
     fn share(&mut self, service: &ServiceId, spans: u64, errors: u64) {
@@ -118,6 +126,7 @@ impl Draft {
         self.spans += other.spans;
         self.errors += other.errors;
         self.matched += other.matched;
+        self.outlines.extend(other.outlines);
         other.services.iter().for_each(|(service, spans, errors)| self.share(service, *spans, *errors));
         if other.named_by.as_ref().is_some_and(|(rank, ..)| self.would_be_named_by(*rank)) {
             self.named_by = other.named_by;
@@ -128,7 +137,24 @@ impl Draft {
         self.services.iter().map(|(service, ..)| service)
     }
 
-    fn finish(self, trace_id: TraceId, names: &ServiceNames) -> Option<TraceSummary> {
+    /// Counts again, with each span once and on the clock of the root.
+    fn recount(&mut self, names: &ServiceNames) -> Vec<ClockSkew> {
+        let mut spans = std::mem::take(&mut self.outlines);
+        if spans.len() as u64 != self.spans {
+            return Vec::new();
+        }
+        repair_ids(&mut spans);
+        let (clocks, mut services) = (Clocks::of(&spans), HashMap::new());
+        *self = Draft { named_by: self.named_by.take(), ..Draft::default() };
+        for (span, offset) in spans.iter_mut().zip(&clocks.offsets) {
+            span.start = span.start.saturating_sub(*offset);
+            self.add(span, services.entry(Arc::as_ptr(&span.stream)).or_insert_with(|| span.stream.service_id()));
+        }
+        clocks.skews(names)
+    }
+
+    fn finish(mut self, trace_id: TraceId, names: &ServiceNames) -> Option<TraceSummary> {
+        let clock_skews = self.recount(names);
         let mut by_label: BTreeMap<Box<str>, (u64, u64)> = BTreeMap::new();
         for (service, spans, errors) in &self.services {
             let (all, failed) = by_label.entry(names.label(service)).or_default();
@@ -150,6 +176,7 @@ impl Draft {
             errors: self.errors,
             matched: self.matched,
             services,
+            clock_skews,
         })
     }
 }
@@ -159,13 +186,10 @@ impl TraceSummary {
     pub fn of(trace_id: TraceId, spans: &[Record]) -> Option<TraceSummary> {
         let mut draft = Draft::default();
         for record in spans {
-            let Some(span) = record.span else { continue };
-            let service = &record.stream.service_id();
-            let start = record.position.time;
-            let is_error = span.status == SpanStatus::Error;
-            draft.add(&Seen { start: start.0, duration: span.duration_nanos, is_error, is_match: false, service });
-            let has_parent = span.parent_span_id.is_some();
-            let rank = Rank { has_parent, start: start.0, duration: Reverse(span.duration_nanos) };
+            let Some(span) = Outline::of(record) else { continue };
+            let (service, start, rank) = (&record.stream.service_id(), record.position.time, Rank::of(&span));
+            draft.add(&span, service);
+            draft.outlines.push(span);
             if draft.would_be_named_by(rank) {
                 let mut name = String::new();
                 record.body.plain_text(&mut name);
@@ -183,6 +207,8 @@ impl TraceSummary {
 pub(super) struct Summaries {
     question: Question,
     drafts: Drafts,
+    /// What was reserved for outlines.
+    outline_bytes: u64,
 }
 
 /// By the ids of their traces.
@@ -194,11 +220,13 @@ pub(super) struct Gathered(Drafts);
 
 /// The memory of a trace while it is summarized and shown, without its services and the texts of its root.
 const DRAFT_BYTES: u64 = ENTRY_BYTES + 1_024;
+/// The memory of an outline, in a list that grows by doubling and while its trace is recounted.
+const OUTLINE_BYTES: u64 = 3 * size_of::<Outline>() as u64;
 
 impl Summaries {
     /// `matched` counts the spans that match this.
     pub(super) fn new(filter: &Filter) -> Result<Summaries, QueryError> {
-        Ok(Summaries { question: Question::compile(filter)?, drafts: HashMap::new() })
+        Ok(Summaries { question: Question::compile(filter)?, drafts: HashMap::new(), outline_bytes: 0 })
     }
 }
 
@@ -228,6 +256,7 @@ impl Accumulator for Summaries {
     fn touch(&self, columns: RecordColumns<'_>) {
         let batch = columns.batch();
         batch.times();
+        batch.sequences();
         batch.stream_indexes();
         columns.trace_ids();
         columns.span_ids();
@@ -235,6 +264,7 @@ impl Accumulator for Summaries {
         if let Some(spans) = columns.spans() {
             spans.durations();
             spans.statuses();
+            spans.kinds();
             spans.parent_span_ids();
         }
     }
@@ -268,15 +298,25 @@ impl Accumulator for Summaries {
                 held.take(3 * (ENTRY_BYTES + service_bytes as u64))?;
             }
             let start = batch.times()[row];
-            draft.add(&Seen {
+            let span = Outline {
+                id: columns.span_id(row),
+                parent: spans.parent_span_id(row),
                 start,
                 duration: spans.durations()[row],
+                sequence: batch.sequences()[row],
+                kind: spans.kind(row),
                 is_error: spans.status(row) == SpanStatus::Error,
                 is_match: asked.has(place),
-                service,
-            });
-            let has_parent = spans.parent_span_id(row).is_some();
-            let rank = Rank { has_parent, start, duration: Reverse(spans.durations()[row]) };
+                stream: batch.streams()[stream as usize].clone(),
+            };
+            draft.add(&span, service);
+            let rank = Rank::of(&span);
+            // Outlines leave most of the memory to the rest of the query.
+            let has_room = draft.outlines.len() < OUTLINES_MAX && 2 * self.outline_bytes < guard.free_bytes();
+            if has_room && held.take_if_free(OUTLINE_BYTES) {
+                self.outline_bytes += OUTLINE_BYTES;
+                draft.outlines.push(span);
+            }
             if draft.would_be_named_by(rank) {
                 let name = columns.body().value(row);
                 let bytes = (service_bytes + name.len()) as u64;

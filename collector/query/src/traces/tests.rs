@@ -1,3 +1,5 @@
+mod as_sent;
+
 use super::*;
 use crate::tests::fixture::{TENANT, patient_guard};
 use basics::{Clock, MemoryBudget, Timestamp};

@@ -1,6 +1,7 @@
 //! Links between the spans of callers and callees, counted by their classes.
 //!
-//! Every link follows from one span and its parent; no rule needs a longer chain. A request that passes an application,
+//! Every link follows from one span and its parent, or a consumer and a span that it links to. No rule needs a longer chain. A request
+//! that passes an application,
 //! its sidecar, the callee's sidecar and the callee makes three pairs, and only the middle one joins two services.
 //!
 //! This file collects the spans that may be parents or children. [`Pairing`](super::Pairing) pairs them.
@@ -10,7 +11,7 @@ use super::class::{Classes, SpanClass};
 use super::durations::Durations;
 use crate::columns::RecordColumns;
 use basics::TextHash;
-use model::{PeerKind, ProxyRole, SpanKind};
+use model::{AddedAttribute, PeerKind, ProxyRole, SpanId, SpanKind, TraceId, Value};
 use parts::{TableReader, TableWriter};
 use std::collections::HashMap;
 use std::hash::{Hash, Hasher};
@@ -25,17 +26,30 @@ pub enum Relation {
     Call,
     /// A further answer to a call, with its own duration.
     Retry,
-    /// A consumer's span, with its duration. The first class names the queue.
+    /// A message, with the duration of its consumer. The first class is its producer's, or the consumer's own when no
+    /// producer was found.
     Message,
     /// A gateway's call that is also its request, because the gateway has no other span for it. Both classes are its own.
     Entry,
     /// A proxy's span and its answer. The duration is their difference: the time in the proxy.
     Proxy,
+    /// A message whose queue only its consumer names, with the producer's duration. It counts once for all its consumers.
+    Published,
+    /// A producer and its consumer, where another link already counts the message from its queue.
+    Delivered,
 }
 
 /// A relation is stored as its index here.
-const RELATIONS: [Relation; 6] =
-    [Relation::Unanswered, Relation::Call, Relation::Retry, Relation::Message, Relation::Entry, Relation::Proxy];
+const RELATIONS: [Relation; 8] = [
+    Relation::Unanswered,
+    Relation::Call,
+    Relation::Retry,
+    Relation::Message,
+    Relation::Entry,
+    Relation::Proxy,
+    Relation::Published,
+    Relation::Delivered,
+];
 
 /// Related spans of two classes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -87,7 +101,22 @@ pub(super) struct OpenSpan {
     pub(super) key: u64,
     pub(super) nanos: i64,
     pub(super) class: u32,
+    pub(super) reference: Reference,
 }
+
+/// How a child names the span with its key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Reference {
+    /// As its parent. Parents themselves have this value too.
+    Parent,
+    /// By a link of a consumer. Each link is a message.
+    Link,
+    /// As the parent of a consumer whose links name other spans.
+    ParentBesideLinks,
+}
+
+/// A reference is stored as its index here.
+const REFERENCES: [Reference; 3] = [Reference::Parent, Reference::Link, Reference::ParentBesideLinks];
 
 /// The links so far, and the spans that are not paired yet.
 #[derive(Debug)]
@@ -116,6 +145,7 @@ impl Calls {
     pub fn touch(columns: RecordColumns<'_>) {
         columns.trace_ids();
         columns.span_ids();
+        columns.spans().map(|spans| spans.added(AddedAttribute::Links));
     }
 
     /// Adds spans.
@@ -123,21 +153,30 @@ impl Calls {
         let Some(spans) = columns.spans() else { return };
         let (trace_ids, span_ids, parent_ids) = (columns.trace_ids(), columns.span_ids(), spans.parent_span_ids());
         let (durations, is_first_share) = (spans.durations(), self.share.number == 0);
+        let links = spans.added(AddedAttribute::Links);
         for (row, class) in rows.iter().copied() {
             let (of, nanos, trace_id) = (&classes[class], durations[row], trace_ids.value(row));
             let own = may_be_parent(of).then(|| key_of(trace_id, span_ids.value(row))).flatten();
             if let Some(key) = own.filter(|key| self.share.has(*key)) {
-                self.parents.push(OpenSpan { key, nanos, class });
+                self.parents.push(OpenSpan { key, nanos, class, reference: Reference::Parent });
             }
             let is_call = of.kind.is_call() || of.proxy.is_some();
             if is_first_share && is_call && !(own.is_some() && awaits_answer(of)) {
                 self.count(Link::single(Relation::Unanswered, class), nanos);
             }
-            if of.kind.is_request() || of.proxy.is_some() {
-                match key_of(trace_id, parent_ids.value(row)) {
-                    Some(key) if self.share.has(key) => self.children.push(OpenSpan { key, nanos, class }),
-                    None if is_first_share => self.count_without_parent(of, class, nanos),
-                    Some(_) | None => {}
+            if !of.kind.is_request() && of.proxy.is_none() {
+                continue;
+            }
+            let linked = links.text(row).filter(|_| of.kind == SpanKind::Consumer).map_or_else(Vec::new, linked_keys);
+            let parent = key_of(trace_id, parent_ids.value(row)).filter(|key| !linked.contains(key));
+            if parent.is_none() && linked.is_empty() && is_first_share {
+                self.count_without_parent(of, OpenSpan { key: 0, nanos, class, reference: Reference::Parent });
+            }
+            let as_parent = if linked.is_empty() { Reference::Parent } else { Reference::ParentBesideLinks };
+            let by_links = linked.into_iter().map(|key| (key, Reference::Link));
+            for (key, reference) in parent.map(|key| (key, as_parent)).into_iter().chain(by_links) {
+                if self.share.has(key) {
+                    self.children.push(OpenSpan { key, nanos, class, reference });
                 }
             }
         }
@@ -208,8 +247,9 @@ impl Calls {
     }
 
     /// Counts a child whose parent is unknown, or says nothing about it.
-    pub(super) fn count_without_parent(&mut self, of: &SpanClass, class: u32, nanos: i64) {
-        if of.kind == SpanKind::Consumer && of.has_peer(PeerKind::Queue) {
+    pub(super) fn count_without_parent(&mut self, of: &SpanClass, child: OpenSpan) {
+        let OpenSpan { class, nanos, reference, .. } = child;
+        if of.kind == SpanKind::Consumer && of.has_peer(PeerKind::Queue) && reference != Reference::ParentBesideLinks {
             self.count(Link::single(Relation::Message, class), nanos);
         } else if is_gateway_call(of) {
             self.count(Link::single(Relation::Entry, class), nanos);
@@ -240,17 +280,39 @@ impl Calls {
     }
 }
 
-/// A call to a database or a cache leads there whether or not a span answers it, so it is never paired.
+/// A call to a database or a cache leads there whether or not a span answers it, so it is paired only as a producer.
 #[inline]
 fn may_be_parent(span: &SpanClass) -> bool {
-    let calls_storage = span.has_peer(PeerKind::Database) || span.has_peer(PeerKind::Cache);
-    span.proxy.is_some() || if span.kind.is_call() { !calls_storage } else { span.is_request() }
+    let is_paired_call = span.kind == SpanKind::Producer || !calls_storage(span);
+    span.proxy.is_some() || if span.kind.is_call() { is_paired_call } else { span.is_request() }
+}
+
+#[inline]
+fn calls_storage(span: &SpanClass) -> bool {
+    span.has_peer(PeerKind::Database) || span.has_peer(PeerKind::Cache)
+}
+
+/// The distinct keys of the spans that a list of links names.
+fn linked_keys(links: &str) -> Vec<u64> {
+    let Some(Value::Array(links)) = Value::parse_text_form(links) else { return Vec::new() };
+    let key = |link: &Value| {
+        let Value::Map(fields) = link else { return None };
+        let text = |wanted: &str| match fields.iter().find(|(name, _)| **name == *wanted)? {
+            (_, Value::Str(text)) => Some(text),
+            _ => None,
+        };
+        key_of(text("trace_id")?.parse::<TraceId>().ok()?.bytes(), text("span_id")?.parse::<SpanId>().ok()?.bytes())
+    };
+    let mut keys: Vec<u64> = links.iter().filter_map(key).collect();
+    keys.sort_unstable();
+    keys.dedup();
+    keys
 }
 
 /// True for a parent that counts as [`Relation::Unanswered`] unless a child answers it. A message always goes to its queue.
 #[inline]
 pub(super) fn awaits_answer(span: &SpanClass) -> bool {
-    span.proxy.is_some() || (span.kind.is_call() && !span.has_peer(PeerKind::Queue))
+    span.proxy.is_some() || (span.kind.is_call() && !span.has_peer(PeerKind::Queue) && !calls_storage(span))
 }
 
 pub(super) fn is_gateway_call(span: &SpanClass) -> bool {
@@ -272,11 +334,12 @@ fn key_of(trace_id: &[u8], span_id: &[u8]) -> Option<u64> {
 
 /// Writes open spans, each with whether it is answered, in runs of one class: first all keys, then all durations.
 pub(super) fn write_open(mut spans: Vec<(OpenSpan, bool)>, classes: &Classes) -> Vec<u8> {
-    spans.sort_by_key(|(span, is_answered)| (span.class, *is_answered));
+    let run_of = |(span, is_answered): &(OpenSpan, bool)| (span.class, span.reference, *is_answered);
+    spans.sort_by_key(run_of);
     let mut table = TableWriter::default();
-    for run in spans.chunk_by(|left, right| (left.0.class, left.1) == (right.0.class, right.1)) {
+    for run in spans.chunk_by(|left, right| run_of(left) == run_of(right)) {
         classes.write(run[0].0.class, &mut table);
-        table.number(run[0].1.into());
+        table.number(2 * run[0].0.reference as u64 + u64::from(run[0].1));
         table.number(run.len() as u64);
         run.iter().for_each(|(span, _)| table.0.extend(span.key.to_le_bytes()));
         run.iter().for_each(|(span, _)| table.number(span.nanos.max(0).cast_unsigned()));
@@ -293,10 +356,11 @@ pub(super) fn read_open(
 ) -> Option<()> {
     let table = &mut TableReader(table);
     while !table.0.is_empty() {
-        let (class, is_answered, count) = (classes.read(table)?, table.number()? != 0, table.count()?);
+        let (class, state, count) = (classes.read(table)?, table.narrow()? as usize, table.count()?);
+        let (reference, is_answered) = (*REFERENCES.get(state / 2)?, state % 2 == 1);
         for key in table.bytes(count * size_of::<u64>())?.as_chunks().0 {
             let nanos = i64::try_from(table.number()?).ok()?;
-            take(OpenSpan { key: u64::from_le_bytes(*key), nanos, class }, is_answered, classes);
+            take(OpenSpan { key: u64::from_le_bytes(*key), nanos, class, reference }, is_answered, classes);
         }
     }
     Some(())

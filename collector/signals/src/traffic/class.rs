@@ -1,5 +1,6 @@
 //! Classes of spans, and the keys that identify them in memory and in stored tables.
 
+use super::weight::Weight;
 use crate::assemble::NewRecords;
 use crate::store::{RecordStore, Snapshot};
 use basics::{TenantId, TextHash, Timestamp};
@@ -24,6 +25,10 @@ pub struct SpanClass {
     pub is_root: bool,
     /// It failed.
     pub is_error: bool,
+    /// It is a call that failed only because a proxy passed on a 404.
+    pub is_not_found: bool,
+    /// How many spans each one stands for.
+    pub weight: Weight,
     /// Its name; `None` when that was left out.
     pub name: Option<Box<str>>,
     /// What a call or a consumer names as its peer.
@@ -42,6 +47,8 @@ pub(super) struct SpanFields<'a> {
     pub(super) kind: SpanKind,
     pub(super) is_root: bool,
     pub(super) is_error: bool,
+    pub(super) is_not_found: bool,
+    pub(super) weight: Weight,
     pub(super) name: Option<&'a str>,
 }
 
@@ -51,6 +58,8 @@ const ROLES: [Option<ProxyRole>; 4] =
 const IS_ROOT: u8 = 1;
 const IS_ERROR: u8 = 2;
 const HAS_NAME: u8 = 4;
+const HAS_WEIGHT: u8 = 8;
+const IS_NOT_FOUND: u8 = 16;
 
 /// Names of services and values of attributes are cut to this length in a class. No host name is as long, and a sender
 /// could otherwise have one long name copied for each of its spans.
@@ -74,8 +83,16 @@ pub(super) fn write_span<'a, 'b>(
     span: SpanFields<'_>,
     attributes: impl Iterator<Item = (&'a str, &'b str)>,
 ) {
-    let flags = u8::from(span.is_root) * IS_ROOT + u8::from(span.is_error) * IS_ERROR;
-    key.0.extend([span.kind.number(), flags + u8::from(span.name.is_some()) * HAS_NAME]);
+    let has_weight = span.weight != Weight::ONE;
+    let flags = u8::from(span.is_root) * IS_ROOT
+        + u8::from(span.is_error) * IS_ERROR
+        + u8::from(span.name.is_some()) * HAS_NAME
+        + u8::from(has_weight) * HAS_WEIGHT
+        + u8::from(span.is_not_found) * IS_NOT_FOUND;
+    key.0.extend([span.kind.number(), flags]);
+    if has_weight {
+        key.number(span.weight.0);
+    }
     key.text(span.name.unwrap_or("").as_bytes());
     for (name, value) in attributes {
         key.text(name.as_bytes());
@@ -107,7 +124,7 @@ impl SpanClass {
     }
 
     /// True when its peer is of this kind.
-    pub(super) fn has_peer(&self, kind: PeerKind) -> bool {
+    pub fn has_peer(&self, kind: PeerKind) -> bool {
         self.peer.as_ref().is_some_and(|peer| peer.kind == kind)
     }
 
@@ -130,6 +147,7 @@ impl SpanClass {
         let service = ServiceId { name: text(reader)?, namespace: text(reader)?, k8s_namespace: text(reader)? };
         let proxy = *ROLES.get(reader.narrow()? as usize)?;
         let &[kind, flags] = reader.bytes(2)? else { return None };
+        let weight = if flags & HAS_WEIGHT == 0 { Weight::ONE } else { Weight(reader.number()?) };
         let name = Some(text(reader)?).filter(|_| flags & HAS_NAME != 0);
         let mut attributes = Vec::new();
         while !reader.0.is_empty() {
@@ -142,6 +160,8 @@ impl SpanClass {
             kind: SpanKind::from_number(kind.into()),
             is_root: flags & IS_ROOT != 0,
             is_error: flags & IS_ERROR != 0,
+            is_not_found: flags & IS_NOT_FOUND != 0,
+            weight,
             name,
             peer: Peer::named_by(&mut PEER_KEYS.map(|key| value_of(key).cloned())),
             facts: ProxyFacts::of(&PROXY_KEYS.map(|key| value_of(key).map_or("", |value| &**value))),
@@ -258,10 +278,11 @@ impl Classes {
 
     /// The number of the class that differs from this one only in having no name.
     pub(super) fn without_name(&mut self, class: u32) -> u32 {
-        let SpanClass { service, proxy, kind, is_root, is_error, attributes, .. } = &self[class];
+        let SpanClass { ref service, proxy, kind, is_root, is_error, is_not_found, weight, ref attributes, .. } =
+            self[class];
         let mut key = TableWriter::default();
-        write_sender(&mut key, service, *proxy);
-        let span = SpanFields { kind: *kind, is_root: *is_root, is_error: *is_error, name: None };
+        write_sender(&mut key, service, proxy);
+        let span = SpanFields { kind, is_root, is_error, is_not_found, weight, name: None };
         write_span(&mut key, span, attributes.iter().map(|(name, value)| (&**name, &**value)));
         self.number_of(&key.0).expect("the key was just written")
     }

@@ -2,9 +2,10 @@
 
 use super::ClassifiedRow;
 use super::class::{Classes, SpanFields, write_sender, write_span};
+use super::weight::Weight;
 use crate::columns::RecordColumns;
 use basics::TextHash;
-use model::{PEER_KEYS, PROXY_KEYS, Peer, ProxyRole, SpanKind, SpanStatus, Stream, Value, ValueKind};
+use model::{AddedAttribute, PEER_KEYS, PROXY_KEYS, Peer, ProxyRole, SpanKind, SpanStatus, Stream, Value, ValueKind};
 use parts::{AttributeColumn, Batch, RestColumn, TableWriter};
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
@@ -56,6 +57,8 @@ struct Sender {
     /// The beginning of their keys.
     key: Vec<u8>,
     proxy: Option<ProxyRole>,
+    /// It is a proxy, or Traefik, whose spans are otherwise like those of a service.
+    passes_responses_on: bool,
     /// Keeps the address from being reused.
     _stream: Arc<Stream>,
 }
@@ -81,6 +84,7 @@ impl Classifier {
         spans.kinds();
         spans.statuses();
         spans.parent_span_ids();
+        spans.added(AddedAttribute::TraceState);
         if self.detail.names != Names::None {
             columns.body();
         }
@@ -98,6 +102,7 @@ impl Classifier {
         let (kinds, statuses, parents) = (spans.kinds(), spans.statuses(), spans.parent_span_ids());
         let span_names = (detail.names != Names::None).then(|| columns.body());
         let attributes = detail.has_attributes.then(|| ClassAttributes::of(batch));
+        let trace_states = spans.added(AddedAttribute::TraceState);
         let mut key = TableWriter::default();
         let classified = rows.map(|row| {
             let stream = &streams[stream_indexes[row] as usize];
@@ -106,8 +111,13 @@ impl Classifier {
                 kind: SpanKind::from_number(kinds[row].into()),
                 is_root: parents.value(row) == [0; 8],
                 is_error: statuses[row] == SpanStatus::Error.number(),
+                is_not_found: false,
+                weight: trace_states.text(row).map_or(Weight::ONE, Weight::of),
                 name: span_names.map(|names| names.value(row)),
             };
+            if span.is_error && span.kind.is_call() && sender.passes_responses_on {
+                span.is_not_found = attributes.as_ref().is_some_and(|attributes| attributes.is_not_found(row));
+            }
             let write = |key: &mut TableWriter, span: SpanFields<'_>| {
                 key.0.clear();
                 key.0.extend_from_slice(&sender.key);
@@ -138,7 +148,9 @@ impl Sender {
         let mut key = TableWriter::default();
         write_sender(&mut key, &service, proxy);
         *bytes += (2 * ENTRY_BYTES + 3 * key.0.len()) as u64;
-        Sender { key: key.0, proxy, _stream: stream.clone() }
+        let passes_responses_on =
+            proxy.is_some() || stream.scope_name.contains("traefik") || &*service.name == "traefik";
+        Sender { key: key.0, proxy, passes_responses_on, _stream: stream.clone() }
     }
 }
 
@@ -153,8 +165,13 @@ fn is_frequent(known: &mut HashSet<Box<str>, TextHash>, name: &str, bytes: &mut 
 struct ClassAttributes<'a> {
     /// Each with the number of its key.
     typed: Vec<(usize, AttributeColumn<'a>)>,
+    /// The columns of [`STATUS_KEYS`].
+    statuses: Vec<AttributeColumn<'a>>,
     rest: RestColumn<'a>,
 }
+
+/// The attributes with the status of an HTTP response.
+const STATUS_KEYS: [&str; 2] = ["http.response.status_code", "http.status_code"];
 
 fn keys() -> impl Iterator<Item = &'static str> {
     PEER_KEYS.into_iter().chain(PROXY_KEYS)
@@ -163,7 +180,15 @@ fn keys() -> impl Iterator<Item = &'static str> {
 impl<'a> ClassAttributes<'a> {
     fn of(batch: &'a Batch) -> ClassAttributes<'a> {
         let columns = |(number, key)| batch.attribute_columns(key).map(move |column| (number, column));
-        ClassAttributes { typed: keys().enumerate().flat_map(columns).collect(), rest: batch.rest() }
+        let statuses = STATUS_KEYS.into_iter().flat_map(|key| batch.attribute_columns(key)).collect();
+        ClassAttributes { typed: keys().enumerate().flat_map(columns).collect(), statuses, rest: batch.rest() }
+    }
+
+    fn is_not_found(&self, row: usize) -> bool {
+        let typed = self.statuses.iter().filter(|column| column.is_present(row)).map(|column| column.value(row));
+        let entries = self.rest.entries(row).filter(|entry| STATUS_KEYS.contains(&self.rest.key(*entry)));
+        let mut statuses = typed.chain(entries.map(|entry| self.rest.value(entry)));
+        statuses.any(|status| status == Value::Int(404) || status == Value::Str("404".into()))
     }
 
     /// Writes the rest of a span's key, with the attributes that matter for its kind.

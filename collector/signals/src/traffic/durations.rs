@@ -3,6 +3,7 @@
 //! Buckets are decimal, so that every duration of two significant digits (250 ms, 1.3 s) begins a bucket. The number of
 //! spans that took at least that long is therefore exact.
 
+use super::weight::Weight;
 use parts::{TableReader, TableWriter};
 
 /// A decade has buckets of width 1 from 100, of width 2 from 200 and of width 5 from 500.
@@ -60,10 +61,22 @@ impl Durations {
 
     /// The durations that these shares of them, in per cent, did not exceed; `None` without durations.
     pub fn percentiles<const N: usize>(&self, percents: [u64; N]) -> [Option<i64>; N] {
-        let buckets = self.buckets();
+        Durations::weighted_percentiles([(Weight::ONE, self)].into_iter(), percents)
+    }
+
+    pub(super) fn weighted_percentiles<'a, const N: usize>(
+        all: impl Iterator<Item = (Weight, &'a Durations)>,
+        percents: [u64; N],
+    ) -> [Option<i64>; N] {
+        let weighted = all.flat_map(|(weight, durations)| {
+            durations.buckets().into_iter().map(move |(bucket, count)| (bucket, weight.times(count).0))
+        });
+        let mut buckets: Vec<(usize, u128)> = weighted.collect();
+        buckets.sort_unstable();
+        let total: u128 = buckets.iter().map(|(_, count)| count).sum();
         percents.map(|percent| {
-            let rank = self.count.saturating_mul(percent).div_ceil(100).max(1);
-            let mut seen: u64 = 0;
+            let rank = total.saturating_mul(percent.into()).div_ceil(100).max(1);
+            let mut seen: u128 = 0;
             let found = buckets.iter().find(|(_, count)| {
                 seen = seen.saturating_add(*count);
                 seen >= rank

@@ -6,7 +6,7 @@
 //!
 //! Start at [`Pairing::offer`].
 
-use super::calls::{Calls, Link, OpenSpan, Relation, awaits_answer, is_gateway_call, read_open, write_open};
+use super::calls::{Calls, Link, OpenSpan, Reference, Relation, awaits_answer, is_gateway_call, read_open, write_open};
 use super::class::{Classes, SpanClass};
 use basics::TextHash;
 use model::{PeerKind, ProxyRole, SpanKind};
@@ -76,7 +76,7 @@ impl<'a> Pairing<'a> {
     /// Counts the children that have no parent.
     pub fn finish(self, classes: &Classes) {
         for (child, _) in self.children.iter().zip(&self.is_paired).filter(|(_, is_paired)| !**is_paired) {
-            self.calls.count_without_parent(&classes[child.class], child.class, child.nanos);
+            self.calls.count_without_parent(&classes[child.class], *child);
         }
     }
 
@@ -91,7 +91,9 @@ impl<'a> Pairing<'a> {
         for (mut parent, outcome) in parents.into_iter().zip(outcomes) {
             let of = &classes[parent.class];
             let is_open = if awaits_answer(of) {
-                !outcome.is_answered || (outcome.has_failed_answer && of.proxy != Some(ProxyRole::Inbound))
+                !outcome.is_answered
+                    || of.kind == SpanKind::Producer
+                    || (outcome.has_failed_answer && of.proxy != Some(ProxyRole::Inbound))
             } else {
                 // Its duration is not needed. A message may have any number of consumers.
                 parent.nanos = 0;
@@ -141,15 +143,36 @@ impl<'a> Pairing<'a> {
             let of = &classes[child.class];
             // A mirrored request is answered by another service, and is no retry.
             let is_repeat = outcome.is_answered && answered_by.is_none_or(|first| first.is_of_service_of(of));
-            if self.link(parent, child, is_repeat, classes) {
+            let is_answer = if is_message(&classes[parent.class], of) {
+                self.link_message(parent, child, outcome, classes)
+            } else if child.reference == Reference::Link {
+                self.calls.count_without_parent(of, child);
+                false
+            } else {
+                self.link(parent, child, is_repeat, classes)
+            };
+            if is_answer {
                 outcome.is_answered = true;
                 outcome.has_failed_answer |= of.is_error;
                 answered_by = answered_by.or(Some(of));
             }
-            outcome.is_linked |= !classes[parent.class].is_of_service_of(of);
+            outcome.is_linked |= child.reference != Reference::Link && !classes[parent.class].is_of_service_of(of);
             place = self.before[place as usize];
         }
         outcome
+    }
+
+    /// Counts a producer and one of its consumers. True when that answers the producer.
+    fn link_message(&mut self, parent: OpenSpan, child: OpenSpan, so_far: Outcome, classes: &Classes) -> bool {
+        let link = |relation| Link { relation, parent: parent.class, child: child.class };
+        let (names_queue, is_answer) =
+            (classes[child.class].has_peer(PeerKind::Queue), awaits_answer(&classes[parent.class]));
+        let is_counted = names_queue && child.reference == Reference::ParentBesideLinks;
+        self.calls.count(link(if is_counted { Relation::Delivered } else { Relation::Message }), child.nanos);
+        if names_queue && is_answer && !so_far.is_answered {
+            self.calls.count(link(Relation::Published), parent.nanos);
+        }
+        is_answer
     }
 
     /// Counts one pair. True when the child answers the parent.
@@ -157,17 +180,13 @@ impl<'a> Pairing<'a> {
         let (above, below) = (&classes[parent.class], &classes[child.class]);
         let link = |relation| Link { relation, parent: parent.class, child: child.class };
         let calls = &mut *self.calls;
-        if above.kind.is_call() && above.has_peer(PeerKind::Queue) && below.is_request() {
-            calls.count(link(Relation::Message), child.nanos);
-            return false;
-        }
         if !above.kind.is_call() && below.kind == SpanKind::Consumer && below.has_peer(PeerKind::Queue) {
-            calls.count_without_parent(below, child.class, child.nanos);
+            calls.count_without_parent(below, child);
             return false;
         }
         let is_within = above.is_of_service_of(below);
         if is_gateway_call(below) && !(is_within && above.proxy == below.proxy) {
-            calls.count_without_parent(below, child.class, child.nanos);
+            calls.count_without_parent(below, child);
         }
         let is_answer = match above.proxy {
             // An application without spans passes the id of the inbound proxy on to its own calls.
@@ -187,6 +206,12 @@ impl<'a> Pairing<'a> {
         }
         is_answer
     }
+}
+
+/// True when a span receives a message that another one sent.
+fn is_message(sender: &SpanClass, receiver: &SpanClass) -> bool {
+    let names_queue = sender.kind.is_call() && sender.has_peer(PeerKind::Queue);
+    (names_queue && receiver.is_request()) || (sender.kind, receiver.kind) == (SpanKind::Producer, SpanKind::Consumer)
 }
 
 /// For each class, whether its service reports its calls as spans. Callees then name these as their parents, so the

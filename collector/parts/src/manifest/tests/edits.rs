@@ -11,6 +11,7 @@ pub(super) fn part(id: u64) -> PartEntry {
         day: 20_780 + i32::try_from(id % 2).unwrap(),
         time_min: Timestamp(time - 5_000),
         time_max: Timestamp(time),
+        overhang: crate::Overhang::default(),
         sequence_min: id * 100,
         sequence_max: id * 100 + 99,
         records: 40 + id,

@@ -1,0 +1,135 @@
+//! The ids and times of the spans of a trace, and the repair of their ids.
+//!
+//! A list of traces and a whole trace are both made from outlines, so they agree.
+//!
+//! Start at [`repair_ids`].
+
+use model::{Record, SpanId, SpanKind, SpanStatus, Stream};
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::sync::Arc;
+
+/// A span without its name and attributes.
+#[derive(Debug, Clone)]
+pub(super) struct Outline {
+    pub(super) id: Option<SpanId>,
+    pub(super) parent: Option<SpanId>,
+    pub(super) start: i64,
+    pub(super) duration: i64,
+    pub(super) sequence: u64,
+    pub(super) kind: SpanKind,
+    pub(super) is_error: bool,
+    /// It matches the filter of a search.
+    pub(super) is_match: bool,
+    pub(super) stream: Arc<Stream>,
+}
+
+/// The first of these attributes of a resource tells the instances of a service apart.
+const INSTANCE_KEYS: [&str; 4] = ["service.instance.id", "k8s.pod.name", "host.name", "container.id"];
+
+impl Outline {
+    /// `None` for a log record.
+    pub(super) fn of(record: &Record) -> Option<Outline> {
+        let span = record.span?;
+        Some(Outline {
+            id: record.span_id,
+            parent: span.parent_span_id,
+            start: record.position.time.0,
+            duration: span.duration_nanos,
+            sequence: record.position.sequence,
+            kind: span.kind,
+            is_error: span.status == SpanStatus::Error,
+            is_match: false,
+            stream: record.stream.clone(),
+        })
+    }
+
+    pub(super) fn end(&self) -> i64 {
+        self.start.saturating_add(self.duration.max(0))
+    }
+}
+
+/// For each span the number of the process that reported it, from 0 in order of appearance.
+pub(super) fn processes_of(spans: &[Outline]) -> Vec<usize> {
+    let (mut by_stream, mut numbers) = (HashMap::new(), HashMap::new());
+    let mut number_of = |stream: &Stream| {
+        let instance = INSTANCE_KEYS.iter().find_map(|key| stream.resource_text(key)).map(str::to_owned);
+        let next = numbers.len();
+        *numbers.entry((stream.service_id(), instance)).or_insert(next)
+    };
+    let of_span =
+        |span: &Outline| *by_stream.entry(Arc::as_ptr(&span.stream)).or_insert_with(|| number_of(&span.stream));
+    spans.iter().map(of_span).collect()
+}
+
+/// Leaves one copy of each span, ordered by time, and gives each an id of its own.
+///
+/// Copies have the same id, start and kind; the last one to arrive is kept. Where different spans share an id, a call
+/// keeps it, else the earliest. As in Zipkin, a request with the id of a call is the child of that call.
+pub(super) fn repair_ids(spans: &mut Vec<Outline>) {
+    spans.sort_unstable_by_key(|span| (span.id, span.start, span.kind.number(), Reverse(span.sequence)));
+    spans.dedup_by(|copy, kept| {
+        let is_copy = kept.id.is_some() && (copy.id, copy.start, copy.kind) == (kept.id, kept.start, kept.kind);
+        kept.is_match |= is_copy && copy.is_match;
+        is_copy
+    });
+    if spans.windows(2).any(|pair| pair[0].id.is_some() && pair[0].id == pair[1].id) {
+        separate(spans);
+    }
+    spans.sort_unstable_by_key(|span| (span.start, span.sequence));
+}
+
+/// The spans that came with one id.
+struct Sharers {
+    /// The process of the call among them.
+    caller: Option<usize>,
+    /// The process, start and id of each of the others, ascending.
+    others: Vec<(usize, i64, Option<SpanId>)>,
+}
+
+/// Gives new ids to spans that share one, and to the parents of their children. The spans are ordered by id and start.
+fn separate(spans: &mut [Outline]) {
+    let processes = processes_of(spans);
+    let (mut shared, mut answers, mut first) = (HashMap::new(), Vec::new(), 0);
+    for group in spans.chunk_by_mut(|one, next| one.id.is_some() && one.id == next.id) {
+        let places = first..first + group.len();
+        first = places.end;
+        let (Some(id), 2..) = (group[0].id, group.len()) else { continue };
+        let call = group.iter().position(|span| span.kind.is_call()).map(|call| places.start + call);
+        let mut others = Vec::new();
+        for (place, span) in places.clone().zip(group).filter(|(place, _)| Some(*place) != call) {
+            if call.is_some() || place > places.start {
+                span.id = Some(new_id(id, span));
+            }
+            if call.is_some() && span.kind.is_request() {
+                answers.push((place, id));
+            }
+            others.push((processes[place], span.start, span.id));
+        }
+        others.sort_unstable();
+        shared.insert(id, Sharers { caller: call.map(|call| processes[call]), others });
+    }
+    for (span, process) in spans.iter_mut().zip(processes) {
+        if let Some(sharers) = span.parent.and_then(|parent| shared.get(&parent)) {
+            span.parent = sharers.parent_of(process, span.start).or(span.parent);
+        }
+    }
+    answers.into_iter().for_each(|(place, call)| spans[place].parent = Some(call));
+}
+
+impl Sharers {
+    /// The last one that began before a child in the child's process. `None` when the child is the call's.
+    fn parent_of(&self, process: usize, start: i64) -> Option<SpanId> {
+        let after = self.others.partition_point(|(other, began, _)| (*other, *began) <= (process, start));
+        let near = self.others[after.saturating_sub(1)..].iter().take(2).find(|(other, ..)| *other == process);
+        near.or(self.others.first().filter(|_| self.caller != Some(process)))?.2
+    }
+}
+
+/// Depends on the span alone, so that it is the same in every answer.
+fn new_id(id: SpanId, span: &Outline) -> SpanId {
+    let mix = |bits: u64| (bits ^ bits >> 31).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let bits =
+        mix(mix(mix(u64::from_be_bytes(*id.bytes())) ^ span.start.cast_unsigned()) ^ u64::from(span.kind.number()));
+    SpanId::new(bits.max(1).to_be_bytes()).expect("it is not zero")
+}
