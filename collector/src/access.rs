@@ -30,7 +30,7 @@ pub(crate) fn otlp(_method: &Method, path: &str) -> Access {
 pub(crate) fn web(method: &Method, path: &str) -> Access {
     match path {
         // These show no stored data, and health probes carry no token.
-        "/" | "/ui" | "/healthz" | "/readyz" => Access::Open,
+        "/" | "/ui" | "/graph" | "/healthz" | "/readyz" => Access::Open,
         _ if path.starts_with("/ui/") => Access::Open,
         // Prometheus' remote write uses this port too.
         receivers::REMOTE_WRITE_PATH | receivers::MARKS_PATH => Access::Needs(Scope::Ingest),
@@ -40,10 +40,12 @@ pub(crate) fn web(method: &Method, path: &str) -> Access {
     }
 }
 
-/// The routes with the name of a service or a label in their path. Such a name may contain `/`.
+/// The routes with the name of a service, a label or a tag in their path. Such a name may contain `/`.
 pub(crate) fn routes_with_names() -> impl Iterator<Item = &'static str> {
     let paths = OPERATIONS.iter().map(service::openapi::Operation::path);
-    paths.filter(|path| path.contains("/services/{service}/") || path.contains("/label/{name}/"))
+    paths.filter(|path| {
+        path.contains("/tag/{tag}/") || path.contains("/services/{service}/") || path.contains("/label/{name}/")
+    })
 }
 
 /// Refuses a request. Telemetry sent here by mistake is recorded, because operators look for its sender among the

@@ -210,7 +210,8 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let store_writer = StoreWriter::new(log.clone())
         .with_records(logs.ingest.clone(), logs.store.clone())
         .with_records(spans.ingest.clone(), spans.store.clone())
-        .with_metrics(metrics.ingest.clone(), metrics.fleet.clone(), metrics.history.clone());
+        .with_metrics(metrics.ingest.clone(), metrics.fleet.clone(), metrics.history.clone())
+        .with_counts(metrics.fleet.clone(), metrics.history.clone());
     let otlp = OtlpReceiver::new(logs.ingest.clone(), spans.ingest.clone(), metrics.ingest.clone());
     let query_settings = ApiSettings { query_memory_bytes, ..settings.api };
     let places = [&logs, &spans]
@@ -245,6 +246,9 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         fleet: metrics.fleet.clone(),
         history: metrics.history.clone(),
         ingest: metrics.ingest.clone(),
+        logs: logs.store.clone(),
+        spans: spans.store.clone(),
+        first_sequence: signals::first_sequence_of(recovery.next.0),
         tenants,
         clock: clock.clone(),
         budget: budget.clone(),

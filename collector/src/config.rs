@@ -1,6 +1,7 @@
 //! The section `collector` of the configuration file.
 
 mod bridges;
+mod chats;
 mod forward;
 mod mask;
 mod quotas;
@@ -8,6 +9,7 @@ mod retention;
 mod rules;
 
 pub use bridges::{BridgeConfig, BridgesConfig, LocalBridges};
+pub use chats::ChatConfig;
 pub(crate) use forward::ForwardSettings;
 pub use forward::{ForwardConfig, ForwardSignal};
 pub use mask::{DropRuleConfig, DropSignal, InvalidMaskRule, MaskConfig, MaskPreset, MaskRuleConfig};

@@ -27,10 +27,10 @@ mod threads;
 
 pub use components::{check_data, rebuild_indexes, refuse_earlier_build};
 pub use config::{
-    BridgeConfig, BridgesConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig, ForwardSignal, HttpConfig,
-    InvalidMaskRule, LocalBridges, MaskConfig, MaskPreset, MaskRuleConfig, MetricsConfig, OtlpConfig, OtlpGrpcConfig,
-    OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel, RetentionRuleConfig, RulesConfig,
-    StorageConfig, TenantRetentionConfig, WalConfig,
+    BridgeConfig, BridgesConfig, ChatConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig, ForwardSignal,
+    HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig, MaskPreset, MaskRuleConfig, MetricsConfig, OtlpConfig,
+    OtlpGrpcConfig, OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel, RetentionRuleConfig,
+    RulesConfig, StorageConfig, TenantRetentionConfig, WalConfig,
 };
 pub use error::CollectorError;
 pub use ingest::{Signal, Telemetry};

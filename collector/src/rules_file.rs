@@ -1,5 +1,6 @@
 //! Finds and reads rule files and their unit tests, for the runner and for `outrigger check`.
 
+use api::StoredRecords;
 use regex::Regex;
 use rules::{RuleFile, TestFile};
 use std::io::Read;
@@ -18,6 +19,8 @@ pub struct RulesReport {
     pub mistakes: usize,
     /// The files that the paths and patterns name.
     pub files: usize,
+    /// The name and the text of each rule file that was read.
+    pub texts: Vec<(String, String)>,
 }
 
 /// Checks rule files, and runs those files that are unit tests. A path may be a pattern.
@@ -45,13 +48,17 @@ pub fn check_rules(patterns: &[PathBuf]) -> RulesReport {
 
 impl RulesReport {
     fn expand(&mut self, patterns: &[PathBuf]) -> Vec<PathBuf> {
-        for pattern in patterns.iter().filter(|pattern| matching(pattern).is_empty()) {
+        for pattern in patterns.iter().filter(|pattern| matching(pattern, &mut Vec::new()).is_empty()) {
             self.text.push_str(&format!("{}: warning: no file matches\n", pattern.display()));
         }
-        expand(patterns)
+        let (paths, unlisted) = expand(patterns);
+        self.text.extend(unlisted.iter().map(|folder| format!("{}: the folder cannot be listed\n", folder.display())));
+        self.mistakes += unlisted.len();
+        paths
     }
 
     fn add(&mut self, path: &Path, text: Result<String, String>) -> RuleFile {
+        self.texts.extend(text.iter().map(|text| (path.display().to_string(), text.clone())));
         let file = parse(path, text, Duration::from_secs(60));
         self.text.extend(file.problems.iter().map(|problem| format!("{problem}\n")));
         self.text.push_str(&format!("{}: valid rules: {}\n", file.name, file.rule_count()));
@@ -68,7 +75,9 @@ pub(crate) fn load(path: &Path, interval: Duration) -> RuleFile {
 fn parse(path: &Path, text: Result<String, String>, interval: Duration) -> RuleFile {
     let name = path.display().to_string();
     match text {
-        Ok(text) => RuleFile::parse(&name, &text, interval),
+        Ok(text) => {
+            StoredRecords::with_empty(|none| RuleFile::parse(&name, &text, interval).with_searches_checked(none))
+        }
         Err(reason) => RuleFile::unreadable(&name, reason, interval),
     }
 }
@@ -95,10 +104,12 @@ fn cannot_read(path: &Path, error: &std::io::Error) -> String {
     format!("cannot read {}: {error}", std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display())
 }
 
-/// The files that paths and patterns name, each once. A path without wildcards is listed even if it does not exist.
-pub(crate) fn expand(patterns: &[PathBuf]) -> Vec<PathBuf> {
-    let mut seen = std::collections::BTreeSet::new();
-    patterns.iter().flat_map(|pattern| matching(pattern)).filter(|path| seen.insert(path.clone())).collect()
+/// The files that paths and patterns name, each once, and the folders that exist and cannot be listed. A path without
+/// wildcards is listed even if it does not exist.
+pub(crate) fn expand(patterns: &[PathBuf]) -> (Vec<PathBuf>, Vec<PathBuf>) {
+    let (mut seen, mut unlisted) = (std::collections::BTreeSet::new(), Vec::new());
+    let paths = patterns.iter().flat_map(|pattern| matching(pattern, &mut unlisted));
+    (paths.filter(|path| seen.insert(path.clone())).collect(), unlisted)
 }
 
 /// Whether a path has one of the wildcards `*`, `?` and `[a-z]`.
@@ -106,7 +117,7 @@ pub(crate) fn is_pattern(path: &Path) -> bool {
     path.to_string_lossy().contains(['*', '?', '['])
 }
 
-fn matching(pattern: &Path) -> Vec<PathBuf> {
+fn matching(pattern: &Path, unlisted: &mut Vec<PathBuf>) -> Vec<PathBuf> {
     if !is_pattern(pattern) || pattern.exists() {
         return vec![pattern.to_owned()];
     }
@@ -117,15 +128,23 @@ fn matching(pattern: &Path) -> Vec<PathBuf> {
             continue;
         };
         let entries = paths.iter().flat_map(|folder| {
-            let entries = std::fs::read_dir(Path::new(".").join(folder)).into_iter().flatten().flatten();
-            let names = entries.map(|entry| entry.file_name());
+            let entries =
+                std::fs::read_dir(Path::new(".").join(folder)).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+            unlisted.extend(entries.as_ref().is_err_and(is_hidden).then(|| folder.clone()));
+            let names = entries.unwrap_or_default().into_iter().map(|entry| entry.file_name());
             names.filter(|name| regex.is_match(&name.to_string_lossy())).map(|name| folder.join(name))
         });
         paths = entries.collect();
     }
-    paths.retain(|path| path.is_file());
+    // A file that cannot be examined is kept, so that it is reported as unreadable.
+    paths.retain(|path| path.metadata().map_or_else(|error| is_hidden(&error), |facts| facts.is_file()));
     paths.sort();
     paths
+}
+
+/// Whether an error leaves open what is at a path.
+fn is_hidden(error: &std::io::Error) -> bool {
+    !matches!(error.kind(), std::io::ErrorKind::NotFound | std::io::ErrorKind::NotADirectory)
 }
 
 fn regex_of(pattern: &str) -> Option<Regex> {

@@ -1,11 +1,11 @@
-//! Runs rules: a thread evaluates them over the history of metrics, and a task sends the alerts.
+//! Runs rules: a thread evaluates them over metrics, logs and spans, and a task sends the alerts.
 //!
 //! Always true: a change in the state of alerts is synced before its notification leaves. If the disk fails, the
 //! notification leaves anyway, because it may be the one about that disk.
 
 use crate::maintenance::StopFlag;
 use crate::rules_file;
-use api::{AlertNews, AlertSender, RuleBook};
+use api::{AlertNews, AlertReceivers, AlertSender, Chat, RuleBook, StoredRecords};
 use basics::{Clock, Disk, MemoryBudget, StateFile, TenantId, error_chain};
 use fleet_metrics::FleetMetrics;
 use ingest::{Ingest, TenantDirectory};
@@ -13,10 +13,11 @@ use metric_store::MetricStore;
 use model::LabelSet;
 use promql::{Answer, Engine, PromqlError, Query, Settings};
 use query::QueryGuard;
-use rules::{ALERT_STATE_FORMAT, Alert, Asker, External, RuleFile, RuleSet};
+use rules::{ALERT_STATE_FORMAT, Alert, Asker, External, Records, RuleFile, RuleSet};
+use signals::RecordStore;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::{Duration, SystemTime};
 use tokio::sync::mpsc;
 
@@ -28,6 +29,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const FILES_INTERVAL: Duration = Duration::from_secs(5);
 /// Longest query of a rule or of a template.
 const RULE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Longest search of a rule. All rules wait for it, and one that is slow is evaluated less often.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Rules share this part of the memory budget, which queries cannot take.
 const MEMORY_SHARE_OF_BUDGET: u64 = 8;
 /// Notifications waiting to be sent. Further ones are dropped and repeated a minute later.
@@ -43,6 +46,7 @@ pub(crate) struct RulesSettings {
     pub(crate) tenant: basics::TenantName,
     pub(crate) alertmanagers: Vec<String>,
     pub(crate) webhooks: Vec<String>,
+    pub(crate) chats: Vec<Chat>,
     pub(crate) external: External,
 }
 
@@ -52,6 +56,11 @@ pub(crate) struct RulesRunner {
     fleet: Arc<FleetMetrics>,
     history: Arc<MetricStore>,
     ingest: Arc<Ingest>,
+    logs: Arc<RecordStore>,
+    spans: Arc<RecordStore>,
+    /// Until the files are read for the first time.
+    first_sequence: Option<u64>,
+    receivers: AlertReceivers,
     tenants: Arc<TenantDirectory>,
     clock: Arc<dyn Clock>,
     memory: MemoryBudget,
@@ -79,6 +88,10 @@ pub(crate) struct RulesResources {
     pub(crate) history: Arc<MetricStore>,
     /// The admission of metrics.
     pub(crate) ingest: Arc<Ingest>,
+    pub(crate) logs: Arc<RecordStore>,
+    pub(crate) spans: Arc<RecordStore>,
+    /// The lowest sequence of the records that arrive in this run.
+    pub(crate) first_sequence: u64,
     pub(crate) tenants: Arc<TenantDirectory>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) budget: MemoryBudget,
@@ -97,14 +110,22 @@ impl RulesRunner {
         book: Arc<RuleBook>,
     ) -> (RulesRunner, AlertSender) {
         let (news, receiver) = mpsc::channel(NEWS_MAX);
-        let sender = AlertSender::new(&settings.alertmanagers, &settings.webhooks, receiver);
-        let RulesResources { alert_file, fleet, history, ingest, tenants, clock, budget } = resources;
+        let sender = AlertSender::new(&settings.alertmanagers, &settings.webhooks, &settings.chats, receiver);
+        if !settings.chats.is_empty() && settings.external.url.is_empty() {
+            tracing::warn!("messages to chats have no links; set collector.rules.external_url");
+        }
+        let RulesResources { alert_file, fleet, history, ingest, logs, spans, first_sequence, tenants, clock, budget } =
+            resources;
         let memory = budget.share(budget.limit_bytes() / MEMORY_SHARE_OF_BUDGET);
         let runner = RulesRunner {
             settings,
             fleet,
             history,
             ingest,
+            logs,
+            spans,
+            first_sequence: Some(first_sequence),
+            receivers: sender.receivers(),
             tenants,
             clock,
             memory,
@@ -164,7 +185,12 @@ impl RulesRunner {
         // A file is opened, so that corrected permissions count as a change.
         let facts = |path: &Path| rules_file::open(path).ok()?.metadata().ok();
         let stamp = |path: &Path| facts(path).and_then(|facts| Some((facts.modified().ok()?, facts.len())));
-        let paths = rules_file::expand(&self.settings.files);
+        let (mut paths, unlisted) = rules_file::expand(&self.settings.files);
+        // The files of a folder that cannot be listed have not disappeared, so their alerts must not end.
+        let known =
+            self.read.iter().flatten().map(|(path, _)| path.clone()).chain(self.rules.files().map(PathBuf::from));
+        let hidden: BTreeSet<_> = known.filter(|path| unlisted.iter().any(|folder| path.starts_with(folder))).collect();
+        paths.extend(hidden.into_iter().filter(|path| !paths.contains(path)).collect::<Vec<_>>());
         let read = Some(paths.iter().map(|path| (path.clone(), stamp(path))).collect());
         // A file that is being rewritten is empty or missing for a moment. Reading it then would resolve its alerts.
         self.is_changing = read != self.read && self.read.is_some() && !self.is_changing;
@@ -172,6 +198,9 @@ impl RulesRunner {
             return;
         }
         self.read = read;
+        for folder in unlisted {
+            tracing::error!(folder = %folder.display(), "a folder of rules cannot be listed; its rules stay in effect");
+        }
         let files: Vec<RuleFile> = paths.iter().map(|path| rules_file::load(path, self.settings.interval)).collect();
         for problem in files.iter().flat_map(|file| &file.problems) {
             let (at, message) = (&*problem.location, &*problem.message);
@@ -185,15 +214,18 @@ impl RulesRunner {
             let rules: usize = files.iter().map(RuleFile::rule_count).sum();
             tracing::info!(rules, files = files.len(), "rules read");
         }
+        self.is_unsaved |= self.rules.has_state();
         self.rules.replace(files, &self.settings.external);
+        if let Some(first) = self.first_sequence.take() {
+            self.rules.count_arrivals_after(first.saturating_sub(1));
+        }
         self.due = vec![now; self.rules.groups().len()];
-        self.is_unsaved |= self.rules.has_alerts();
         self.book.set(self.rules.views());
     }
 
     /// Rules also run for a tenant that has sent nothing: `absent` must fire, and saved alerts must end.
     fn register_tenant(&self) {
-        let is_needed = !self.settings.files.is_empty() || self.rules.has_alerts();
+        let is_needed = !self.settings.files.is_empty() || self.rules.has_state();
         if is_needed && let Err(error) = self.tenants.ensure(&self.settings.tenant) {
             tracing::error!(
                 error = error_chain(&error),
@@ -223,7 +255,12 @@ impl RulesRunner {
 
     fn evaluate_group(&mut self, place: usize, tenant: TenantId, stop: &StopFlag) {
         let (fleet, history, clock, memory) = (&self.fleet, &self.history, &self.clock, &self.memory);
-        let asker = HistoryAsker { history, tenant, clock, memory, is_given_up: stop.flag() };
+        let is_given_up = stop.flag();
+        let guard =
+            |within| QueryGuard::new(clock.clone(), clock.monotonic() + within, is_given_up.clone(), memory.clone());
+        let (logs, spans) = (&*self.logs, &*self.spans);
+        let records = StoredRecords { logs, spans, tenant: Some(tenant), guard: &|| guard(SEARCH_TIMEOUT) };
+        let asker = StoreAsker { history, tenant, clock, guard: &guard, records, receivers: &self.receivers };
         let begun = clock.monotonic();
         let evaluated = self.rules.evaluate(place, clock.now().0.div_euclid(1_000_000), &asker, &mut |work| {
             fleet.still(|| history.write(tenant, |sink| work(sink)));
@@ -260,24 +297,31 @@ impl RulesRunner {
     }
 }
 
-struct HistoryAsker<'a> {
+struct StoreAsker<'a> {
     history: &'a MetricStore,
     tenant: TenantId,
     clock: &'a Arc<dyn Clock>,
-    memory: &'a MemoryBudget,
-    /// Set when the collector stops.
-    is_given_up: Arc<AtomicBool>,
+    /// Makes a guard that ends after a time, or when the collector stops.
+    guard: &'a dyn Fn(Duration) -> QueryGuard,
+    records: StoredRecords<'a>,
+    receivers: &'a AlertReceivers,
 }
 
-impl Asker for HistoryAsker<'_> {
+impl Asker for StoreAsker<'_> {
     fn monotonic(&self) -> Duration {
         self.clock.monotonic()
     }
 
+    fn records(&self) -> Option<&dyn Records> {
+        Some(&self.records)
+    }
+
+    fn is_receiver_behind(&self) -> bool {
+        self.receivers.is_any_away()
+    }
+
     fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
-        let deadline = self.clock.monotonic() + RULE_TIMEOUT;
-        let guard = QueryGuard::new(self.clock.clone(), deadline, self.is_given_up.clone(), self.memory.clone());
-        let limits = guard.for_series();
+        let limits = (self.guard)(RULE_TIMEOUT).for_series();
         let settings = Settings::default();
         let stored = self.history.snapshot(self.tenant);
         let source = metric_store::ClassicView::of(&stored);

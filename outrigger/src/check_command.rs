@@ -1,11 +1,15 @@
 //! `outrigger check`: reports every mistake in the configuration and in rule files without starting, and runs unit
-//! tests for rules.
+//! tests for rules. With `--since` it then runs the rules over stored data ([`past`]).
+
+mod past;
 
 use crate::command_line::ConfigArgs;
 use crate::config;
 use crate::credentials::Credentials;
 use crate::failure::Failure;
+use past::PastArgs;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// The arguments of `outrigger check`.
 #[derive(Debug, clap::Args)]
@@ -15,16 +19,36 @@ pub(crate) struct CheckArgs {
     /// Rule files, or unit tests for rules in the format of promtool, to check in place of the configuration
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
+    #[command(flatten)]
+    past: PastArgs,
 }
 
-/// Checks the configuration and the files it names, and returns the text to print.
-pub(crate) fn run(args: &CheckArgs) -> Result<String, Failure> {
+/// The files of a check that found no mistake.
+#[derive(Debug)]
+struct Checked {
+    /// What to print.
+    text: String,
+    /// The name and the text of each rule file.
+    rule_files: Vec<(String, String)>,
+    /// The interval of groups that set none.
+    interval: Duration,
+}
+
+/// `outrigger check`
+pub(crate) async fn run(args: CheckArgs) -> Result<(), Failure> {
+    let Checked { text, rule_files, interval } = check(&args)?;
+    if args.past.is_asked() { args.past.run(&text, &rule_files, interval).await } else { crate::print(&text) }
+}
+
+/// Checks the configuration and the files it names.
+fn check(args: &CheckArgs) -> Result<Checked, Failure> {
     if !args.files.is_empty() {
         let report = collector::check_rules(&args.files);
         if report.files == 0 {
             return Err(Failure::invalid(format!("there is no file to check:\n{}", report.text.trim_end())));
         }
-        return text_of(report).map_err(|failure| with_config_tip(failure, &args.files));
+        let interval = collector::RulesConfig::default().interval.0;
+        return passed(String::new(), report, interval).map_err(|failure| with_config_tip(failure, &args.files));
     }
     let loaded = config::load(&args.config)?;
     let credentials = Credentials::open(&loaded.config)?;
@@ -36,7 +60,8 @@ pub(crate) fn run(args: &CheckArgs) -> Result<String, Failure> {
         let tls = if credentials.tls.is_some() { " with TLS" } else { "" };
         text.push_str(&format!("{key}: {address}{tls}\n"));
     }
-    Ok(text + &text_of(collector::check_rules(&loaded.config.collector.rules.files))?)
+    let rules = &loaded.config.collector.rules;
+    passed(text, collector::check_rules(&rules.files), rules.interval.0)
 }
 
 /// Suggests `--config` to users who named a configuration file without it.
@@ -49,9 +74,9 @@ fn with_config_tip(mut failure: Failure, files: &[PathBuf]) -> Failure {
     failure
 }
 
-fn text_of(report: collector::RulesReport) -> Result<String, Failure> {
+fn passed(before: String, report: collector::RulesReport, interval: Duration) -> Result<Checked, Failure> {
     let found = match report.mistakes {
-        0 => return Ok(report.text),
+        0 => return Ok(Checked { text: before + &report.text, rule_files: report.texts, interval }),
         1 => "1 mistake or failed test".to_owned(),
         count => format!("{count} mistakes or failed tests"),
     };

@@ -90,7 +90,7 @@ pub(crate) enum Command {
     Delete(DeleteCommand),
     /// Check the machine, the configuration and incoming telemetry, with advice for each problem
     Doctor(DoctorArgs),
-    /// Check a configuration or rule files, or run unit tests for rules; all mistakes are listed at once
+    /// Check a configuration or rule files, run unit tests for rules, or show when alerts would have fired (--since)
     Check(CheckArgs),
     /// Maintain the data directory: check, backup, rebuild-index
     #[command(subcommand)]

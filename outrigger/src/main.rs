@@ -96,7 +96,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
             };
             print(&format!("{document:#}\n"))
         }
-        Some(Command::Check(args)) => print(&check_command::run(&args)?),
+        Some(Command::Check(args)) => in_a_runtime(check_command::run(args)),
         Some(Command::Data(DataCommand::Check(args))) => data_command::check(&args),
         Some(Command::Data(DataCommand::Backup(args))) => in_a_runtime(data_command::backup(args)),
         Some(Command::Data(DataCommand::RebuildIndex(args))) => data_command::rebuild_index(&args),

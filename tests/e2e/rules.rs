@@ -9,7 +9,7 @@ use std::process::Command;
 use std::sync::mpsc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use testkit::http_client::{HttpConnection, get, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
+use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path, free_address};
 use tests::environment::{repository, require_program};
 use tests::real_input::Guest;
 
@@ -292,4 +292,85 @@ fn a_rule_has_the_ceilings_of_a_query_and_needs_no_memory_of_queries() {
     assert_eq!(ask("large").json().unwrap()["data"]["result"][0]["value"][1], "900000");
     let shown = get(process.web, "/api/v1/rules", NETWORK_DEADLINE).unwrap().text();
     assert!(shown.contains("at most 2048 are allowed"), "{shown}");
+}
+
+/// Sends errors of the service `cart` with an `order.type`, each this long ago.
+fn send_errors(process: &OutriggerProcess, errors: &[(&str, Duration)]) {
+    let record = |(kind, age): &(&str, Duration)| {
+        let nanos = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap() - *age).as_nanos().to_string();
+        let attributes = json!([{ "key": "order.type", "value": { "stringValue": kind } }]);
+        json!({ "timeUnixNano": nanos, "severityNumber": 17, "body": { "stringValue": "no" }, "attributes": attributes })
+    };
+    let service = json!([{ "key": "service.name", "value": { "stringValue": "cart" } }]);
+    let records: Vec<Value> = errors.iter().map(record).collect();
+    let of_cart = json!({ "resource": { "attributes": service }, "scopeLogs": [{ "logRecords": records }] });
+    let body = json!({ "resourceLogs": [of_cart] }).to_string();
+    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let answer =
+        connection.request("POST", "/v1/logs", &[("content-type", "application/json")], body.as_bytes()).unwrap();
+    assert_eq!(answer.status, 200, "{}", answer.text());
+}
+
+#[test]
+fn late_records_ring_in_a_chat_once_and_a_check_finds_them_at_their_own_time() {
+    const SEARCHES: &str = r#"
+groups:
+  - name: cart
+    interval: 1s
+    rules:
+      - alert: OrdersFail
+        search: level>=error service:cart | stats count() as n by order.type | where n > 1
+        window: 3s
+        annotations: { summary: "{{ $value }} {{ $labels.order_type }} orders failed" }
+      - { alert: Quiet, search: "name:nothing", signal: spans }
+"#;
+    let dir = tempfile::tempdir().unwrap();
+    let (hook, received) = webhook(0);
+    let (rules, url_file) = (dir.path().join("rules.yml"), dir.path().join("url"));
+    fs::write(&rules, SEARCHES).unwrap();
+    fs::write(&url_file, format!("http://{hook}/hooks/T0SECRET?key=1\n")).unwrap();
+    let chats = json!([{ "format": "discord", "url_file": url_file }]);
+    let collector_yaml =
+        format!("  rules: {}\n", json!({ "files": [rules], "chats": chats, "external_url": "http://o" }));
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let hour = Duration::from_secs(3_600);
+    send_errors(&process, &[("gift", hour), ("gift", hour), ("rush", hour)]);
+
+    let next = || received.recv_timeout(PATIENCE).unwrap()["content"].as_str().unwrap().to_owned();
+    let message = next();
+    assert!(message.starts_with("`OrdersFail`: 1 firing\n🔴 `2 gift orders failed` · `order_type=gift`"), "{message}");
+    // The link finds the records, although they are older than the window.
+    let ask = |web, path: &str| get(web, path, NETWORK_DEADLINE).unwrap().json().unwrap();
+    let link = message.split_once("<http://o/ui/logs").unwrap().1.trim_end_matches(">)");
+    assert_eq!(
+        ask(process.web, &format!("/api/v1/logs/search{link}"))["records"].as_array().unwrap().len(),
+        2,
+        "{link}"
+    );
+    assert!(next().starts_with("`OrdersFail`: 1 resolved\n"));
+    assert!(!ask(process.web, "/api/v1/alerts/receivers").to_string().contains("SECRET"));
+    let listed = ask(process.web, "/api/v1/rules?rule_name[]=Quiet")["data"]["groups"][0]["rules"].take();
+    assert_eq!((&listed[0]["search"], &listed[1]), (&json!({ "signal": "spans", "window": 300.0 }), &Value::Null));
+
+    // After a restart only the records that arrive then are late. The saved end may be sent again before them.
+    assert!(process.terminate(PATIENCE).unwrap().success());
+    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    send_errors(&process, &[("bulk", hour * 3 / 2); 3]);
+    let message = std::iter::repeat_with(next).find(|message| message.contains("firing")).unwrap();
+    assert!(message.contains(": 1 firing") && message.contains("🔴 `3 bulk orders failed`"), "{message}");
+
+    let url = format!("http://{}", process.web);
+    let mut check = Command::new(binary_path());
+    let checked = check.args(["check", "--since", "2h", "--url", &url]).arg(&rules).output().unwrap();
+    let text = String::from_utf8_lossy(&checked.stdout);
+    assert!(checked.status.success(), "{text}{}", String::from_utf8_lossy(&checked.stderr));
+    for expected in [
+        "OrdersFail (group cart): 2 fired, 0 only pending\n",
+        "{order_type=\"gift\"} 2 gift orders failed\n",
+        "Quiet (group cart): 0 fired",
+    ] {
+        assert!(text.contains(expected), "{text}");
+    }
+    assert!(process.terminate(PATIENCE).unwrap().success());
 }

@@ -1,19 +1,23 @@
-//! Sends alerts to Alertmanagers and webhooks.
+//! Sends alerts to Alertmanagers, webhooks and chats.
 //!
 //! Always true:
 //! - each receiver has its own list of unsent alerts, so a slow or unreachable receiver delays no other;
 //! - the newest state of an alert is sent, including its resolution, however long the receiver was unreachable;
-//! - a receiver that permanently refuses one alert still gets the others. That alert is kept ([`refused`]).
+//! - a receiver that permanently refuses one alert still gets the others. That alert is kept ([`refused`]);
+//! - the path and query of a receiver's URL are secret: they appear in no log and no answer.
 //!
 //! The lists are in memory. After a restart, the rules send their firing and recently resolved alerts again.
 
+mod chat;
+mod formats;
 pub(crate) mod refused;
 
 use crate::json::{Labels, Time, labels_of, text_pairs};
 use basics::error_chain;
 use bytes::Bytes;
-use http::header::CONTENT_TYPE;
-use http::{Request, StatusCode};
+use chat::Heard;
+use http::header::RETRY_AFTER;
+use http::{HeaderMap, Request, StatusCode};
 use http_body_util::{BodyExt, Full};
 use model::LabelSet;
 use refused::Refused;
@@ -27,13 +31,22 @@ use std::time::{Duration, Instant};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 
+pub use chat::{Chat, ChatBody};
+pub use formats::ChatFormat;
+
 /// Longest wait for an answer.
 const DEADLINE: Duration = Duration::from_secs(10);
 /// The first and the longest pause before a failed delivery is retried.
 const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
+/// The longest wait that a receiver may ask for.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(3_600);
+/// The pause after a message to a chat. Most take about one a second.
+const CHAT_PAUSE: Duration = Duration::from_secs(1);
+/// Bytes of a response that are read.
+const RESPONSE_BYTES_MAX: usize = 8 << 10;
 /// Bytes of a response that are kept as the reason for a refusal.
 const REASON_BYTES_MAX: usize = 300;
-/// Alerts in one message.
+/// Alerts in one message, except to a chat.
 const MESSAGE_ALERTS_MAX: usize = 500;
 /// Unsent alerts per receiver. Beyond this new ones are dropped and counted; those that still fire return a minute
 /// later.
@@ -84,16 +97,27 @@ impl AlertReceivers {
     pub fn counts(&self) -> impl Iterator<Item = (&str, AlertCounts)> {
         self.0.iter().map(|receiver| (receiver.name.as_str(), receiver.unsent().counts()))
     }
+
+    /// Whether the last attempt to reach some receiver has failed.
+    pub fn is_any_away(&self) -> bool {
+        self.0.iter().any(|receiver| receiver.unsent().is_away)
+    }
 }
 
 struct Receiver {
     name: String,
     url: String,
-    is_webhook: bool,
+    kind: ReceiverKind,
     client: HttpClient,
     unsent: Mutex<UnsentAlerts>,
     /// Signals new alerts, or that no more will come.
     changed: Notify,
+}
+
+enum ReceiverKind {
+    Alertmanager,
+    Webhook,
+    Chat(Chat),
 }
 
 /// The alerts that a receiver has not accepted yet.
@@ -107,6 +131,12 @@ struct UnsentAlerts {
     last_name: String,
     /// No more rules are evaluated.
     is_last: bool,
+    /// The last message could not be delivered.
+    is_away: bool,
+    /// How long the last response asked to wait.
+    retry_after: Duration,
+    /// Empty unless the receiver is a chat.
+    heard: Heard,
     refused: Refused,
     counts: AlertCounts,
 }
@@ -122,28 +152,31 @@ impl UnsentAlerts {
     }
 
     /// Queues alerts, replacing older states of the same ones. Returns how many were dropped.
-    fn add(&mut self, news: &AlertNews) -> u64 {
+    fn add(&mut self, news: &AlertNews, chat: Option<&Chat>) -> u64 {
         self.patience = news.patience;
         self.external_url.clone_from(&news.external_url);
         let mut dropped = 0;
-        for alert in &news.alerts {
+        for alert in chat.map_or_else(|| news.alerts.iter().collect(), |chat| self.heard.select(chat, news)) {
             if self.alerts.len() >= UNSENT_MAX && !self.alerts.contains_key(&alert.labels) {
                 dropped += 1;
             } else {
                 self.alerts.insert(alert.labels.clone(), alert.clone());
+                if chat.is_some() {
+                    self.heard.note(alert, news);
+                }
             }
         }
         self.counts.dropped += dropped;
         dropped
     }
 
-    /// The alerts of the next message to a webhook: those of one name.
-    fn next_group(&mut self) -> Vec<Alert> {
+    /// The alerts of the next message to a webhook or a chat: those of one name.
+    fn next_group(&mut self, most: usize) -> Vec<Alert> {
         let names = || self.alerts.keys().map(|labels| labels.get("alertname"));
         let next = names().filter(|name| **name > *self.last_name).min().or_else(|| names().min());
         self.last_name = next.unwrap_or_default().to_owned();
         let group = self.alerts.values().filter(|alert| alert.labels.get("alertname") == self.last_name);
-        group.take(MESSAGE_ALERTS_MAX).cloned().collect()
+        group.take(most).cloned().collect()
     }
 
     /// Removes the alerts that were sent, unless they have a newer state.
@@ -170,20 +203,20 @@ enum SendOutcome {
 
 impl AlertSender {
     /// Creates a sender for these addresses.
-    pub fn new(alertmanagers: &[String], webhooks: &[String], news: mpsc::Receiver<AlertNews>) -> AlertSender {
+    pub fn new(
+        alertmanagers: &[String],
+        webhooks: &[String],
+        chats: &[Chat],
+        news: mpsc::Receiver<AlertNews>,
+    ) -> AlertSender {
         let trimmed = |url: &str| url.trim_end_matches('/').to_owned();
-        let managers = alertmanagers.iter().map(|url| (format!("{}/api/v2/alerts", trimmed(url)), false));
-        let hooks = webhooks.iter().map(|url| (url.clone(), true));
-        let receivers = managers.chain(hooks).zip(1..).map(|((url, is_webhook), number): (_, u32)| {
+        let managers =
+            alertmanagers.iter().map(|url| (format!("{}/api/v2/alerts", trimmed(url)), ReceiverKind::Alertmanager));
+        let hooks = webhooks.iter().map(|url| (url.clone(), ReceiverKind::Webhook));
+        let chats = chats.iter().map(|chat| (chat.url.expose().clone(), ReceiverKind::Chat(chat.clone())));
+        let receivers = managers.chain(hooks).chain(chats).zip(1..).map(|((url, kind), number): (_, u32)| {
             let (client, unsent, changed) = (client(&url), Mutex::default(), Notify::new());
-            Arc::new(Receiver {
-                name: format!("{number} {}", origin_of(&url)),
-                url,
-                is_webhook,
-                client,
-                unsent,
-                changed,
-            })
+            Arc::new(Receiver { name: format!("{number} {}", origin_of(&url)), url, kind, client, unsent, changed })
         });
         AlertSender { receivers: receivers.collect(), news }
     }
@@ -222,8 +255,12 @@ impl Receiver {
         self.unsent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn chat(&self) -> Option<&Chat> {
+        if let ReceiverKind::Chat(chat) = &self.kind { Some(chat) } else { None }
+    }
+
     fn add(&self, news: &AlertNews) {
-        let dropped = self.unsent().add(news);
+        let dropped = self.unsent().add(news, self.chat());
         if dropped > 0 {
             let receiver = self.name.as_str();
             tracing::error!(
@@ -236,14 +273,14 @@ impl Receiver {
     }
 
     async fn run(self: Arc<Self>) {
-        let (mut pause, mut is_away) = (PAUSE.0, false);
+        let mut pause = PAUSE.0;
         loop {
             let (alerts, patience, is_last) = {
                 let mut unsent = self.unsent();
-                let alerts = if self.is_webhook {
-                    unsent.next_group()
-                } else {
-                    unsent.alerts.values().take(MESSAGE_ALERTS_MAX).cloned().collect()
+                let alerts = match self.kind {
+                    ReceiverKind::Alertmanager => unsent.alerts.values().take(MESSAGE_ALERTS_MAX).cloned().collect(),
+                    ReceiverKind::Webhook => unsent.next_group(MESSAGE_ALERTS_MAX),
+                    ReceiverKind::Chat(_) => unsent.next_group(UNSENT_MAX),
                 };
                 (alerts, unsent.patience, unsent.is_last)
             };
@@ -255,36 +292,44 @@ impl Receiver {
                 continue;
             }
             let receiver = self.name.as_str();
-            match self.tell(&alerts, patience).await {
+            let told = self.tell(&alerts, patience).await;
+            let was_away = std::mem::replace(&mut self.unsent().is_away, told.is_err());
+            match told {
                 Ok(()) => {
-                    if is_away {
+                    if was_away {
                         tracing::info!(receiver, "alerts are delivered again");
                     }
-                    (pause, is_away) = (PAUSE.0, false);
+                    pause = PAUSE.0;
+                    if self.chat().is_some() && !is_last {
+                        tokio::time::sleep(CHAT_PAUSE).await;
+                    }
                 }
                 Err(problem) => {
                     // Logged once per outage.
-                    if !is_away {
+                    if !was_away {
                         tracing::warn!(
                             receiver,
                             problem = &*problem,
                             "cannot deliver alerts; they are sent as soon as the receiver answers"
                         );
                     }
-                    is_away = true;
-                    tokio::time::sleep(pause).await;
+                    let retry_after = std::mem::take(&mut self.unsent().retry_after);
+                    tokio::time::sleep(pause.max(retry_after)).await;
                     pause = (2 * pause).min(PAUSE.1);
                 }
             }
         }
     }
 
-    /// Sends alerts, one by one if they are refused together.
+    /// Sends alerts, one by one if they are refused together. A chat never gets them one by one, which would flood it.
     async fn tell(&self, alerts: &[Alert], patience: Duration) -> Result<(), String> {
         match (self.send(alerts, patience).await, alerts) {
             (SendOutcome::Yes, _) => self.note_sent(alerts),
             (SendOutcome::Later(problem), _) | (SendOutcome::Failed(problem), [_]) => return Err(problem),
-            (SendOutcome::Refused(reason), [alert]) => self.keep(alert, reason),
+            (SendOutcome::Failed(problem), _) if self.chat().is_some() => return Err(problem),
+            (SendOutcome::Refused(reason), _) if alerts.len() == 1 || self.chat().is_some() => {
+                self.keep(alerts, &reason)
+            }
             (SendOutcome::Refused(_) | SendOutcome::Failed(_), _) => return self.tell_each(alerts, patience).await,
         }
         Ok(())
@@ -301,7 +346,7 @@ impl Receiver {
                     is_well = true;
                 }
                 SendOutcome::Later(problem) => return Err(problem),
-                SendOutcome::Refused(reason) => self.keep(alert, reason),
+                SendOutcome::Refused(reason) => self.keep(one, &reason),
                 SendOutcome::Failed(reason) => failed.push((alert, reason)),
             }
         }
@@ -314,7 +359,7 @@ impl Receiver {
             match self.send(one, patience).await {
                 SendOutcome::Yes => self.note_sent(one),
                 SendOutcome::Later(problem) => return Err(problem),
-                SendOutcome::Refused(reason) | SendOutcome::Failed(reason) => self.keep(alert, reason),
+                SendOutcome::Refused(reason) | SendOutcome::Failed(reason) => self.keep(one, &reason),
             }
         }
         Ok(())
@@ -327,34 +372,48 @@ impl Receiver {
         alerts.iter().for_each(|alert| unsent.refused.forget(alert));
     }
 
-    fn keep(&self, alert: &Alert, reason: String) {
-        let (receiver, name) = (self.name.as_str(), alert.labels.get("alertname"));
+    fn keep(&self, alerts: &[Alert], reason: &str) {
+        let (receiver, name) = (self.name.as_str(), alerts.first().map(|alert| alert.labels.get("alertname")));
         tracing::error!(receiver, reason, alert = name, "a refused alert is kept, see /api/v1/alerts/receivers");
         let mut unsent = self.unsent();
-        unsent.counts.refused += 1;
-        unsent.forget(std::slice::from_ref(alert));
-        unsent.refused.keep(alert, reason);
-        unsent.expire();
+        unsent.counts.refused += alerts.len() as u64;
+        unsent.forget(alerts);
+        for alert in alerts {
+            unsent.refused.keep(alert, reason.to_owned());
+            unsent.expire();
+        }
     }
 
     async fn send(&self, alerts: &[Alert], patience: Duration) -> SendOutcome {
         let external_url = self.unsent().external_url.clone();
-        let body =
-            if self.is_webhook { for_webhook(alerts, &external_url) } else { for_alertmanager(alerts, patience) };
-        let request = Request::post(&self.url)
-            .header(CONTENT_TYPE, "application/json")
-            .body(Full::new(Bytes::from(body.to_string())));
-        let request = match request {
+        let body = match &self.kind {
+            ReceiverKind::Alertmanager => for_alertmanager(alerts, patience, &external_url).to_string(),
+            ReceiverKind::Webhook => for_webhook(alerts, &external_url).to_string(),
+            ReceiverKind::Chat(chat) => match chat.body.of(alerts, &external_url) {
+                Ok(body) => body,
+                Err(reason) => return SendOutcome::Refused(reason),
+            },
+        };
+        let headers =
+            self.chat().map_or_else(|| vec![("content-type", "application/json")], |chat| chat.body.headers());
+        let request =
+            headers.into_iter().fold(Request::post(&self.url), |request, (name, text)| request.header(name, text));
+        let request = match request.body(Full::new(Bytes::from(body))) {
             Ok(request) => request,
             Err(error) => return SendOutcome::Later(error_chain(&error)),
         };
         match tokio::time::timeout(DEADLINE, self.client.request(request)).await {
             Ok(Ok(answer)) => {
-                let (status, mut body) = (answer.status(), answer.into_body());
+                let (http::response::Parts { status, headers, .. }, mut body) = answer.into_parts();
                 let first = tokio::time::timeout(DEADLINE, body.frame()).await.ok().flatten();
                 let mut said = first.and_then(|frame| frame.ok()?.into_data().ok()).unwrap_or_default();
-                said.truncate(REASON_BYTES_MAX);
-                heard(status, format!("{status} {}", String::from_utf8_lossy(&said)).trim_end().to_owned())
+                said.truncate(RESPONSE_BYTES_MAX);
+                if !status.is_success() {
+                    self.unsent().retry_after = retry_after(&headers, &said);
+                }
+                let said = without_secrets(String::from_utf8_lossy(&said).into_owned(), &self.url);
+                let said = &said[..said.floor_char_boundary(REASON_BYTES_MAX)];
+                heard(status, format!("{status} {said}").trim_end().to_owned())
             }
             Ok(Err(error)) => SendOutcome::Later(error_chain(&error)),
             Err(_) => SendOutcome::Later(format!("no answer within {} s", DEADLINE.as_secs())),
@@ -364,11 +423,26 @@ impl Receiver {
 
 /// An address without the path: webhooks have their secret in it.
 fn origin_of(url: &str) -> String {
-    let start = url.split('/').take(3).collect::<Vec<_>>().join("/");
+    let start = url.split(['/', '?', '#']).take(3).collect::<Vec<_>>().join("/");
     match start.split_once("://") {
         Some((scheme, rest)) => format!("{scheme}://{}", rest.rsplit('@').next().unwrap_or_default()),
         None => start,
     }
+}
+
+/// Removes the parts of a URL's path and query from a response that repeats them. Short ones are no keys.
+fn without_secrets(text: String, url: &str) -> String {
+    let parts = url.splitn(3, '/').nth(2).and_then(|rest| rest.split_once(['/', '?'])).map_or("", |(_, parts)| parts);
+    let parts = parts.split(['/', '?', '&', '=', ':', '%']).filter(|part| part.len() >= 6);
+    parts.fold(text, |text, part| text.replace(part, "…"))
+}
+
+/// The wait that a response asks for, in seconds: by its header, or by its body as Discord and Telegram do.
+fn retry_after(headers: &HeaderMap, body: &[u8]) -> Duration {
+    let header = headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.trim().parse().ok());
+    let body: Value = serde_json::from_slice(body).unwrap_or_default();
+    let seconds = header.or(body["retry_after"].as_f64()).or(body["parameters"]["retry_after"].as_f64());
+    seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()).unwrap_or_default().min(RETRY_AFTER_MAX)
 }
 
 /// Classifies a response. An operator can fix a wrong token or path, so those are retried.
@@ -387,17 +461,22 @@ fn client(url: &str) -> HttpClient {
 }
 
 /// Builds the body for version 2 of Alertmanager's API.
-fn for_alertmanager(alerts: &[Alert], patience: Duration) -> Value {
+fn for_alertmanager(alerts: &[Alert], patience: Duration, external_url: &str) -> Value {
     let patience_ms = i64::try_from(patience.as_millis()).unwrap_or(i64::MAX);
     let one = |alert: &Alert| {
         let last_ms = match alert.state {
             AlertState::Resolved { at_ms } => at_ms,
             AlertState::Pending | AlertState::Firing => alert.told_ms().saturating_add(patience_ms),
         };
-        json!({
+        let mut posted = json!({
             "labels": labels_of(&alert.labels), "annotations": text_pairs(&alert.annotations),
             "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": Time::of_unix_ms(last_ms),
-        })
+        });
+        // Alertmanager refuses an alert whose address is not a URL.
+        if external_url.starts_with("http://") || external_url.starts_with("https://") {
+            posted["generatorURL"] = alert.url(external_url).into();
+        }
+        posted
     };
     alerts.iter().map(one).collect()
 }
@@ -412,7 +491,7 @@ fn for_webhook(alerts: &[Alert], external_url: &str) -> Value {
         json!({
             "status": status, "labels": labels_of(&alert.labels), "annotations": text_pairs(&alert.annotations),
             "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": end,
-            "generatorURL": external_url, "fingerprint": format!("{:016x}", alert.fingerprint()),
+            "generatorURL": alert.url(external_url), "fingerprint": format!("{:016x}", alert.fingerprint()),
         })
     };
     let is_firing = alerts.iter().any(|alert| alert.state == AlertState::Firing);

@@ -12,6 +12,7 @@
 //!
 //! Start at [`Api`]; [`operations`] lists what it answers.
 
+mod advice;
 mod alert_sender;
 mod answer_text;
 mod backup;
@@ -36,9 +37,11 @@ mod logs_patterns;
 mod logs_query;
 mod logs_search;
 mod logs_tail;
+mod loki;
 mod named_fields;
 mod names;
 mod nothing;
+mod otlp_json;
 mod params;
 mod prometheus;
 mod query_pool;
@@ -47,20 +50,23 @@ mod refused_requests;
 mod render;
 mod routes;
 mod rule_book;
+mod rule_search;
 mod saved_views;
 mod scheduler;
 mod services;
 mod shares;
 mod slots;
+mod tempo;
 mod time_param;
 mod traces;
 mod turns;
 mod view_store;
 mod work;
 
-pub use alert_sender::{AlertCounts, AlertNews, AlertReceivers, AlertSender};
+pub use alert_sender::{AlertCounts, AlertNews, AlertReceivers, AlertSender, Chat, ChatBody, ChatFormat};
 pub use bridges::{Bridges, BridgesOfKind, RemoteBridge};
 pub use limits::ApiSettings;
 pub use routes::{Api, ApiState, SignalStore, document, operations};
 pub use rule_book::RuleBook;
+pub use rule_search::StoredRecords;
 pub use view_store::ViewStore;

@@ -56,6 +56,31 @@ pub(crate) const STEPS_USUAL: i64 = 240;
 /// How long after its last sample a series still has a value, unless the caller says so.
 pub(crate) const LOOKBACK_MS: i64 = 300_000;
 
+/// Largest request of a check of rules over the past: about two thousand rules.
+pub(crate) const BACKTEST_BODY_BYTES_MAX: usize = 1 << 20;
+/// The memory of a rule file's YAML, relative to its text.
+pub(crate) const BACKTEST_BYTES_PER_BYTE: usize = 32;
+/// After this time, or this many alerts, a check starts no further rule. The caller asks again for the others.
+pub(crate) const BACKTEST_PAGE_TIME: Duration = Duration::from_secs(5);
+pub(crate) const BACKTEST_PAGE_ALERTS: usize = 2_000;
+
+/// Steps of a range in Loki's API when the caller names none, as in Loki.
+pub(crate) const LOKI_STEPS_USUAL: u64 = 250;
+/// How far back Loki's labels and series go when the caller names no time.
+pub(crate) const LOKI_LISTING_SINCE: Duration = Duration::from_secs(6 * 3_600);
+/// Most series in the answer to a LogQL query; more are refused. Without a `sum`, each line may be a series of its own.
+pub(crate) const LOKI_SERIES_MAX: usize = 2_000;
+/// Most labels, values, streams or fields in a list; the answer warns of more.
+pub(crate) const LOKI_LIST_MAX: usize = 10_000;
+/// Patterns in an answer of Loki's API: the most frequent.
+pub(crate) const LOKI_PATTERNS_MAX: usize = 300;
+/// The newest lines that are examined for their fields and their mean length.
+pub(crate) const LOKI_SAMPLE_LINES: usize = 1_000;
+/// Volumes are exact up to this many lines, whose texts are read in a tenth of a second. Beyond it they are estimated.
+pub(crate) const LOKI_EXACT_BYTES_LINES: u64 = 200_000;
+/// How long a LogQL query may take beyond its deadline to make an answer of what was found in time.
+pub(crate) const LOKI_WRITING_GRACE: Duration = Duration::from_secs(4);
+
 /// How long a scrape may take; scrapers wait for ten seconds unless told otherwise.
 pub(crate) const SCRAPE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -170,3 +195,12 @@ pub(crate) const EXEMPLARS_MAX: usize = 20_000;
 pub(crate) const DELETE_EXAMPLES_MAX: usize = 10;
 /// `clean_tombstones` waits this long. The removal continues after it has answered.
 pub(crate) const REMOVAL_WAIT: Duration = Duration::from_secs(120);
+
+/// Services that the advice names for one problem.
+pub(crate) const ADVICE_SERVICES_MAX: usize = 20;
+
+/// A service with fewer records than this gets no advice about what all of them lack.
+pub(crate) const ADVICE_RECORDS_LEAST: u64 = 20;
+
+/// A search that found nothing looks for advice this long, and then goes without.
+pub(crate) const ADVICE_TIME: Duration = Duration::from_millis(300);

@@ -8,7 +8,8 @@
 //!
 //! Start at [`declare`].
 
-mod answer;
+pub(crate) mod answer;
+mod backtest;
 mod delete;
 mod error;
 mod exemplars;
@@ -27,12 +28,14 @@ use answer::Success;
 use axum::handler::Handler;
 use error::PrometheusErrorBody;
 use http::Method;
-use params::Params;
 use schemars::JsonSchema;
 use service::openapi::Operation;
 
+pub(crate) use backtest::declare as declare_rules_check;
 pub(crate) use delete::declare as declare_delete;
 pub(crate) use error::PrometheusError;
+pub(crate) use params::Params;
+pub(crate) use otel_names::names_of as otlp_names_of;
 
 /// Answers a query of this API, with errors in Prometheus' envelope too.
 async fn ask(
@@ -82,13 +85,21 @@ pub(crate) fn declare(routes: &mut Routes) {
     endpoint(GET_OR_POST, "series", "Prometheus: the labels of the matching series", selection)
         .add::<Vec<Labels<'_>>, _>(routes, listings::series);
     endpoint(GET_OR_POST, "labels", "Prometheus: label names", selection).add::<Vec<&str>, _>(routes, listings::labels);
-    endpoint(GET, "label/{name}/values", "Prometheus: the values of a label", selection)
+    endpoint(GET_OR_POST, "label/{name}/values", "Prometheus: the values of a label", selection)
         .add::<Vec<&str>, _>(routes, listings::label_values);
     endpoint(GET, "metadata", "Prometheus: type, help and unit of metrics", &[("metric", "Only this metric."), LIMIT])
         .add::<listings::MetadataByName, _>(routes, listings::metadata);
     endpoint(GET, "status/buildinfo", "Prometheus: the version of this API", &[])
         .add::<listings::BuildInfo, _>(routes, listings::build_info);
-    endpoint(GET, "rules", "Prometheus: rules and their state", &[("type", "`alert` or `record`.")])
+    let of_rules = &[
+        ("type", "`alert` or `record`."),
+        ("rule_name[]", "Only rules of this name; may be repeated."),
+        ("rule_group[]", "Only groups of this name; may be repeated."),
+        ("file[]", "Only groups of this file; may be repeated."),
+        ("match[]", "Only rules whose own labels match this selector; may be repeated."),
+        ("exclude_alerts", "`true` leaves out the active alerts."),
+    ];
+    endpoint(GET, "rules", "Prometheus: rules and their state", of_rules)
         .add::<rules::RuleGroups<'_>, _>(routes, rules::rules);
     endpoint(GET, "alerts", "Prometheus: active alerts", &[]).add::<rules::ActiveAlerts<'_>, _>(routes, rules::alerts);
     delete::declare_of_prometheus(routes);

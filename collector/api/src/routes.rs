@@ -17,8 +17,8 @@ use crate::rule_book::RuleBook;
 use crate::slots::Slots;
 use crate::view_store::ViewStore;
 use crate::{
-    backup, bridges, findings, fleet, ingest_page, jaeger, journey, logs_context, logs_delete, logs_export,
-    logs_field_values, logs_fields, logs_histogram, logs_patterns, logs_query, logs_search, logs_tail, prometheus,
+    advice, backup, bridges, findings, fleet, ingest_page, jaeger, journey, logs_context, logs_delete, logs_export,
+    logs_field_values, logs_fields, logs_histogram, logs_patterns, logs_query, logs_search, logs_tail, loki, prometheus,
     refused_requests, saved_views, services, traces,
 };
 use axum::Router;
@@ -235,14 +235,18 @@ fn tables(document: fn() -> Value) -> [Routes; 3] {
     journey::declare(&mut of_spans);
     services::declare(&mut of_spans);
     jaeger::declare(&mut of_spans);
+    crate::tempo::declare(&mut of_spans);
     prometheus::declare(&mut of_prometheus);
     prometheus::declare_delete(&mut general);
+    prometheus::declare_rules_check(&mut general);
+    loki::declare(&mut general);
     fleet::declare(&mut general);
     alert_sender::refused::declare(&mut general);
     names::declare(&mut general);
     findings::declare(&mut general);
     ingest_page::declare(&mut general);
     refused_requests::declare(&mut general);
+    advice::declare(&mut general);
     saved_views::declare(&mut general);
     backup::declare(&mut general);
     bridges::declare(&mut general);

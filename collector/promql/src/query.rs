@@ -1,7 +1,7 @@
 //! The text of a query, checked and planned; it can be evaluated as often as wanted.
 
 use crate::parse::{Extent, Parsed, Patterns};
-use crate::plan::{Edges, Kind, Moment, Node};
+use crate::plan::{Edges, Kind, Moment, Node, ValueKind};
 use crate::{Location, PromqlError, parse};
 use model::{LabelMatcher, QuestionWatch, SeriesError};
 use std::sync::Arc;
@@ -64,6 +64,11 @@ impl Query {
     /// The text that was read.
     pub fn text(&self) -> &str {
         &self.text
+    }
+
+    /// Whether it yields a scalar or an instant vector, as a rule must.
+    pub fn has_one_value_per_series(&self) -> bool {
+        !matches!(self.plan.value_kind(), ValueKind::Range | ValueKind::Text)
     }
 
     /// The label matchers of each selector, in the order of the text: for exemplars, and for callers that prepare

@@ -41,6 +41,7 @@ pub use evaluate::{CutShort, Job, QueryError, QueryGuard, SeriesGuard, WorkerPoo
 pub use export::{ExportAnswer, ExportEnd, ExportRequest, ExportRow, export};
 pub use fields::{FieldFacts, FieldsAnswer, FieldsRequest, fields};
 pub use histogram::{HistogramAnswer, HistogramBucket, HistogramRequest, histogram};
+pub use limits::SPANSET_SPANS_MAX;
 pub use lines::{CountAnswer, CountRequest, LineSteps, LinesRequest, Windows, count_lines, label_keys, lines};
 pub use matching::{MatchingAnswer, MatchingRequest, matching};
 pub use patterns::{PatternFacts, PatternsAnswer, PatternsRequest, patterns};
@@ -51,8 +52,8 @@ pub use pipeline::{
 pub use search::{SearchAnswer, SearchRequest, search};
 pub use tail::{TailAnswer, TailRequest, newest_sequence, tail};
 pub use traces::{
-    ClockSkew, RootSpan, ServiceShare, TraceAnswer, TraceSummary, TracesAnswer, TracesOrder, TracesRequest, trace,
-    traces,
+    ClockSkew, RootSpan, ServiceShare, SpansetsAnswer, SpansetsRequest, TraceAnswer, TraceSummary, TracesAnswer,
+    TracesOrder, TracesRequest, spansets, trace, traces,
 };
 pub use work::Work;
 

@@ -13,7 +13,7 @@
 //! The pipes, one file each: [`step`] (`where`, and beside it [`parse`] and [`fields`]), [`stats`], [`top`],
 //! [`patterns`], [`sort`] and [`first`], [`context`]. `limit` has no file: it is a number of rows.
 //!
-//! A pipe that groups or sorts is fed by as many workers as are free.
+//! A pipe that groups or sorts is fed by as many workers as are free. [`sliding`] answers many ranges with one scan.
 //!
 //! Start at [`pipeline`].
 
@@ -27,6 +27,7 @@ mod gather;
 mod groups;
 mod parse;
 mod patterns;
+mod sliding;
 mod sort;
 mod stats;
 mod step;
@@ -34,9 +35,11 @@ mod tally;
 mod top;
 mod view;
 
+pub(crate) use alike::place_in;
 pub use cell::Cell;
 pub(crate) use context::{ContextCollector, Sides};
 pub(crate) use parse::Parse;
+pub use sliding::{SlidingRequest, sliding};
 pub(crate) use step::all_fields_of_filter;
 pub(crate) use view::{Base, Row, View, touch_position};
 
@@ -136,8 +139,18 @@ pub fn pipeline(
     request: &PipelineRequest,
     guard: &QueryGuard,
 ) -> Result<PipelineAnswer, QueryError> {
+    pipeline_with_late(snapshot, request, None, guard)
+}
+
+/// Like [`pipeline`], and also over the records before the range whose sequence is higher than `late_after`.
+pub fn pipeline_with_late(
+    snapshot: &Snapshot,
+    request: &PipelineRequest,
+    late_after: Option<u64>,
+    guard: &QueryGuard,
+) -> Result<PipelineAnswer, QueryError> {
     let mut plan = Plan::new(request)?;
-    let mut scan = Scan::new(snapshot, &plan.filter, Window::of(request.range))?;
+    let mut scan = Scan::new(snapshot, &plan.filter, Window { late_after, ..Window::of(request.range) })?;
     let (targets, mut progress) = gather::gather(&mut scan, &mut plan, request, guard)?;
     if progress.stop == Some(Stop::Cancelled) {
         return Err(QueryError::Cancelled);

@@ -18,6 +18,10 @@ pub struct Alert {
     pub active_ms: i64,
     /// When it fired.
     pub fired_ms: Option<i64>,
+    /// The path of the page that shows it. It is set in the alerts to send, unless the rule's query is not known.
+    pub link: Option<String>,
+    /// The time of the oldest late record that raised it; else `active_ms`.
+    pub(crate) earliest_ms: i64,
     /// When its series first went missing, while the alert keeps firing.
     pub(crate) missing_ms: Option<i64>,
     /// When it was last sent.
@@ -51,6 +55,8 @@ impl AlertState {
 
 /// How long the end of an alert keeps being sent.
 const END_TOLD_MS: i64 = 15 * 60_000;
+/// How long the end of an alert is saved while a receiver has not accepted all alerts.
+const END_KEPT_MS: i64 = 24 * 3_600_000;
 /// The interval at which a firing alert is resent.
 pub(crate) const TOLD_AGAIN_MS: i64 = 60_000;
 
@@ -67,6 +73,12 @@ impl Alert {
         bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
     }
 
+    /// The address of the page that shows it; empty without an `external_url`.
+    pub fn url(&self, external_url: &str) -> String {
+        let path = self.link.as_deref().filter(|_| !external_url.is_empty());
+        format!("{external_url}{}", path.unwrap_or_default())
+    }
+
     pub(crate) fn is_active(&self) -> bool {
         !matches!(self.state, AlertState::Resolved { .. })
     }
@@ -81,7 +93,7 @@ impl Alert {
         }
     }
 
-    /// Notes that its series is missing. False when the alert may be forgotten.
+    /// Notes that its series is missing. False when the alert may be forgotten at once.
     pub(crate) fn miss(&mut self, rule: &AlertRule, now_ms: i64) -> bool {
         match self.state {
             AlertState::Pending => false,
@@ -92,15 +104,16 @@ impl Alert {
                 }
                 true
             }
-            AlertState::Resolved { .. } => !self.is_expired(now_ms),
+            AlertState::Resolved { .. } => true,
         }
     }
 
-    /// Whether its end has been sent for long enough.
-    pub(crate) fn is_expired(&self, now_ms: i64) -> bool {
+    /// Whether its end has been sent for long enough. While a receiver is behind it is kept, for a restart to send it.
+    pub(crate) fn is_expired(&self, now_ms: i64, is_receiver_behind: bool) -> bool {
         let AlertState::Resolved { at_ms } = self.state else { return false };
         // After a restart it is unknown whether the end was delivered, so it is sent once more however old it is.
-        self.told_ms.is_some() && now_ms.saturating_sub(at_ms) >= END_TOLD_MS
+        self.told_ms.is_some()
+            && now_ms.saturating_sub(at_ms) >= if is_receiver_behind { END_KEPT_MS } else { END_TOLD_MS }
     }
 
     /// Whether it must be sent now.
@@ -109,7 +122,9 @@ impl Alert {
         match self.state {
             AlertState::Pending => false,
             AlertState::Firing => !is_told_lately,
-            AlertState::Resolved { at_ms } => self.told_ms.is_some_and(|told| told < at_ms) || !is_told_lately,
+            AlertState::Resolved { at_ms } => {
+                self.told_ms.is_none_or(|told| told < at_ms) || !(is_told_lately || self.is_expired(now_ms, false))
+            }
         }
     }
 }

@@ -5,11 +5,14 @@
 //!
 //! Start at [`RuleFile::parse`].
 
-use crate::group::Group;
-use crate::limits::YAML_BYTES_MAX;
-use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind};
+use crate::group::{Group, RuleState};
+use crate::limits::{PARSED_BYTES_PER_BYTE, WINDOW_MAX, YAML_BYTES_MAX};
+use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
+use crate::search::{Records, Search};
 use crate::template::Template;
+use crate::unit_test::store::Unwatched;
 use crate::yaml::{self, Mistake, Node};
+use model::{QuestionWatch, Signal};
 use promql::Query;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -19,6 +22,8 @@ use std::time::Duration;
 pub(crate) const UNREADABLE_GROUP: &str = "(file)";
 /// Shorter intervals are raised to this.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
+/// The window of a search that sets none.
+const WINDOW_DEFAULT: Duration = Duration::from_secs(300);
 
 /// The content of a rule file.
 #[derive(Debug, Clone)]
@@ -45,6 +50,13 @@ pub struct Problem {
     pub is_warning: bool,
 }
 
+/// What the rules of a group are read with.
+struct Shared<'a> {
+    labels: BTreeMap<&'a str, &'a Node>,
+    interval: Duration,
+    watch: &'a dyn QuestionWatch,
+}
+
 impl Problem {
     pub(crate) fn of(file: &str, Mistake { line, column, message }: Mistake) -> Problem {
         Problem { location: format!("{file}:{line}:{column}"), message, is_warning: false }
@@ -60,6 +72,11 @@ impl fmt::Display for Problem {
 impl RuleFile {
     /// Reads a text. `interval` is for groups that set none.
     pub fn parse(name: &str, text: &str, interval: Duration) -> RuleFile {
+        RuleFile::parse_under(name, text, interval, &Unwatched)
+    }
+
+    /// Like [`RuleFile::parse`], for a text from any caller. A rule whose time or memory `watch` refuses is invalid.
+    pub fn parse_under(name: &str, text: &str, interval: Duration, watch: &dyn QuestionWatch) -> RuleFile {
         let groups = yaml::documents(text).and_then(|documents| {
             let mut groups = Vec::new();
             documents.iter().try_for_each(|document| collect_groups(document, &mut groups))?;
@@ -81,7 +98,7 @@ impl RuleFile {
             for node in siblings {
                 let is_repeated = !names.insert(node.text_of("name").unwrap_or_default());
                 let repeated = is_repeated.then(|| node.mistake("another group in this file has the same name"));
-                file.add_group(node, interval, repeated);
+                file.add_group(node, interval, repeated, watch);
             }
         }
         file
@@ -94,6 +111,20 @@ impl RuleFile {
             Problem { location: name.to_owned(), message: reason, is_warning: false },
             interval,
         )
+    }
+
+    /// Lets the query engine check the searches, and makes those that it refuses invalid. `records` should be empty.
+    #[must_use]
+    pub fn with_searches_checked(mut self, records: &dyn Records) -> RuleFile {
+        for state in self.groups.iter_mut().flat_map(|group| &mut group.rules) {
+            let Some(search) = state.rule.search() else { continue };
+            let Err(error) = search.request(0).and_then(|request| records.search(&request)) else { continue };
+            let ((line, column), message) = (search.place, format!("rule {:?}: search: {error}", state.rule.name()));
+            let problem = Problem::of(&self.name, Mistake { line, column, message });
+            *state = RuleState::new(invalid(state.rule.kind.clone(), search.text(), &problem));
+            self.problems.push(problem);
+        }
+        self
     }
 
     /// The number of its valid rules.
@@ -120,7 +151,13 @@ impl RuleFile {
     }
 
     /// An invalid setting of a group is reported and has its default.
-    fn add_group(&mut self, node: &Node, default_interval: Duration, repeated: Option<Mistake>) {
+    fn add_group(
+        &mut self,
+        node: &Node,
+        default_interval: Duration,
+        repeated: Option<Mistake>,
+        watch: &dyn QuestionWatch,
+    ) {
         fn or_default<T: Default>(result: Result<T, Mistake>, mistakes: &mut Vec<Mistake>) -> T {
             result.map_err(|mistake| mistakes.push(mistake)).unwrap_or_default()
         }
@@ -143,14 +180,15 @@ impl RuleFile {
         let mut rules: Vec<Rule> = (mistakes.into_iter())
             .map(|mistake| invalid(RuleKind::Record(name.to_owned()), "", self.note(&subject, mistake)))
             .collect();
-        rules.extend(nodes.iter().map(|node| self.rule(node, &labels)));
         let interval = interval.unwrap_or(default_interval).max(INTERVAL_MIN);
+        let shared = Shared { labels, interval, watch };
+        rules.extend(nodes.iter().map(|node| self.rule(node, &shared)));
         let mut group = Group::new(name.to_owned(), self.name.clone(), interval, rules);
         (group.offset, group.limit) = (offset, limit);
         self.groups.push(group);
     }
 
-    fn rule(&mut self, node: &Node, group_labels: &BTreeMap<&str, &Node>) -> Rule {
+    fn rule(&mut self, node: &Node, shared: &Shared<'_>) -> Rule {
         let text = |key| node.text_of(key).unwrap_or_default();
         let (subject, kind) = match (text("alert"), text("record")) {
             ("", "") => {
@@ -164,11 +202,16 @@ impl RuleFile {
                 (format!("alert {name:?}"), RuleKind::Alert(alert))
             }
         };
-        let rule = match valid_rule(node, kind.clone(), group_labels) {
+        let rule = match valid_rule(node, kind.clone(), shared) {
             Ok(rule) => rule,
-            Err(mistake) => return invalid(kind, text("expr"), self.note(&subject, mistake)),
+            Err(mistake) => return invalid(kind, text("expr").max(text("search")), self.note(&subject, mistake)),
         };
         let RuleKind::Alert(alert) = &rule.kind else { return rule };
+        if rule.search().is_some_and(Search::looks_for_silence) {
+            let message =
+                "a count of 0 raises no alert; to notice silence, `record` the search and alert on that metric";
+            self.note(&subject, node.get("search").unwrap_or(node).mistake(message)).is_warning = true;
+        }
         for (name, _) in rule.labels.iter().filter(|(_, template)| template.prints_value()) {
             let result = if alert.hold.is_zero() {
                 "is resolved and fires anew"
@@ -224,15 +267,28 @@ fn check_size(lists: &[Vec<Node>]) -> Result<(), Mistake> {
     Ok(())
 }
 
-fn valid_rule(node: &Node, mut kind: RuleKind, group_labels: &BTreeMap<&str, &Node>) -> Result<Rule, Mistake> {
-    node.allow_keys(&["alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations"])?;
+fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Rule, Mistake> {
+    // Texts become syntax trees. An alias counts each time that it is used.
+    let held = shared.watch.holds(
+        isize::try_from(
+            (node.weight() + shared.labels.values().map(|label| label.weight()).sum::<usize>()) * PARSED_BYTES_PER_BYTE,
+        )
+        .unwrap_or(isize::MAX),
+    );
+    held.and_then(|()| shared.watch.worked(0)).map_err(|error| node.mistake(error.to_string()))?;
+    #[rustfmt::skip]
+    node.allow_keys(&["alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations", "search", "signal", "window"])?;
     if node.text_of("alert")?.is_empty() == node.text_of("record")?.is_empty() {
         return Err(node.mistake("a rule needs either `alert` or `record`"));
     }
-    let expr = node.get("expr").ok_or_else(|| node.mistake("a rule needs a query in `expr`"))?;
-    let query = Query::parse(expr.text()?).map_err(|error| expr.mistake(format!("expr: {error}")))?;
+    let query = match (node.get("expr"), node.get("search")) {
+        (Some(expr), None) => RuleQuery::Metrics(expr_of(node, expr, shared.watch)?),
+        (None, Some(search)) => RuleQuery::Records(search_of(node, search, shared.interval)?),
+        (None, None) => return Err(node.mistake("a rule needs a query in `expr`, or a `search`")),
+        (Some(_), Some(search)) => return Err(search.mistake("a rule has either `expr` or `search`, not both")),
+    };
     let (hold, keep_firing) = (node.duration_of("for")?, node.duration_of("keep_firing_for")?);
-    let (mut labels, annotations) = (group_labels.clone(), node.map_of("annotations")?);
+    let (mut labels, annotations) = (shared.labels.clone(), node.map_of("annotations")?);
     labels.extend(node.map_of("labels")?);
     if let Some((name, label)) = labels.iter().find(|(name, _)| matches!(**name, "" | model::NAME_LABEL)) {
         return Err(label.mistake(format!("labels: a rule cannot set the label {name:?}")));
@@ -255,6 +311,36 @@ fn valid_rule(node: &Node, mut kind: RuleKind, group_labels: &BTreeMap<&str, &No
         }
     };
     Ok(Rule { query: Ok(query), labels, kind })
+}
+
+fn expr_of(rule: &Node, expr: &Node, watch: &dyn QuestionWatch) -> Result<Query, Mistake> {
+    if let Some(key) = rule.get("window").or(rule.get("signal")) {
+        return Err(key.mistake("`window` and `signal` belong to a `search`"));
+    }
+    let query = Query::parse_under(expr.text()?, watch).map_err(|error| expr.mistake(format!("expr: {error}")))?;
+    if !query.has_one_value_per_series() {
+        return Err(expr.mistake("expr: a rule needs a number or one value for each series, not a range or a string"));
+    }
+    Ok(query)
+}
+
+fn search_of(rule: &Node, text: &Node, interval: Duration) -> Result<Search, Mistake> {
+    let at = |key| rule.get(key).unwrap_or(rule);
+    let signal = match rule.text_of("signal")? {
+        "" | "logs" => Signal::Logs,
+        "spans" | "traces" => Signal::Spans,
+        other => return Err(at("signal").mistake(format!("signal: {other:?} is neither logs nor spans"))),
+    };
+    let window = rule.get("window").map_or(Ok(WINDOW_DEFAULT), |_| rule.duration_of("window"))?;
+    if window.is_zero() || window > WINDOW_MAX {
+        return Err(at("window").mistake("window: expected more than 0 and at most 31d"));
+    }
+    // A shorter window would leave gaps between the evaluations.
+    let search = Search::parse(text.text()?, signal, window.max(interval));
+    let mut search = search.map_err(|error| text.mistake(format!("search: {error}")))?;
+    let Mistake { line, column, .. } = text.mistake("");
+    search.place = (line, column);
+    Ok(search)
 }
 
 fn templates(key: &str, texts: &BTreeMap<&str, &Node>) -> Result<Vec<(String, Template)>, Mistake> {

@@ -1,7 +1,10 @@
 //! Rules that are evaluated one after the other.
 
 use crate::alert::{Alert, AlertState, TOLD_AGAIN_MS, millis};
-use crate::rule::{AlertRule, Rule, RuleKind};
+use crate::limits::{REST_FACTOR, SLOW_SEARCH};
+use crate::link;
+use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
+use crate::search::{Arrivals, Records, Search, SearchRequest};
 use crate::template::{Expander, External, Template};
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{LabelSet, NAME_LABEL, NativeHistogram, STALE, Sample, SampleValue, SeriesSink};
@@ -26,6 +29,16 @@ pub trait Asker {
 
     /// A clock that never goes back, for the time limit of templates.
     fn monotonic(&self) -> Duration;
+
+    /// The log records and spans. Where there are none, as in a unit test, every search has no rows.
+    fn records(&self) -> Option<&dyn Records> {
+        None
+    }
+
+    /// Whether some receiver is failing to accept its alerts.
+    fn is_receiver_behind(&self) -> bool {
+        false
+    }
 }
 
 /// Rules that share an interval.
@@ -58,6 +71,8 @@ pub(crate) struct RuleState {
     error: Option<String>,
     /// Why a template failed in the last evaluation.
     template_error: Option<String>,
+    /// Its search was slow and failed, and is not tried again before this time of [`Asker::monotonic`].
+    rests_until: Duration,
 }
 
 /// The part of a rule's state that passes to its successor when files are reloaded.
@@ -66,6 +81,8 @@ pub(crate) struct History {
     pub(crate) alerts: BTreeMap<LabelSet, Alert>,
     /// Series that the last evaluation wrote: those that are not written again end.
     pub(crate) written: BTreeSet<LabelSet>,
+    /// Empty unless the rule is a search.
+    pub(crate) arrivals: Arrivals,
     /// The alerts are from the previous run, and the rule has not been evaluated since.
     is_restored: bool,
     /// Until then, an alert whose series is missing stays as it is.
@@ -81,7 +98,7 @@ pub struct Evaluated {
     pub failed: Vec<(String, String)>,
     /// Like `failed`, for rules whose alerts have an error text in place of a label or an annotation.
     pub failed_templates: Vec<(String, String)>,
-    /// An alert began, ended or changed its state. Save the state before sending.
+    /// An alert began, ended or changed its state, or a search saw records arrive. Save the state before sending.
     pub is_changed: bool,
 }
 
@@ -121,17 +138,13 @@ pub struct RuleView {
 impl Group {
     /// Rules in the order of their file.
     pub fn new(name: String, file: String, interval: Duration, rules: Vec<Rule>) -> Group {
-        let state = |rule: Rule| {
-            let error = rule.query.as_ref().err().map(|invalid| invalid.reason.clone());
-            RuleState { rule, history: History::default(), error, template_error: None }
-        };
         Group {
             name,
             file,
             interval,
             offset: Duration::ZERO,
             limit: 0,
-            rules: rules.into_iter().map(state).collect(),
+            rules: rules.into_iter().map(RuleState::new).collect(),
             external: External::default(),
             is_removed: false,
             evaluated_ms: 0,
@@ -143,17 +156,20 @@ impl Group {
     pub fn evaluate(&mut self, now_ms: i64, asker: &dyn Asker, sink: &mut LendSink<'_>) -> Evaluated {
         let asked_ms = now_ms - millis(self.offset);
         let (mut evaluated, before) = (Evaluated::default(), self.digest());
-        for state in &mut self.rules {
+        let (mut rules, is_receiver_behind) = (std::mem::take(&mut self.rules), asker.is_receiver_behind());
+        for state in &mut rules {
+            let late_after = state.note_arrivals(self, now_ms, asker);
             let points = match &state.rule.query {
                 _ if self.is_removed => Ok(Vec::new()),
-                Ok(query) => asker.ask(query, asked_ms).map_err(|error| error.to_string()).and_then(points_of),
+                Ok(RuleQuery::Metrics(query)) => {
+                    asker.ask(query, asked_ms).map_err(|error| error.to_string()).and_then(points_of)
+                }
+                Ok(RuleQuery::Records(search)) => state.search(&search.clone(), late_after, asked_ms, asker),
                 Err(invalid) => Err(invalid.reason.clone()),
             };
             let mut expander = Expander::new(asker, &self.external, asked_ms);
             let samples = points.and_then(|points| {
-                if self.limit > 0 && points.len() > self.limit {
-                    return Err(format!("{} series, and the group's limit is {}", points.len(), self.limit));
-                }
+                self.check_limit(points.len())?;
                 if !self.is_removed {
                     state.resume(now_ms, self.interval);
                 }
@@ -161,9 +177,8 @@ impl Group {
             });
             // A later rule may ask for them at once.
             let error = samples.map(|samples| state.write(samples, asked_ms, sink)).err();
-            if error.is_some() {
-                state.history.alerts.retain(|_, alert| !alert.is_expired(now_ms));
-            }
+            state.history.alerts.retain(|_, alert| !alert.is_expired(now_ms, is_receiver_behind));
+            state.date_new_alerts(late_after, now_ms, asked_ms, asker);
             let name = state.rule.name();
             if let Some(error) = error.as_ref().filter(|error| state.error.as_ref() != Some(error)) {
                 evaluated.failed.push((name.to_owned(), error.clone()));
@@ -173,10 +188,18 @@ impl Group {
             }
             (state.error, state.template_error) = (error, expander.failure);
         }
+        self.rules = rules;
         evaluated.told = self.take_due(now_ms);
         evaluated.is_changed = self.digest() != before;
         self.evaluated_ms = now_ms;
         evaluated
+    }
+
+    pub(crate) fn check_limit(&self, series: usize) -> Result<(), String> {
+        if self.limit > 0 && series > self.limit {
+            return Err(format!("{series} series, and the group's limit is {}", self.limit));
+        }
+        Ok(())
     }
 
     /// The alerts to send. Firing alerts of the same name go along, because a webhook takes a message for the whole
@@ -189,7 +212,8 @@ impl Group {
             for alert in state.history.alerts.values_mut() {
                 if alert.state == AlertState::Firing || alert.is_due(now_ms) {
                     alert.told_ms = Some(now_ms);
-                    told.push(alert.clone());
+                    let link = state.rule.query.as_ref().ok().and_then(|query| link::path_of(query, alert, now_ms));
+                    told.push(Alert { link, ..alert.clone() });
                 }
             }
         }
@@ -205,6 +229,7 @@ impl Group {
         let mut hasher = DefaultHasher::new();
         self.alerts()
             .for_each(|alert| (&alert.labels, alert.state, alert.active_ms, alert.missing_ms).hash(&mut hasher));
+        self.rules.iter().for_each(|state| state.history.arrivals.0.back().hash(&mut hasher));
         hasher.finish()
     }
 
@@ -268,9 +293,13 @@ pub(crate) fn number_of(point: &Point) -> f64 {
 
 impl History {
     /// The alerts of the previous run.
-    pub(crate) fn restored(alerts: BTreeMap<LabelSet, Alert>) -> History {
+    pub(crate) fn restored(alerts: BTreeMap<LabelSet, Alert>, arrivals: Arrivals) -> History {
         let written = samples_of(&alerts).into_iter().map(|(labels, _)| labels).collect();
-        History { alerts, written, is_restored: true, grace_until_ms: None }
+        History { alerts, written, arrivals, is_restored: true, grace_until_ms: None }
+    }
+
+    pub(crate) fn has_state(&self) -> bool {
+        !self.alerts.is_empty() || !self.arrivals.0.is_empty()
     }
 
     /// Ends the wait for series after a restart.
@@ -278,7 +307,12 @@ impl History {
         self.grace_until_ms = None;
     }
 
-    fn update(&mut self, rule: &AlertRule, seen: BTreeMap<LabelSet, (f64, Vec<(String, String)>)>, now_ms: i64) {
+    pub(crate) fn update(
+        &mut self,
+        rule: &AlertRule,
+        seen: BTreeMap<LabelSet, (f64, Vec<(String, String)>)>,
+        now_ms: i64,
+    ) {
         let is_in_grace = self.grace_until_ms.is_some_and(|until| now_ms < until);
         self.alerts.retain(|labels, alert| {
             if seen.contains_key(labels) {
@@ -300,6 +334,8 @@ impl History {
                 state: AlertState::Pending,
                 active_ms: now_ms,
                 fired_ms: None,
+                link: None,
+                earliest_ms: now_ms,
                 missing_ms: None,
                 told_ms: None,
             });
@@ -311,6 +347,51 @@ impl History {
 }
 
 impl RuleState {
+    pub(crate) fn new(rule: Rule) -> RuleState {
+        let error = rule.query.as_ref().err().map(|invalid| invalid.reason.clone());
+        RuleState { rule, history: History::default(), error, template_error: None, rests_until: Duration::ZERO }
+    }
+
+    /// Returns the sequence after which late records count. Arrivals are noted even when the search fails, and forgotten
+    /// while the rule is invalid, so that its next evaluation does not take all that came meanwhile for one window.
+    fn note_arrivals(&mut self, group: &Group, now_ms: i64, asker: &dyn Asker) -> Option<u64> {
+        let Some(search) = self.rule.search().filter(|_| !group.is_removed) else {
+            self.history.arrivals = Arrivals::default();
+            return None;
+        };
+        let newest = asker.records()?.newest_sequence(search.signal)?;
+        self.history.arrivals.note(now_ms, newest, search.window, group.interval)
+    }
+
+    fn search(
+        &mut self,
+        search: &Search,
+        late_after: Option<u64>,
+        time_ms: i64,
+        asker: &dyn Asker,
+    ) -> Result<Vec<Point>, String> {
+        let (Some(records), begun) = (asker.records(), asker.monotonic()) else { return Ok(Vec::new()) };
+        if let Some(error) = self.error.as_ref().filter(|_| begun < self.rests_until) {
+            return Err(error.clone());
+        }
+        let table = records.search(&SearchRequest { late_after, ..search.request(time_ms)? });
+        let ended = asker.monotonic();
+        let took = ended.saturating_sub(begun);
+        self.rests_until = if took > SLOW_SEARCH { ended + took * REST_FACTOR } else { Duration::ZERO };
+        let mut points = search.points(&table?, time_ms)?;
+        points.retain(|point| matches!(self.rule.kind, RuleKind::Record(_)) || search.raises_alert(point.value));
+        Ok(points)
+    }
+
+    /// Finds how far back the links of new alerts must reach to show records that arrived late.
+    fn date_new_alerts(&mut self, late_after: Option<u64>, now_ms: i64, asked_ms: i64, asker: &dyn Asker) {
+        let (Some(search), Some(records)) = (self.rule.search(), asker.records()) else { return };
+        let mut new = self.history.alerts.values_mut().filter(|alert| alert.active_ms == now_ms).peekable();
+        let Some(Ok(request)) = new.peek().map(|_| search.request(asked_ms)) else { return };
+        let oldest_ms = Search::oldest_ms(SearchRequest { late_after, ..request }, records);
+        new.for_each(|alert| alert.earliest_ms = oldest_ms.unwrap_or(now_ms));
+    }
+
     /// Prepares restored alerts for their first evaluation.
     fn resume(&mut self, now_ms: i64, interval: Duration) {
         let (RuleKind::Alert(rule), true) = (&self.rule.kind, std::mem::take(&mut self.history.is_restored)) else {
@@ -386,7 +467,12 @@ fn samples_of(alerts: &BTreeMap<LabelSet, Alert>) -> Samples {
 }
 
 /// The labels of a series without its name, with those of the rule, and one that no rule can change.
-fn with(point: &Point, added: &[(String, Template)], last: (&str, &str), expander: &mut Expander<'_>) -> LabelSet {
+pub(crate) fn with(
+    point: &Point,
+    added: &[(String, Template)],
+    last: (&str, &str),
+    expander: &mut Expander<'_>,
+) -> LabelSet {
     let mut labels: Vec<(Arc<str>, Arc<str>)> =
         point.labels.iter().filter(|(name, _)| **name != *NAME_LABEL).cloned().collect();
     for (name, template) in added {

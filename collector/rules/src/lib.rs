@@ -1,4 +1,5 @@
 //! Recording and alerting rules, as in Prometheus: queries that are evaluated periodically, and the alerts they raise.
+//! A query is PromQL, or a [`Search`] over log records or spans.
 //!
 //! Always true:
 //! - rules of a group see what those before them have recorded at the same moment;
@@ -7,24 +8,30 @@
 //! - an alert keeps its start across reloads and restarts;
 //! - nothing here reads a clock, sends anything or opens a file: time, answers and the sink for samples are passed in.
 //!
-//! Start at [`RuleFile::parse`], [`RuleSet`] and [`Group::evaluate`].
+//! Start at [`RuleFile::parse`], [`RuleSet`] and [`Group::evaluate`]. [`Backtest`] runs rules over the past.
 
 mod file;
 mod rule;
+mod search;
 mod yaml;
 
 mod alert;
 mod group;
+mod link;
 mod rule_set;
 mod template;
 
+mod backtest;
 mod limits;
 mod unit_test;
 
 pub use alert::{Alert, AlertState};
+pub use backtest::{Archive, Backtest, PastAlert, RuleOutcome};
 pub use file::{Problem, RuleFile};
 pub use group::{Asker, Evaluated, Group, GroupView, RuleView};
-pub use rule::{AlertRule, InvalidRule, Rule, RuleKind};
+pub use limits::{SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
+pub use rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 pub use rule_set::{ALERT_STATE_FORMAT, RuleSet};
-pub use template::{External, Template, TemplateError};
+pub use search::{Records, Search, SearchRequest, Table, TableCell};
+pub use template::{External, Notification, Template, TemplateError, strip_markup};
 pub use unit_test::{TestFile, TestReport};

@@ -25,9 +25,38 @@ pub(crate) const REGEXES_MAX: usize = 16;
 
 /// The size of a YAML file with its aliases expanded; each value counts its text and 16 bytes. A larger one is refused.
 pub(crate) const YAML_BYTES_MAX: usize = 16 << 20;
+/// The memory of a rule that was read, relative to its text.
+pub(crate) const PARSED_BYTES_PER_BYTE: usize = 64;
 /// The saved state of all alerts. A larger one is not saved, which is logged.
 pub(crate) const STATE_BYTES_MAX: u64 = 64 << 20;
 /// Input samples of one unit test. A test with more fails.
 pub(crate) const TEST_SAMPLES_MAX: usize = 10_000_000;
 /// Evaluations of the rules in one unit test. A test that needs more fails.
 pub(crate) const TEST_EVALUATIONS_MAX: i64 = 1_000_000;
+
+/// Rows in the answer of a search rule. With more, the rule fails and its alerts stay as they were.
+pub const SEARCH_ROWS_MAX: usize = 10_000;
+/// Bytes of a label that a search yields. The rest is cut off, and rows that become equal are merged.
+pub const SEARCH_LABEL_BYTES_MAX: usize = 1_024;
+/// Longest window of a search rule.
+pub(crate) const WINDOW_MAX: Duration = Duration::from_secs(31 * 86_400);
+/// Arrivals are remembered in about this many pieces per window. A late record may stop counting one piece early.
+pub(crate) const ARRIVAL_PIECES: i64 = 64;
+/// A search that failed after more than this time is not tried again for [`REST_FACTOR`] times as long as it took.
+pub(crate) const SLOW_SEARCH: Duration = Duration::from_secs(1);
+pub(crate) const REST_FACTOR: u32 = 6;
+
+/// Evaluations of one rule in a backtest: 30 days at one a minute fit. For more, the step is raised.
+pub(crate) const BACKTEST_STEPS_MAX: i64 = 50_000;
+/// The same for a search that needs a query of its own for each evaluation.
+pub(crate) const BACKTEST_QUERIES_MAX: i64 = 1_500;
+/// Steps in the window of a search, whose counts are added up for each evaluation. For more, the step is raised.
+pub(crate) const BACKTEST_WINDOW_STEPS_MAX: i64 = 60;
+/// Evaluations whose answers are in memory together.
+pub(crate) const BACKTEST_CHUNK_STEPS: i64 = 2_880;
+/// Recording rules that build on each other. With more, the rule fails.
+pub(crate) const BACKTEST_DEPTH_MAX: usize = 16;
+/// Listed alerts of one rule that fired, and as many that were only pending. Further ones are counted.
+pub(crate) const BACKTEST_ALERTS_MAX: usize = 500;
+/// Characters of a listed alert's summary. The rest is cut off.
+pub(crate) const BACKTEST_SUMMARY_CHARS_MAX: usize = 300;

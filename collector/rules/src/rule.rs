@@ -1,5 +1,6 @@
 //! The definition of a rule.
 
+use crate::search::Search;
 use crate::template::Template;
 use promql::Query;
 use std::time::Duration;
@@ -8,11 +9,20 @@ use std::time::Duration;
 #[derive(Debug, Clone)]
 pub struct Rule {
     /// The query, or why the rule cannot be evaluated.
-    pub query: Result<Query, InvalidRule>,
+    pub query: Result<RuleQuery, InvalidRule>,
     /// Added to each series of the answer.
     pub labels: Vec<(String, Template)>,
     /// What is done with the answer.
     pub kind: RuleKind,
+}
+
+/// What a rule asks.
+#[derive(Debug, Clone)]
+pub enum RuleQuery {
+    /// Its `expr`.
+    Metrics(Query),
+    /// Its `search`.
+    Records(Search),
 }
 
 /// A rule with a mistake. It is listed with its error, and keeps the alerts that it had before the mistake was made.
@@ -49,7 +59,21 @@ pub struct AlertRule {
 impl Rule {
     /// The query as it was written.
     pub fn query_text(&self) -> &str {
-        self.query.as_ref().map_or_else(|invalid| invalid.query.as_str(), Query::text)
+        match &self.query {
+            Ok(RuleQuery::Metrics(query)) => query.text(),
+            Ok(RuleQuery::Records(search)) => search.text(),
+            Err(invalid) => &invalid.query,
+        }
+    }
+
+    /// Its search, if it is valid and has one.
+    pub fn search(&self) -> Option<&Search> {
+        if let Ok(RuleQuery::Records(search)) = &self.query { Some(search) } else { None }
+    }
+
+    /// Whether a series of the answer with this value is an alert.
+    pub(crate) fn raises_alert(&self, value: f64) -> bool {
+        self.search().is_none_or(|search| search.raises_alert(value))
     }
 
     /// The name of the metric or of the alert.

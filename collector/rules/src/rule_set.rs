@@ -79,9 +79,24 @@ impl RuleSet {
         &mut self.groups
     }
 
-    /// Whether there is any alert to save.
-    pub fn has_alerts(&self) -> bool {
-        self.groups.iter().any(|group| group.alerts().next().is_some())
+    /// The file of each group.
+    pub fn files(&self) -> impl Iterator<Item = &str> {
+        self.groups.iter().filter(|group| !group.is_removed).map(|group| group.file.as_str())
+    }
+
+    /// Whether there is anything to save.
+    pub fn has_state(&self) -> bool {
+        self.groups.iter().flat_map(|group| &group.rules).any(|state| state.history.has_state())
+    }
+
+    /// Lets search rules without a saved state count the late records after this sequence, which arrive before their
+    /// first evaluation.
+    pub fn count_arrivals_after(&mut self, sequence: u64) {
+        for state in self.groups.iter_mut().flat_map(|group| &mut group.rules) {
+            if state.rule.search().is_some() && state.history.arrivals.0.is_empty() {
+                state.history.arrivals.0.push_back((0, sequence));
+            }
+        }
     }
 
     /// Evaluates the group at a place of [`RuleSet::groups`].

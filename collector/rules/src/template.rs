@@ -16,6 +16,7 @@ mod execute;
 mod builtins;
 mod functions;
 mod humanize;
+mod notification;
 mod printf;
 mod time;
 
@@ -27,6 +28,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use value::{Data, Value};
+
+pub(crate) use builtins::url_query;
+pub use notification::{Notification, strip_markup};
 
 /// A text with actions in `{{ }}`.
 #[derive(Debug, Clone)]
@@ -70,6 +74,15 @@ impl Template {
         &self.text
     }
 
+    /// Whether its result certainly depends on nothing but the labels of a series.
+    pub(crate) fn is_fixed(&self) -> bool {
+        let labels_only = |action: &str| {
+            let name = action.split("}}").next().unwrap_or_default().trim().strip_prefix("$labels.");
+            name.is_some_and(|name| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_'))
+        };
+        self.program.is_none() || self.text.split("{{").skip(1).all(labels_only)
+    }
+
     /// Whether an action prints the alert's value. A value that only chooses a branch does not count.
     pub(crate) fn prints_value(&self) -> bool {
         self.program.as_ref().is_some_and(|program| program.prints_value)
@@ -84,6 +97,8 @@ pub(crate) struct Expander<'a> {
     deadline: Duration,
     bytes_left: usize,
     regexes: BTreeMap<String, Regex>,
+    /// The template is JSON, and what it prints inside a string is escaped.
+    is_json: bool,
     /// The first failure.
     pub(crate) failure: Option<String>,
 }
@@ -92,7 +107,16 @@ impl<'a> Expander<'a> {
     /// `time_ms` is the time of `query` and `now`.
     pub(crate) fn new(asker: &'a dyn Asker, external: &'a External, time_ms: i64) -> Expander<'a> {
         let (deadline, bytes_left) = (asker.monotonic() + RULE_TEXT_TIME_MAX, RULE_TEXT_BYTES_MAX);
-        Expander { asker, external, time_ms, deadline, bytes_left, regexes: BTreeMap::new(), failure: None }
+        Expander {
+            asker,
+            external,
+            time_ms,
+            deadline,
+            bytes_left,
+            regexes: BTreeMap::new(),
+            is_json: false,
+            failure: None,
+        }
     }
 
     /// The text for one series of the rule `name`.

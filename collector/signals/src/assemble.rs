@@ -128,8 +128,13 @@ pub(crate) fn position_of(sequence: u64) -> u64 {
     sequence >> ORDINAL_BITS
 }
 
+/// The lowest sequence that a record of the request at this position can have.
+pub fn first_sequence_of(position: u64) -> u64 {
+    position << ORDINAL_BITS
+}
+
 fn sequences(position: u64, count: usize, ordinals: Option<&[u32]>) -> Vec<u64> {
-    let first = position << ORDINAL_BITS;
+    let first = first_sequence_of(position);
     match ordinals {
         Some(ordinals) => ordinals.iter().map(|ordinal| first | u64::from(*ordinal)).collect(),
         None => (0..count as u64).map(|ordinal| first | ordinal).collect(),

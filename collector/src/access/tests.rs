@@ -8,7 +8,7 @@ fn asked(table: fn(&Method, &str) -> Access, path: &str) -> Access {
 
 #[test]
 fn health_and_the_page_ask_for_nothing_and_data_asks_for_a_scope() {
-    for path in ["/", "/ui/", "/ui/logs", "/ui/index.js", "/healthz", "/readyz", "/api/v1/openapi.json"] {
+    for path in ["/", "/graph", "/ui/", "/ui/logs", "/ui/index.js", "/healthz", "/readyz", "/api/v1/openapi.json"] {
         assert_eq!(asked(web, path), Access::Open, "{path}");
     }
     for path in ["/api/v1/logs/search", "/api/v1/logs/query", "/api/v1/logs/histogram", "/api/v1/ingest"] {

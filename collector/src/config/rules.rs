@@ -1,5 +1,6 @@
 //! The section `collector.rules`: recording and alerting rules, and where alerts are sent.
 
+use super::chats::{ChatConfig, is_webhook_address};
 use crate::rules_file;
 use crate::rules_runner::RulesSettings;
 use basics::TenantName;
@@ -14,7 +15,7 @@ use std::time::Duration;
 
 const KEY: &str = "collector.rules";
 
-/// Recording and alerting rules over metrics, in Prometheus rule files.
+/// Recording and alerting rules over metrics, logs and spans, in Prometheus rule files.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RulesConfig {
@@ -24,16 +25,18 @@ pub struct RulesConfig {
     /// The evaluation interval of groups that set none.
     #[schemars(extend("x-least" = "1s"))]
     pub interval: ConfigDuration,
-    /// The tenant whose metrics the rules use.
+    /// The tenant whose data the rules use.
     #[schemars(length(min = 1))]
     pub tenant: String,
     /// Alertmanagers to send alerts to: `http://alertmanager:9093`.
     pub alertmanagers: Vec<String>,
     /// URLs that receive alerts by POST, in the format of Alertmanager's webhooks.
     pub webhooks: Vec<String>,
+    /// Chats that are told about alerts, and webhooks whose body is a template.
+    pub chats: Vec<ChatConfig>,
     /// Labels for every alert that is sent, unless it has them already; `$externalLabels` in templates.
     pub external_labels: BTreeMap<String, String>,
-    /// The address at which people reach this collector; `$externalURL` in templates.
+    /// The address at which people reach this collector, for the links of alerts; `$externalURL` in templates.
     pub external_url: String,
 }
 
@@ -45,6 +48,7 @@ impl Default for RulesConfig {
             tenant: "default".to_owned(),
             alertmanagers: Vec::new(),
             webhooks: Vec::new(),
+            chats: Vec::new(),
             external_labels: BTreeMap::new(),
             external_url: String::new(),
         }
@@ -69,6 +73,7 @@ impl RulesConfig {
             tenant: self.tenant().unwrap_or_else(TenantName::default_tenant),
             alertmanagers: self.alertmanagers.clone(),
             webhooks: self.webhooks.clone(),
+            chats: self.chats.iter().filter_map(|chat| chat.settings().ok()).collect(),
         }
     }
 
@@ -81,11 +86,16 @@ impl RulesConfig {
         }
         for (list, urls) in [("alertmanagers", &self.alertmanagers), ("webhooks", &self.webhooks)] {
             for (index, url) in urls.iter().enumerate() {
-                if !super::bridges::is_address(url) {
+                if !(if list == "webhooks" { is_webhook_address(url) } else { super::bridges::is_address(url) }) {
                     let key = format!("{KEY}.{list}[{index}]");
                     let allowed = "http://host:port or https://host:port, without a user";
                     check.refuse(&[&key], format!("{url:?} is not a valid address"), allowed);
                 }
+            }
+        }
+        for (index, chat) in self.chats.iter().enumerate() {
+            for (name, message, allowed) in chat.settings().err().unwrap_or_default() {
+                check.refuse(&[&format!("{KEY}.chats[{index}].{name}")], message, allowed);
             }
         }
         if self.tenant().is_none() {

@@ -8,7 +8,8 @@ fn patterns_name_each_file_once_and_in_order() {
         std::fs::write(dir.path().join(name), "").unwrap();
     }
     let found = expand(&["[a-b]/*.yml", "a/?.yml", "none/*.yml", "absent.yml"].map(|pattern| dir.path().join(pattern)));
-    assert_eq!(found, ["a/1.yml", "a/2.yml", "b/3.yml", "absent.yml"].map(|name| dir.path().join(name)));
+    assert!(found.1.is_empty());
+    assert_eq!(found.0, ["a/1.yml", "a/2.yml", "b/3.yml", "absent.yml"].map(|name| dir.path().join(name)));
 }
 
 #[test]
@@ -44,4 +45,21 @@ fn a_check_reads_rules_from_a_pipe() {
     writer.write_all(b"groups: [{ name: g, rules: [{ alert: Bad, expr: 'sum(' }] }]").unwrap();
     drop(writer);
     assert_eq!(check_rules(&[format!("/dev/fd/{}", reader.as_raw_fd()).into()]).mistakes, 1);
+}
+
+#[test]
+fn a_folder_that_cannot_be_listed_is_not_taken_for_an_empty_one() {
+    let dir = tempfile::tempdir().unwrap();
+    // Permissions do not stop root, but a link to itself does.
+    let folder = dir.path().join("rules");
+    std::os::unix::fs::symlink(&folder, &folder).unwrap();
+    assert_eq!(expand(&[folder.join("*.yml")]), (vec![], vec![folder.clone()]));
+    assert_eq!(check_rules(&[folder.join("*.yml")]).mistakes, 1);
+}
+
+#[test]
+fn a_check_finds_a_column_that_a_search_does_not_have() {
+    let text = "groups: [{ name: g, rules: [{ alert: A, search: '| stats count() as n | where m > 1' }] }]";
+    let file = parse(Path::new("r.yml"), Ok(text.to_owned()), Duration::from_secs(60));
+    assert_eq!((file.rule_count(), &*file.problems[0].location), (0, "r.yml:1:49"), "{:?}", file.problems);
 }

@@ -59,7 +59,7 @@ async fn stored() -> Harness {
         }
     }
     assert_eq!(collector.otlp(post("/v1/traces", &[("content-type", JSON)], spans(base))).await.status, 200);
-    collector.wait_until_stored().await;
+    collector.wait_for_spans().await;
     collector
 }
 
@@ -190,6 +190,7 @@ fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
         "/api/v1/labels" => &["", "limit=1"],
         "/api/v1/traces/{trace_id}" => &["", "compact=true"],
         "/api/operations" | "/api/v3/operations" | "/api/traces" => &["service=bank"],
+        "/tempo/api/search" => &["q=%7Bstatus=error%7D"],
         _ if path.ends_with("/search") && !path.contains("/traces/") => &["explain=true", "q=absent+usr:anna&why=true"],
         _ if path.ends_with("/query") => {
             &["", "q=*|top+5+service&explain=true", "q=absent|limit+5&why=true", "q=*|limit+5"]
@@ -221,6 +222,9 @@ async fn every_json_answer_fits_the_schema_of_its_operation() {
     check("post", "/api/v1/logs/delete", 200, collector.ask_by_post("/api/v1/logs/delete", &delete).await);
     let delete = json!({ "q": "up", "dry_run": true });
     check("post", "/api/v1/metrics/delete", 200, collector.ask_by_post("/api/v1/metrics/delete", &delete).await);
+    let rules = "groups: [{ name: g, rules: [{ alert: Up, expr: up }, { alert: Any, search: '*' }] }]";
+    let files = json!({ "files": [{ "name": "r.yml", "text": rules }] });
+    check("post", "/api/v1/rules/check", 200, collector.ask_by_post("/api/v1/rules/check", &files).await);
     check("get", "/api/v1/logs/search", 400, collector.get("/api/v1/logs/search?q=level:eror").await);
     check("get", "/api/v1/query", 400, collector.get("/api/v1/query").await);
 
@@ -234,7 +238,11 @@ async fn every_json_answer_fits_the_schema_of_its_operation() {
         if !is_routed || methods["get"]["responses"]["200"]["content"]["application/json"].is_null() {
             continue;
         }
-        let target = path.replace("{trace_id}", TRACE_ID).replace("{service}", "bank").replace("{name}", "job");
+        let target = path
+            .replace("{trace_id}", TRACE_ID)
+            .replace("{service}", "bank")
+            .replace("{tag}", "name")
+            .replace("{name}", "job");
         for query in query_strings(path, &ids) {
             check("get", path, 200, collector.get(&format!("{target}?{query}")).await);
             asked += 1;

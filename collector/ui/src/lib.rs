@@ -35,6 +35,9 @@ pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<Response
     if path == "/" || path == "/ui" {
         return Some(lead_to_page());
     }
+    if path == "/graph" {
+        return Some(lead_to_chart(request.uri.query().unwrap_or_default()));
+    }
     let name = path.strip_prefix(BASE)?;
     if !matches!(request.method, Method::GET | Method::HEAD) {
         return Some(plain(StatusCode::METHOD_NOT_ALLOWED, "the page is read with GET\n"));
@@ -52,6 +55,14 @@ pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<Response
             |page| send(page, &request.headers),
         ),
     })
+}
+
+/// `/graph?g0.expr=…` is the page of Prometheus, to which `graphLink` and `tableLink` in rules lead.
+fn lead_to_chart(parameters: &str) -> Response<ResponseBody> {
+    let query = parameters.split('&').find_map(|parameter| parameter.strip_prefix("g0.expr=")).unwrap_or_default();
+    let mut response = lead_to_page();
+    response.headers_mut().extend(format!("{BASE}metrics?q={query}").parse().ok().map(|chart| (LOCATION, chart)));
+    response
 }
 
 fn lead_to_page() -> Response<ResponseBody> {

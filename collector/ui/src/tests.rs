@@ -65,3 +65,9 @@ async fn senders_find_their_ports() {
         "{told}"
     );
 }
+
+#[test]
+fn a_link_to_the_graph_of_prometheus_leads_to_the_chart() {
+    let response = ask("/graph?g0.expr=a+%2B+b&g0.tab=1", &[]).unwrap();
+    assert_eq!(response.headers()[LOCATION], "/ui/metrics?q=a+%2B+b");
+}

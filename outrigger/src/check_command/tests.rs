@@ -4,7 +4,8 @@ fn checked(text: &str) -> Result<String, Failure> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("my.yaml");
     std::fs::write(&path, text).unwrap();
-    run(&CheckArgs { config: ConfigArgs { config: None }, files: vec![path] })
+    let args = CheckArgs { config: ConfigArgs { config: None }, files: vec![path], past: PastArgs::default() };
+    check(&args).map(|checked| checked.text)
 }
 
 #[test]
@@ -24,6 +25,10 @@ fn a_configuration_in_place_of_a_rule_file_gets_a_tip() {
 #[test]
 fn a_check_of_no_file_fails() {
     let dir = tempfile::tempdir().unwrap();
-    let args = CheckArgs { config: ConfigArgs { config: None }, files: vec![dir.path().join("*.yaml")] };
-    assert!(run(&args).unwrap_err().message.contains("no file matches"));
+    let args = CheckArgs {
+        config: ConfigArgs { config: None },
+        files: vec![dir.path().join("*.yaml")],
+        past: PastArgs::default(),
+    };
+    assert!(check(&args).unwrap_err().message.contains("no file matches"));
 }

@@ -92,7 +92,7 @@ struct AlertReceiverList {
 
 #[derive(Serialize, JsonSchema)]
 struct AlertReceiver {
-    /// Its number, Alertmanagers first, and its address without the path.
+    /// Its number, counting Alertmanagers, then webhooks, then chats, and its address without the path.
     receiver: String,
     /// Alerts that are not sent yet.
     waiting: u64,

@@ -29,13 +29,20 @@ impl Asker for Down {
     }
 }
 
-fn news(jobs: &'static [&'static str]) -> AlertNews {
+pub(super) fn news(jobs: &'static [&'static str]) -> AlertNews {
+    evaluated(&mut group(), 1, jobs)
+}
+
+pub(super) fn group() -> Group {
     let alert =
         AlertRule { name: "Down".to_owned(), hold: Duration::ZERO, keep_firing: Duration::ZERO, annotations: vec![] };
-    let query = Ok(Query::parse("up").unwrap());
+    let query = Ok(rules::RuleQuery::Metrics(Query::parse("up").unwrap()));
     let rule = Rule { query, labels: vec![], kind: RuleKind::Alert(alert) };
-    let mut group = Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule]);
-    let told = group.evaluate(60_000, &Down(jobs), &mut |_: &mut dyn FnMut(&mut dyn SeriesSink)| ()).told;
+    Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule])
+}
+
+pub(super) fn evaluated(group: &mut Group, minute: i64, jobs: &'static [&'static str]) -> AlertNews {
+    let told = group.evaluate(minute * 60_000, &Down(jobs), &mut |_: &mut dyn FnMut(&mut dyn SeriesSink)| ()).told;
     AlertNews { alerts: told, patience: Duration::from_secs(240), external_url: String::new() }
 }
 
@@ -106,7 +113,7 @@ fn tell(urls: Vec<String>, all: Vec<AlertNews>) -> std::thread::JoinHandle<()> {
                 news.send(one).await.unwrap();
             }
             drop(news);
-            AlertSender::new(&[], &urls, receiver).run(Shutdown::new()).await;
+            AlertSender::new(&[], &urls, &[], receiver).run(Shutdown::new()).await;
         });
     })
 }
@@ -116,12 +123,12 @@ fn a_message_to_a_webhook_holds_one_group_and_says_what_its_alerts_share() {
     let mut news = news(&["cart", "stock", "other"]);
     news.alerts[1].labels = LabelSet::new(vec![("alertname".into(), "Slow".into())]);
     let mut unsent = UnsentAlerts::default();
-    unsent.add(&news);
-    let message = for_webhook(&unsent.next_group(), "");
+    unsent.add(&news, None);
+    let message = for_webhook(&unsent.next_group(9), "");
     assert_eq!(message["groupKey"], "{}:{alertname=\"Down\"}");
     assert_eq!([&message["groupLabels"], &message["commonLabels"]], [&json!({ "alertname": "Down" }); 2]);
     assert_eq!(message["alerts"].as_array().unwrap().len(), 2);
-    assert_eq!(for_webhook(&unsent.next_group(), "")["groupLabels"]["alertname"], "Slow");
+    assert_eq!(for_webhook(&unsent.next_group(9), "")["groupLabels"]["alertname"], "Slow");
 }
 
 #[test]

@@ -80,7 +80,12 @@ impl Params {
 
     /// The texts of `match[]`.
     pub(crate) fn selectors(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().filter(|(name, _)| name == "match[]").map(|(_, text)| text.as_str())
+        self.all("match[]")
+    }
+
+    /// The values of a parameter that may be repeated.
+    pub(crate) fn all(&self, wanted: &'static str) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(move |(name, _)| name == wanted).map(|(_, text)| text.as_str())
     }
 
     /// A length of time in milliseconds.

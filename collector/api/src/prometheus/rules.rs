@@ -10,6 +10,7 @@ use crate::question::Question;
 use crate::routes::{Access, ApiState};
 use axum::extract::State;
 use basics::TenantName;
+use model::LabelMatcher;
 use rules::{Alert, RuleKind, RuleView, Template};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -46,9 +47,21 @@ struct Rule<'a> {
     last_error: Option<&'a str>,
     last_evaluation: Time,
     name: &'a str,
+    /// Its `expr` or its `search`.
     query: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    search: Option<RuleSearch>,
     #[serde(flatten)]
     details: RuleDetails<'a>,
+}
+
+/// Present if the query is a search and not PromQL.
+#[derive(Serialize, JsonSchema)]
+struct RuleSearch {
+    #[schemars(extend("enum" = ["logs", "spans"]))]
+    signal: &'static str,
+    /// In seconds.
+    window: f64,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -98,21 +111,35 @@ fn shown_rules(question: &Question<'_>, params: &Params, tenant: &TenantName) ->
     if !matches!(kind, None | Some("alert" | "record")) {
         return Err(PrometheusError::parameter("type", "it is alert or record"));
     }
-    let is_meant = |rule: &&RuleView| match rule.rule.kind {
-        RuleKind::Record(_) => kind != Some("alert"),
-        RuleKind::Alert(_) => kind != Some("record"),
+    let has_alerts = params.text("exclude_alerts") != Some("true");
+    let allows = |name, value: &str| params.all(name).next().is_none() || params.all(name).any(|one| one == value);
+    let watch = question.guard.for_series();
+    let selectors = promql::matchers(params.selectors(), &watch)?;
+    let is_meant = |RuleView { rule, .. }: &&RuleView| {
+        let other_kind = if matches!(rule.kind, RuleKind::Record(_)) { "alert" } else { "record" };
+        let label = |wanted: &str| rule.labels.iter().find(|(name, _)| name == wanted).map_or("", |(_, of)| of.text());
+        let fits = |selector: &Vec<LabelMatcher>| selector.iter().all(|one| one.matches(label(&one.name)));
+        let has_labels = selectors.is_empty() || selectors.iter().any(fits);
+        kind != Some(other_kind) && allows("rule_name[]", rule.name()) && has_labels
     };
     let groups = question.state.rules.as_ref().map(|book| book.groups(tenant)).unwrap_or_default();
-    let groups = groups.iter().map(|group| RuleGroup {
+    let groups = groups.iter().filter(|group| allows("rule_group[]", &group.name) && allows("file[]", &group.file));
+    let groups = groups.map(|group| RuleGroup {
         evaluation_time: group.took.as_secs_f64(),
         file: &group.file,
         interval: group.interval.as_secs_f64(),
         last_evaluation: Time::of_unix_ms(group.evaluated_ms),
         limit: group.limit,
         name: &group.name,
-        rules: group.rules.iter().filter(is_meant).map(|rule| shown(rule, group.evaluated_ms)).collect(),
+        rules: group
+            .rules
+            .iter()
+            .filter(is_meant)
+            .map(|rule| shown(rule, group.evaluated_ms, if has_alerts { &rule.alerts } else { &[] }))
+            .collect(),
     });
-    let groups = groups.filter(|group| kind.is_none() || !group.rules.is_empty());
+    let has_all_rules = kind.is_none() && selectors.is_empty() && params.all("rule_name[]").next().is_none();
+    let groups = groups.filter(|group| has_all_rules || !group.rules.is_empty());
     answer::data(question, RuleGroups { groups: groups.collect() })
 }
 
@@ -131,7 +158,7 @@ pub(crate) async fn alerts(
     ask(&state, &access, "alerts", params, work).await
 }
 
-fn shown(view: &RuleView, evaluated_ms: i64) -> Rule<'_> {
+fn shown<'a>(view: &'a RuleView, evaluated_ms: i64, alerts: &'a [Alert]) -> Rule<'a> {
     let health = match (&view.error, evaluated_ms) {
         (Some(_), _) => "err",
         (None, 0) => "unknown",
@@ -140,7 +167,7 @@ fn shown(view: &RuleView, evaluated_ms: i64) -> Rule<'_> {
     let details = match &view.rule.kind {
         RuleKind::Record(_) => RuleDetails::Recording,
         RuleKind::Alert(of) => RuleDetails::Alerting {
-            alerts: view.alerts.iter().map(alert).collect(),
+            alerts: alerts.iter().map(alert).collect(),
             annotations: template_texts(&of.annotations),
             duration: of.hold.as_secs_f64(),
             keep_firing_for: of.keep_firing.as_secs_f64(),
@@ -155,6 +182,7 @@ fn shown(view: &RuleView, evaluated_ms: i64) -> Rule<'_> {
         last_evaluation: Time::of_unix_ms(evaluated_ms),
         name: view.rule.name(),
         query: view.rule.query_text(),
+        search: view.rule.search().map(|of| RuleSearch { signal: of.signal.name(), window: of.window.as_secs_f64() }),
         details,
     }
 }

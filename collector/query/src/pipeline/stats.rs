@@ -22,7 +22,8 @@ use model::{Field, GroupColumn, StatColumn, StatFunction, StatGroup, TimeRange, 
 use parts::KeyPlace;
 use signals::RecordColumns;
 use std::cmp::Ordering;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
+use std::ops::Range;
 use std::sync::Arc;
 
 /// Groups and their figures so far.
@@ -243,19 +244,19 @@ impl Stats {
         Ok(())
     }
 
+    /// Orders the groups. No more can be added afterwards.
+    fn sort(&mut self) {
+        self.places = HashMap::new();
+        self.found.sort_unstable_by(|left, right| order_of(&left.cells, &right.cells));
+    }
+
     /// The columns, and a row for each group.
     pub(crate) fn finish(mut self, held: &mut Held<'_>) -> Result<super::Made, Stop> {
         if self.groups.is_empty() && self.found.is_empty() {
             self.key.clear();
             self.begin(Vec::new(), held)?;
         }
-        self.places = HashMap::new();
-        self.found.sort_unstable_by(|left, right| {
-            let pairs = left.cells.iter().zip(&right.cells);
-            let first_difference = pairs.map(|(left, right)| left.compare(right)).find(|ordering| ordering.is_ne());
-            // No two groups are the same.
-            first_difference.unwrap_or(Ordering::Equal)
-        });
+        self.sort();
         let step = self.steps().next();
         let rows = self.found.into_iter().map(|group| {
             let bucket = group.cells.iter().zip(&self.groups).find_map(|(cell, group)| match (cell, group) {
@@ -268,6 +269,68 @@ impl Stats {
         });
         Ok(super::Made { rows: rows.collect(), columns: self.columns })
     }
+}
+
+/// Groups that were counted by buckets of time, and can be added up over any run of buckets.
+#[derive(Debug)]
+pub(super) struct Buckets {
+    columns: Vec<Arc<Field>>,
+    functions: Vec<StatFunction>,
+    /// The cells of each group, in the order of an answer.
+    groups: Vec<Vec<Cell>>,
+    /// The start of a bucket, the number of a group, and its figures there; ordered by time.
+    counted: Vec<(Timestamp, usize, Vec<Measured>)>,
+}
+
+impl Buckets {
+    /// Takes apart stats whose last group is a bucket of time. That column is removed.
+    pub(super) fn of(mut stats: Stats) -> Buckets {
+        stats.sort();
+        stats.columns.remove(stats.groups.len() - 1);
+        let (mut groups, mut counted) = (Vec::<Vec<Cell>>::new(), Vec::with_capacity(stats.found.len()));
+        for Group { mut cells, figures } in stats.found {
+            let Some(Cell::Time(start)) = cells.pop() else { continue };
+            if groups.last().is_none_or(|last| order_of(last, &cells).is_ne()) {
+                groups.push(cells);
+            }
+            counted.push((start, groups.len() - 1, figures));
+        }
+        counted.sort_by_key(|(start, ..)| *start);
+        Buckets { columns: stats.columns, functions: stats.functions, groups, counted }
+    }
+
+    /// The places of the buckets that start in a range.
+    pub(super) fn within(&self, range: TimeRange) -> Range<usize> {
+        let place = |time| self.counted.partition_point(|(start, ..)| *start < time);
+        place(range.start)..place(range.end)
+    }
+
+    /// The table that the stats without their buckets would make of this range.
+    pub(super) fn table(&self, range: TimeRange, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
+        let empty = || self.functions.iter().map(Measured::new).collect::<Vec<_>>();
+        let mut sums = BTreeMap::new();
+        for (_, group, figures) in &self.counted[self.within(range)] {
+            guard.spend(size_of_val(&**figures))?;
+            for (sum, figure) in sums.entry(*group).or_insert_with(empty).iter_mut().zip(figures) {
+                sum.absorb(figure.clone(), held)?;
+            }
+        }
+        if sums.is_empty() && self.columns.len() == self.functions.len() {
+            sums.insert(0, empty());
+        }
+        let seconds = seconds_of(Some(range), None);
+        // The memory of these rows was charged with their groups.
+        let rows = sums.into_iter().map(|(group, figures)| {
+            let cells = self.groups.get(group).into_iter().flatten().cloned();
+            cells.chain(figures.into_iter().map(|figure| figure.finish(seconds))).collect()
+        });
+        Ok(super::Made { rows: rows.collect(), columns: self.columns.clone() })
+    }
+}
+
+fn order_of(left: &[Cell], right: &[Cell]) -> Ordering {
+    let mut orders = left.iter().zip(right).map(|(left, right)| left.compare(right));
+    orders.find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
 }
 
 /// The time that a group covers: the range, or its bucket within the range.

@@ -68,7 +68,7 @@ fn down(hold: Duration, keep_firing: Duration) -> Group {
         keep_firing,
         annotations: vec![("summary".to_owned(), text("{{ $labels.job }} has {{ $value }}"))],
     };
-    let query = Ok(Query::parse("up == 0").unwrap());
+    let query = Ok(RuleQuery::Metrics(Query::parse("up == 0").unwrap()));
     let rule = Rule { query, labels: vec![("severity".to_owned(), text("page"))], kind: RuleKind::Alert(alert) };
     Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule])
 }
@@ -156,7 +156,7 @@ fn wide_delta() -> Answers {
 
 #[test]
 fn a_histogram_is_recorded_within_the_bucket_limit_and_never_as_a_delta() {
-    let query = Ok(Query::parse("sum by (job) (latency)").unwrap());
+    let query = Ok(RuleQuery::Metrics(Query::parse("sum by (job) (latency)").unwrap()));
     let rule = Rule { query, labels: Vec::new(), kind: RuleKind::Record("job:latency:sum".to_owned()) };
     let mut group = Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule]);
     let (answers, mut written) = (wide_delta(), Written::default());

@@ -5,6 +5,7 @@ use crate::alert::{Alert, AlertState, millis};
 use crate::group::{Group, History};
 use crate::limits::STATE_BYTES_MAX;
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind};
+use crate::search::Arrivals;
 use crate::template::Template;
 use basics::{ByteReader, StateFormat, StateLayout};
 use model::LabelSet;
@@ -14,7 +15,7 @@ use std::time::Duration;
 /// The file of alerts. Its spare bytes let the alert about a full disk be saved.
 pub const ALERT_STATE_FORMAT: StateFormat = StateFormat {
     magic: *b"OTRALERT",
-    version: 1,
+    version: 2,
     bytes_max: STATE_BYTES_MAX,
     layout: StateLayout::Mirrored { spare_bytes: 16 << 10 },
 };
@@ -23,21 +24,26 @@ pub const ALERT_STATE_FORMAT: StateFormat = StateFormat {
 const NEVER: i64 = i64::MIN;
 
 impl RuleSet {
-    /// The rules that have alerts, with those alerts. Quiet rules of the same names are included, so that their
+    /// The rules that have alerts or arrivals, with those. Quiet rules of the same names are included, so that their
     /// successors do not take over another rule's alerts.
     pub fn encode(&self) -> Vec<u8> {
         let all = self.groups.iter().flat_map(|group| &group.rules);
         let names: BTreeSet<&str> =
-            all.filter(|state| !state.history.alerts.is_empty()).map(|state| state.rule.name()).collect();
-        let is_saved = |rule: &Rule| matches!(rule.kind, RuleKind::Alert(_)) && names.contains(rule.name());
+            all.filter(|state| state.history.has_state()).map(|state| state.rule.name()).collect();
+        let is_saved = |rule: &Rule| names.contains(rule.name());
         let mut out = Vec::new();
         for group in &self.groups {
             for state in group.rules.iter().filter(|state| is_saved(&state.rule)) {
                 for text in [&group.file, &group.name, state.rule.name(), state.rule.query_text()] {
                     put_text(&mut out, text);
                 }
+                out.push(u8::from(matches!(state.rule.kind, RuleKind::Record(_))));
                 out.extend(millis(group.interval).to_le_bytes());
                 put_pairs(&mut out, state.rule.labels.iter().map(|(name, template)| (&**name, template.text())));
+                put_count(&mut out, state.history.arrivals.0.len());
+                for (time_ms, sequence) in &state.history.arrivals.0 {
+                    out.extend([time_ms.to_le_bytes(), sequence.to_le_bytes()].as_flattened());
+                }
                 put_count(&mut out, state.history.alerts.len());
                 state.history.alerts.values().for_each(|alert| put_alert(&mut out, alert));
             }
@@ -78,7 +84,7 @@ fn put_alert(out: &mut Vec<u8>, alert: &Alert) {
     put_pairs(out, alert.annotations.iter().map(|(name, text)| (&**name, &**text)));
     out.extend(alert.value.to_le_bytes());
     let resolved_ms = if let AlertState::Resolved { at_ms } = alert.state { Some(at_ms) } else { None };
-    for time in [Some(alert.active_ms), alert.fired_ms, alert.missing_ms, resolved_ms] {
+    for time in [Some(alert.active_ms), Some(alert.earliest_ms), alert.fired_ms, alert.missing_ms, resolved_ms] {
         out.extend(time.unwrap_or(NEVER).to_le_bytes());
     }
 }
@@ -95,6 +101,14 @@ fn pairs(reader: &mut ByteReader<'_>) -> Option<Vec<(String, String)>> {
 /// One saved rule, in a group of its own.
 fn group(reader: &mut ByteReader<'_>) -> Option<Group> {
     let (file, group, name, query) = (text(reader)?, text(reader)?, text(reader)?, text(reader)?);
+    let kind = match reader.take(1)? {
+        [0] => {
+            let (hold, keep_firing) = (Duration::ZERO, Duration::ZERO);
+            RuleKind::Alert(AlertRule { name, hold, keep_firing, annotations: vec![] })
+        }
+        [1] => RuleKind::Record(name),
+        _ => return None,
+    };
     let interval = Duration::from_millis(reader.u64().filter(|millis| *millis > 0)?);
     let rule = Rule {
         query: Err(InvalidRule {
@@ -102,22 +116,19 @@ fn group(reader: &mut ByteReader<'_>) -> Option<Group> {
             reason: format!("{file} cannot be read in full; the saved alerts of this rule are kept"),
         }),
         labels: pairs(reader)?.into_iter().map(|(name, text)| (name, Template::literal(&text))).collect(),
-        kind: RuleKind::Alert(AlertRule {
-            name,
-            hold: Duration::ZERO,
-            keep_firing: Duration::ZERO,
-            annotations: vec![],
-        }),
+        kind,
     };
+    let arrivals = Arrivals((0..reader.u32()?).map(|_| reader.i64().zip(reader.u64())).collect::<Option<_>>()?);
     let alerts = (0..reader.u32()?).map(|_| alert(reader).map(|alert| (alert.labels.clone(), alert)));
     let mut group = Group::new(group, file, interval, vec![rule]);
-    group.rules[0].history = History::restored(alerts.collect::<Option<_>>()?);
+    group.rules[0].history = History::restored(alerts.collect::<Option<_>>()?, arrivals);
     Some(group)
 }
 
 fn alert(reader: &mut ByteReader<'_>) -> Option<Alert> {
     let labels = LabelSet::new(pairs(reader)?.into_iter().map(|(name, value)| (name.into(), value.into())).collect());
     let (annotations, value, active_ms) = (pairs(reader)?, f64::from_bits(reader.u64()?), reader.i64()?);
+    let earliest_ms = reader.i64()?;
     let mut time = || reader.i64().map(|time| (time != NEVER).then_some(time));
     let (fired_ms, missing_ms) = (time()?, time()?);
     let state = match (fired_ms, time()?) {
@@ -125,5 +136,16 @@ fn alert(reader: &mut ByteReader<'_>) -> Option<Alert> {
         (Some(_), None) => AlertState::Firing,
         (None, None) => AlertState::Pending,
     };
-    Some(Alert { labels, annotations, value, state, active_ms, fired_ms, missing_ms, told_ms: None })
+    Some(Alert {
+        labels,
+        annotations,
+        value,
+        state,
+        active_ms,
+        fired_ms,
+        link: None,
+        earliest_ms,
+        missing_ms,
+        told_ms: None,
+    })
 }

@@ -123,7 +123,7 @@ fn javascript(letter: char) -> Option<String> {
 }
 
 /// Escapes a text for the query of a URL.
-pub(super) fn url_query(text: &str) -> Result<String, String> {
+pub(crate) fn url_query(text: &str) -> Result<String, String> {
     escaped(text, |letter| match letter {
         ' ' => Some("+".to_owned()),
         _ if letter.is_ascii_alphanumeric() || "-_.~".contains(letter) => None,

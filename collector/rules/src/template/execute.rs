@@ -2,7 +2,7 @@
 
 use super::parse::{Branch, Node, Operand, Pipeline, Program, Term, VARIABLES};
 use super::value::Value;
-use super::{Expander, builtins, functions, printf, time};
+use super::{Expander, builtins, functions, notification, printf, time};
 use crate::limits::{DEPTH_MAX, EXPANSION_BYTES_MAX, EXPANSION_QUERIES_MAX, EXPANSION_STEPS_MAX};
 
 /// Steps between two looks at the clock. Templates with fewer steps are expanded even after the deadline.
@@ -20,6 +20,8 @@ struct Machine<'p, 'e> {
     program: &'p Program,
     expander: &'p mut Expander<'e>,
     out: String,
+    /// Whether `out` ends inside a JSON string; `None` if it is not JSON.
+    is_in_string: Option<bool>,
     variables: Vec<(&'p str, Value)>,
     /// The innermost command that failed.
     failed_at: Option<&'p str>,
@@ -32,8 +34,19 @@ struct Machine<'p, 'e> {
 pub(super) fn run(program: &Program, data: &Value, expander: &mut Expander<'_>) -> Result<String, String> {
     let predefined = VARIABLES.iter().filter_map(|(name, field)| Some((*name, data.field(field)?)));
     let (variables, out) = (predefined.chain([("$", data.clone())]).collect(), String::new());
-    let mut machine =
-        Machine { program, expander, out, variables, failed_at: None, depth: 0, steps: 0, bytes: 0, queries: 0 };
+    let is_in_string = expander.is_json.then_some(false);
+    let mut machine = Machine {
+        program,
+        expander,
+        out,
+        is_in_string,
+        variables,
+        failed_at: None,
+        depth: 0,
+        steps: 0,
+        bytes: 0,
+        queries: 0,
+    };
     match (machine.list(&program.main, data), machine.failed_at) {
         (Ok(_), _) => Ok(machine.out),
         (Err(reason), Some(command)) => Err(format!("at <{command}>: {reason}")),
@@ -81,10 +94,17 @@ impl<'p> Machine<'p, '_> {
 
     fn node(&mut self, node: &'p Node, dot: &Value) -> Result<Flow, String> {
         match node {
-            Node::Text(text) => printf::push(&mut self.out, text)?,
+            Node::Text(text) => {
+                printf::push(&mut self.out, text)?;
+                self.is_in_string =
+                    self.is_in_string.map(|is_inside| notification::is_in_string_after(text, is_inside));
+            }
             Node::Action(pipeline) => match self.pipeline(pipeline, dot)? {
                 _ if !pipeline.variables.is_empty() => {}
                 Value::Nil => printf::push(&mut self.out, "<no value>")?,
+                value if self.is_in_string == Some(true) => {
+                    notification::push_escaped(&mut self.out, &printf::print(&[value])?)?;
+                }
                 value => printf::push_value(&mut self.out, &value)?,
             },
             Node::If(branch) | Node::With(branch) | Node::Range(branch) => {
@@ -199,9 +219,12 @@ impl<'p> Machine<'p, '_> {
                     self.charge(result.weight())?;
                     result
                 }
-                _ => value
-                    .field(name)
-                    .ok_or_else(|| format!("can't evaluate field {name} in type {}", value.type_name()))?,
+                _ => match notification::method(&value, name) {
+                    Some(list) => self.charge(value.weight()).map(|()| list)?,
+                    None => value
+                        .field(name)
+                        .ok_or_else(|| format!("can't evaluate field {name} in type {}", value.type_name()))?,
+                },
             };
         }
         if arguments.is_empty() { Ok(value) } else { Err("can't give argument to non-function".to_owned()) }
@@ -238,8 +261,9 @@ impl<'p> Machine<'p, '_> {
         let arguments = self.arguments(operands, piped, dot)?;
         let result = match (name, &arguments[..]) {
             ("tmpl", [template, data]) => {
-                let outer = std::mem::take(&mut self.out);
+                let (outer, is_in_string) = (std::mem::take(&mut self.out), self.is_in_string.take());
                 self.template(template.as_text()?, data)?;
+                self.is_in_string = is_in_string;
                 Ok(Value::Text(std::mem::replace(&mut self.out, outer).into()))
             }
             ("query", _) if self.queries == EXPANSION_QUERIES_MAX => {

@@ -3,7 +3,7 @@
 use super::builtins::{url_query, wrong_count};
 use super::printf::push;
 use super::value::Value;
-use super::{Expander, humanize, time};
+use super::{Expander, humanize, notification, time};
 use crate::group::{number_of, points_of};
 use crate::limits::{DEPTH_MAX, REGEXES_MAX, TEXT_BYTES_MAX};
 use core::net::IpAddr;
@@ -22,6 +22,8 @@ pub(super) const NAMES: &[&str] = &[
     "humanizeTimestamp", "label", "match", "now", "parseDuration", "pathPrefix", "query", "reReplaceAll", "safeHtml",
     "sortByLabel", "stripDomain", "stripPort", "strvalue", "tableLink", "title", "tmpl", "toDuration", "toLower",
     "toTime", "toUpper", "urlQueryEscape", "value",
+    // Not in Prometheus: for notifications.
+    "join", "stripMarkup", "toJson", "trimSpace",
 ];
 
 pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>) -> Result<Value, String> {
@@ -53,6 +55,20 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
             regex(pattern, expander)?;
             replaced(&expander.regexes[pattern.as_text()?], text.as_text()?, replacement.as_text()?, expander)?
         }
+        ("join", [separator, list]) => {
+            let mut out = String::new();
+            for (place, item) in samples(list)?.iter().enumerate() {
+                push(&mut out, if place > 0 { separator.as_text()? } else { "" })?;
+                push(&mut out, item.as_text()?)?;
+            }
+            out
+        }
+        ("toJson", [value]) => {
+            let mut out = String::new();
+            notification::push_json(&mut out, value, 0).map(|()| out)?
+        }
+        ("stripMarkup", [text]) => notification::strip_markup(text.as_text()?),
+        ("trimSpace", [text]) => text.as_text()?.trim().to_owned(),
         ("safeHtml", [text]) => text.as_text()?.to_owned(),
         ("title", [text]) => title(text.as_text()?),
         ("toUpper", [text]) => text.as_text()?.chars().map(|letter| single(letter, letter.to_uppercase())).collect(),

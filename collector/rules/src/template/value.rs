@@ -17,6 +17,7 @@ pub(super) enum Value {
     Arguments(Arc<[(Arc<str>, Value)]>),
     /// One series of a query's result.
     Sample(LabelSet, f64),
+    /// The result of a query, or a list in a notification.
     Samples(Arc<[Value]>),
     /// The dot at the start of a template.
     Data(Arc<Data>),
@@ -88,7 +89,11 @@ impl Value {
     /// A field of a struct, or the value of a map. A missing key has the zero value, as with `missingkey=zero`.
     pub(super) fn field(&self, name: &str) -> Option<Value> {
         Some(match (self, name) {
-            (Value::Labels(labels), _) => Value::Text(labels.value(name).cloned().unwrap_or_default()),
+            (Value::Labels(labels), _) => {
+                // The group `order.type` of a search is the label `order_type`.
+                let renamed = || labels.value(&crate::search::label_name(name));
+                Value::Text(labels.value(name).or_else(renamed).cloned().unwrap_or_default())
+            }
             (Value::Arguments(entries), _) => {
                 entries.iter().find(|(key, _)| **key == *name).map_or(Value::Nil, |(_, value)| value.clone())
             }

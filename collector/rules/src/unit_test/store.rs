@@ -14,7 +14,7 @@ pub(crate) struct TestStore {
     settings: Settings,
 }
 
-#[derive(Default)]
+#[derive(Default, Clone)]
 struct TestSeries {
     places: BTreeMap<LabelSet, u64>,
     /// By place, then by time. A rule may write into a series of the input, before its last sample.
@@ -22,21 +22,26 @@ struct TestSeries {
 }
 
 /// A test runs in the command's own process, so only [`Settings::samples_max`] limits its queries.
-struct Unwatched;
+pub(crate) struct Unwatched;
 
 impl TestStore {
     pub(crate) fn new(subquery_step_ms: i64) -> TestStore {
         TestStore { series: RefCell::default(), settings: Settings { subquery_step_ms, ..Settings::default() } }
     }
 
-    pub(super) fn load<'a>(&self, labels: &LabelSet, items: impl Iterator<Item = (i64, &'a Item)>) {
+    pub(crate) fn load<'a>(&self, labels: &LabelSet, items: impl Iterator<Item = (i64, &'a Item)>) {
         let series = &mut *self.series.borrow_mut();
         let place = series.place_of(labels);
         let items = items.filter(|(_, item)| **item != Item::Gap);
         series.samples.extend(items.map(|(time_ms, item)| ((place, time_ms), item.clone())));
     }
 
-    pub(super) fn write(&self, work: &mut dyn FnMut(&mut dyn SeriesSink)) {
+    #[cfg(test)]
+    pub(crate) fn copy_of_series(&self) -> impl SeriesSource + use<> {
+        self.series.borrow().clone()
+    }
+
+    pub(crate) fn write(&self, work: &mut dyn FnMut(&mut dyn SeriesSink)) {
         work(&mut *self.series.borrow_mut());
     }
 }

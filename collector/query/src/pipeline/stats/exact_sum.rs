@@ -8,7 +8,7 @@ use crate::scan::Held;
 use evaluate::{Number, Stop};
 
 /// A sum so far.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct ExactSum {
     count: u64,
     integers: i128,
@@ -26,7 +26,7 @@ const HUGE: f64 = 1e250;
 const SCALE: f64 = 2.037035976334486e90;
 
 /// Doubles that do not overlap, the smallest first; their sum is exact.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Expansion(Vec<f64>);
 
 impl ExactSum {

@@ -10,7 +10,7 @@ use std::cmp::Ordering;
 use std::collections::HashSet;
 
 /// A figure so far.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) enum Figure {
     Count(u64),
     Rate(u64),

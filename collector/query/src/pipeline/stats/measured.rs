@@ -10,7 +10,7 @@ use evaluate::{Number, Stop};
 use model::{Amount, AmountKind, StatFunction, Value};
 
 /// A figure so far.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Measured {
     /// Of numbers, and of everything that is counted.
     plain: Figure,
@@ -20,7 +20,7 @@ pub(super) struct Measured {
 }
 
 /// The figure of one kind of amounts.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct OfKind {
     kind: AmountKind,
     figure: Figure,

@@ -1,0 +1,154 @@
+//! Receivers that people read: which alerts they are told about, and the body of a message.
+//!
+//! Always true: a chat hears of an alert when it fires, when it ends, and after each `repeat_interval` in between. What
+//! it has heard is kept in memory, so it hears it once more after a restart.
+
+use super::AlertNews;
+use super::formats::ChatFormat;
+use model::LabelSet;
+use rules::{Alert, AlertState, Notification, Template};
+use service::secret::Secret;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// Alerts that a template gets. If its result is too long, it gets fewer.
+const TEMPLATE_ALERTS_MAX: usize = 100;
+/// Alerts that are remembered for each chat. It hears of further ones each time that they are resent.
+const HEARD_MAX: usize = 100_000;
+
+/// A chat, or another receiver whose body is a template.
+#[derive(Debug, Clone)]
+pub struct Chat {
+    /// Its path or query is a key.
+    pub url: Secret<String>,
+    /// How a message is written.
+    pub body: ChatBody,
+    /// It gets only alerts that have these labels.
+    pub labels: LabelSet,
+    /// After this time it is reminded of an alert that still fires.
+    pub repeat_interval: Duration,
+    /// Whether it is told about the end of an alert.
+    pub send_resolved: bool,
+}
+
+/// How the body of a message is made.
+#[derive(Debug, Clone)]
+pub enum ChatBody {
+    /// In the form that a chat expects.
+    Ready {
+        /// Which chat.
+        format: ChatFormat,
+        /// The chat that a Telegram bot writes to; else empty.
+        chat_id: String,
+    },
+    /// By the operator's template.
+    Template {
+        /// Of the whole body.
+        template: Template,
+        /// The header `Content-Type`.
+        content_type: String,
+    },
+}
+
+/// What a chat has been told, or is about to be.
+#[derive(Default)]
+pub(super) struct Heard(BTreeMap<LabelSet, HeardAlert>);
+
+struct HeardAlert {
+    /// When it fired, and whether it has ended.
+    state: (Option<i64>, AlertState),
+    told_ms: i64,
+    /// Unless the rules resend it before.
+    forget_ms: i64,
+}
+
+impl Heard {
+    /// The alerts that are news to this chat, and the firing ones of the same names.
+    pub(super) fn select<'a>(&mut self, chat: &Chat, news: &'a AlertNews) -> Vec<&'a Alert> {
+        let now_ms = news.alerts.iter().map(Alert::told_ms).max().unwrap_or(i64::MIN);
+        self.0.retain(|_, heard| heard.forget_ms > now_ms);
+        let is_wanted = |alert: &&Alert| {
+            let has_labels = chat.labels.iter().all(|(name, value)| alert.labels.get(name) == &**value);
+            has_labels && (chat.send_resolved || alert.state == AlertState::Firing)
+        };
+        let wanted = || news.alerts.iter().filter(is_wanted);
+        for alert in wanted() {
+            self.0.entry(alert.labels.clone()).and_modify(|heard| heard.forget_ms = forget_ms(alert, news));
+        }
+        let is_new = |alert: &Alert| match self.0.get(&alert.labels) {
+            Some(heard) if heard.state == (alert.fired_ms, alert.state) => {
+                alert.state == AlertState::Firing && now_ms - heard.told_ms >= millis(chat.repeat_interval)
+            }
+            Some(_) | None => true,
+        };
+        let name_of = |alert: &'a Alert| alert.labels.get("alertname");
+        let names: BTreeSet<&str> = wanted().filter(|alert| is_new(alert)).map(name_of).collect();
+        let goes_along = |alert: &'a Alert| alert.state == AlertState::Firing && names.contains(name_of(alert));
+        wanted().filter(|alert| is_new(alert) || goes_along(alert)).collect()
+    }
+
+    /// Notes that an alert was queued.
+    pub(super) fn note(&mut self, alert: &Alert, news: &AlertNews) {
+        if self.0.len() < HEARD_MAX || self.0.contains_key(&alert.labels) {
+            let (state, told_ms) = ((alert.fired_ms, alert.state), alert.told_ms());
+            self.0.insert(alert.labels.clone(), HeardAlert { state, told_ms, forget_ms: forget_ms(alert, news) });
+        }
+    }
+}
+
+/// Rules resend an alert several times within their patience. The hour allows for a slow evaluation.
+fn forget_ms(alert: &Alert, news: &AlertNews) -> i64 {
+    alert.told_ms().saturating_add(millis(news.patience + Duration::from_secs(3_600)))
+}
+
+fn millis(duration: Duration) -> i64 {
+    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}
+
+impl ChatBody {
+    /// The headers of a message.
+    pub(super) fn headers(&self) -> Vec<(&'static str, &str)> {
+        match self {
+            ChatBody::Template { content_type, .. } => vec![("content-type", content_type)],
+            ChatBody::Ready { format: ChatFormat::Jandi, .. } => {
+                vec![("content-type", "application/json"), ("accept", "application/vnd.tosslab.jandi-v2+json")]
+            }
+            ChatBody::Ready { .. } => vec![("content-type", "application/json")],
+        }
+    }
+
+    /// The message about alerts of one name. Those that changed last come first, since a long message is cut.
+    ///
+    /// # Errors
+    /// A template that fails, or whose result is not the JSON that it should be.
+    pub(super) fn of(&self, alerts: &[Alert], external_url: &str) -> Result<String, String> {
+        let mut alerts = alerts.to_vec();
+        alerts.sort_by_key(|alert| {
+            std::cmp::Reverse(if let AlertState::Resolved { at_ms } = alert.state {
+                Some(at_ms)
+            } else {
+                alert.fired_ms
+            })
+        });
+        let (template, is_json) = match self {
+            ChatBody::Ready { format, chat_id } => return Ok(format.body(&alerts, external_url, chat_id).to_string()),
+            ChatBody::Template { template, content_type } => (template, content_type.contains("json")),
+        };
+        let shown = alerts.len().min(TEMPLATE_ALERTS_MAX);
+        let mut notification = Notification { alerts: &alerts, shown, external_url, is_json };
+        let body = loop {
+            match notification.expand(template) {
+                Ok(body) => break body,
+                Err(_) if notification.shown > 1 => notification.shown /= 2,
+                Err(reason) => return Err(format!("the template of the body fails: {reason}")),
+            }
+        };
+        match is_json.then(|| serde_json::from_str::<serde::de::IgnoredAny>(&body)) {
+            Some(Err(error)) => Err(format!("the template of the body does not make JSON: {error}")),
+            Some(Ok(_)) | None => Ok(body),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,204 @@
+//! Messages in the forms that the incoming webhooks of chats expect. None was tried against the real service.
+//!
+//! Always true:
+//! - a message fits its chat's limit: the alerts that do not fit are counted in its last line;
+//! - no label or annotation can add markup, a mention or a disguised link, since anybody who can log may write them.
+//!
+//! Start at [`ChatFormat::body`].
+
+use rules::{Alert, AlertState, strip_markup};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+/// Bytes of an alert's name, of its summary and of its labels in a message. The rest is cut off.
+const NAME_BYTES_MAX: usize = 100;
+const TEXT_BYTES_MAX: usize = 350;
+/// Alerts that are listed in one message.
+const LISTED_MAX: usize = 20;
+/// Room for the last line.
+const REST_BYTES: usize = 32;
+
+/// A chat whose form of messages is built in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ChatFormat {
+    /// Slack.
+    Slack,
+    /// Mattermost.
+    Mattermost,
+    /// Rocket.Chat.
+    RocketChat,
+    /// Discord.
+    Discord,
+    /// A workflow of Microsoft Teams.
+    Teams,
+    /// Google Chat.
+    GoogleChat,
+    /// The method `sendMessage` of a Telegram bot.
+    Telegram,
+    /// Kakao Work.
+    KakaoWork,
+    /// NAVER WORKS and LINE WORKS.
+    NaverWorks,
+    /// JANDI.
+    Jandi,
+    /// Dooray.
+    Dooray,
+    /// Swit.
+    Swit,
+}
+
+/// One alert, or a line without a link. Its texts are ready for the chat.
+struct Line {
+    text: String,
+    url: String,
+}
+
+impl ChatFormat {
+    /// The message about alerts of one name.
+    pub(super) fn body(self, alerts: &[Alert], external_url: &str, chat_id: &str) -> Value {
+        let lines = self.lines(alerts, external_url);
+        let text = |lines: &[Line]| lines.iter().map(|line| self.linked(line)).collect::<Vec<_>>().join("\n");
+        match self {
+            ChatFormat::Slack => json!({ "text": text(&lines), "unfurl_links": false }),
+            ChatFormat::Mattermost
+            | ChatFormat::RocketChat
+            | ChatFormat::GoogleChat
+            | ChatFormat::KakaoWork
+            | ChatFormat::Swit => json!({ "text": text(&lines) }),
+            ChatFormat::Discord => json!({ "content": text(&lines), "allowed_mentions": { "parse": [] } }),
+            ChatFormat::Telegram => json!({
+                "chat_id": chat_id, "text": text(&lines), "parse_mode": "HTML",
+                "link_preview_options": { "is_disabled": true },
+            }),
+            ChatFormat::NaverWorks => json!({ "body": { "text": text(&lines) } }),
+            ChatFormat::Jandi => json!({ "body": text(&lines) }),
+            ChatFormat::Dooray => json!({ "botName": "Outrigger", "text": text(&lines) }),
+            ChatFormat::Teams => card_of(&lines),
+        }
+    }
+
+    /// The length of a message's text. It is counted in bytes, which is never less than the chat counts. Where no limit is
+    /// published, it is that of Discord.
+    pub(super) fn bytes_max(self) -> usize {
+        match self {
+            ChatFormat::Teams => 10_000,
+            ChatFormat::Slack
+            | ChatFormat::Mattermost
+            | ChatFormat::RocketChat
+            | ChatFormat::GoogleChat
+            | ChatFormat::Telegram => 4_000,
+            ChatFormat::Discord
+            | ChatFormat::KakaoWork
+            | ChatFormat::NaverWorks
+            | ChatFormat::Jandi
+            | ChatFormat::Dooray
+            | ChatFormat::Swit => 2_000,
+        }
+    }
+
+    /// The title, as many alerts as fit, and the number of the others.
+    fn lines(self, alerts: &[Alert], external_url: &str) -> Vec<Line> {
+        let firing = alerts.iter().filter(|alert| alert.state == AlertState::Firing).count();
+        let counts =
+            [(firing, "firing"), (alerts.len() - firing, "resolved")].into_iter().filter(|(count, _)| *count > 0);
+        let counts: Vec<String> = counts.map(|(count, state)| format!("{count} {state}")).collect();
+        let name = self.quoted(alerts.first().map_or("", |alert| alert.labels.get("alertname")), NAME_BYTES_MAX);
+        let mut lines = vec![Line { text: format!("{name}: {}", counts.join(", ")), url: String::new() }];
+        let mut room = self.bytes_max() - lines[0].text.len() - REST_BYTES;
+        for alert in alerts.iter().take(LISTED_MAX) {
+            let mut line = Line { text: self.text_of(alert), url: alert.url(external_url) };
+            // The first alert is always listed, if need be without its link.
+            if lines.len() == 1 && self.linked(&line).len() >= room {
+                line.url.clear();
+            }
+            let Some(left) = room.checked_sub(1 + self.linked(&line).len()) else { break };
+            room = left;
+            lines.push(line);
+        }
+        let rest = alerts.len() + 1 - lines.len();
+        lines.extend((rest > 0).then(|| Line { text: format!("and {rest} more"), url: String::new() }));
+        lines
+    }
+
+    fn text_of(self, alert: &Alert) -> String {
+        let annotation = |key: &str| alert.annotations.iter().find(|(name, text)| name == key && !text.is_empty());
+        let summary = ["summary", "description", "message"].into_iter().find_map(annotation);
+        let summary = summary.map_or_else(|| format!("value {}", alert.value), |(_, text)| text.clone());
+        let labels = alert.labels.iter().filter(|(name, _)| &**name != "alertname");
+        let labels = labels.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ");
+        let state = if alert.state == AlertState::Firing { "🔴" } else { "✅" };
+        let texts = [summary, labels].into_iter().filter(|text| !text.trim().is_empty());
+        let texts: Vec<String> = texts.map(|text| self.quoted(text.trim(), TEXT_BYTES_MAX)).collect();
+        format!("{state} {}", texts.join(" · "))
+    }
+
+    /// A text from outside, such that the chat shows it and does not interpret it.
+    fn quoted(self, text: &str, bytes_max: usize) -> String {
+        let text = strip_markup(&text[..text.floor_char_boundary(bytes_max + 4)]);
+        let has_entities = matches!(self, ChatFormat::Slack | ChatFormat::Telegram);
+        let mut out = String::new();
+        for letter in text.chars() {
+            if out.len() >= bytes_max {
+                out.push('…');
+                break;
+            }
+            match letter {
+                '&' if has_entities => out.push_str("&amp;"),
+                '<' if has_entities => out.push_str("&lt;"),
+                '>' if has_entities => out.push_str("&gt;"),
+                _ => out.push(letter),
+            }
+        }
+        match self {
+            // These read `_`, `|` and `:` as markup too, and not all have an escape for them. In code they mean nothing.
+            ChatFormat::Slack
+            | ChatFormat::Mattermost
+            | ChatFormat::RocketChat
+            | ChatFormat::Discord
+            | ChatFormat::GoogleChat => format!("`{out}`"),
+            ChatFormat::Teams
+            | ChatFormat::Telegram
+            | ChatFormat::KakaoWork
+            | ChatFormat::NaverWorks
+            | ChatFormat::Jandi
+            | ChatFormat::Dooray
+            | ChatFormat::Swit => out,
+        }
+    }
+
+    fn linked(self, Line { text, url }: &Line) -> String {
+        match self {
+            _ if url.is_empty() => text.clone(),
+            ChatFormat::Slack => format!("{text} <{}|open>", url.replace('&', "&amp;")),
+            ChatFormat::GoogleChat => format!("{text} <{url}|open>"),
+            // The angle brackets suppress a preview.
+            ChatFormat::Discord => format!("{text} [open](<{url}>)"),
+            ChatFormat::Mattermost | ChatFormat::RocketChat | ChatFormat::Jandi => format!("{text} [open]({url})"),
+            ChatFormat::Telegram => format!("{text} <a href=\"{}\">open</a>", url.replace('&', "&amp;")),
+            ChatFormat::Teams
+            | ChatFormat::KakaoWork
+            | ChatFormat::NaverWorks
+            | ChatFormat::Dooray
+            | ChatFormat::Swit => {
+                format!("{text}\n{url}")
+            }
+        }
+    }
+}
+
+/// An Adaptive Card. A `TextRun` has no markup, unlike a `TextBlock`.
+fn card_of(lines: &[Line]) -> Value {
+    let block = |Line { text, url }: &Line| {
+        let action = json!({ "type": "Action.OpenUrl", "url": url });
+        let link = json!({ "type": "TextRun", "text": " open", "color": "Accent", "selectAction": action });
+        let runs = [json!({ "type": "TextRun", "text": text })].into_iter().chain((!url.is_empty()).then_some(link));
+        json!({ "type": "RichTextBlock", "inlines": runs.collect::<Vec<_>>() })
+    };
+    let card = json!({ "type": "AdaptiveCard", "version": "1.2", "body": lines.iter().map(block).collect::<Vec<_>>() });
+    json!({
+        "type": "message",
+        "attachments": [{ "contentType": "application/vnd.microsoft.card.adaptive", "content": card }],
+    })
+}

@@ -1,0 +1,286 @@
+//! Runs alerting rules over stored data, to show when they would have fired. Nothing is sent or stored.
+//!
+//! The answers of many evaluations come from one range query or one scan ([`answers`]). They then go through the same
+//! state machine as live answers.
+//!
+//! Always true:
+//! - evaluations are at whole multiples of their step. The step is the group's interval unless the outcome says so;
+//! - a record counts at its own time, since the time of its arrival is not stored;
+//! - series of the files' recording rules are computed, whether they have a history or not.
+//!
+//! Start at [`Backtest::run`].
+
+mod answers;
+
+use crate::alert::{AlertState, millis};
+use crate::file::RuleFile;
+use crate::group::{Asker, Group, History, with};
+use crate::limits::{BACKTEST_ALERTS_MAX, BACKTEST_CHUNK_STEPS, BACKTEST_QUERIES_MAX, BACKTEST_STEPS_MAX};
+use crate::limits::{BACKTEST_SUMMARY_CHARS_MAX, BACKTEST_WINDOW_STEPS_MAX};
+use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
+use crate::search::{SearchRequest, Table};
+use crate::template::Expander;
+use answers::Answers;
+use model::{LabelSet, QuestionWatch};
+use promql::{Engine, Point, Series, Steps};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The stored data of a tenant.
+pub trait Archive: Asker + Sync {
+    /// Lends an engine over the stored series. What its watch holds is released afterwards.
+    ///
+    /// # Errors
+    /// That of `work`, or why the series cannot be read.
+    fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), String>) -> Result<(), String>;
+
+    /// Answers a search for `count` windows, each `step` after the one before, until `each` returns false.
+    ///
+    /// # Errors
+    /// Why not all windows were answered.
+    fn slide(
+        &self,
+        first: &SearchRequest,
+        step: Duration,
+        count: u32,
+        each: &mut dyn FnMut(&Table) -> bool,
+    ) -> Result<(), String>;
+}
+
+/// Rule files, and the time over which they are run.
+pub struct Backtest<'a> {
+    /// Their recording rules serve the alerting rules of all of them.
+    pub files: &'a [RuleFile],
+    /// In milliseconds, exclusive.
+    pub start_ms: i64,
+    /// In milliseconds, inclusive.
+    pub end_ms: i64,
+    /// Groups with a shorter interval are evaluated at this step, rounded up to a multiple of their interval.
+    pub step_min: Duration,
+}
+
+/// What one alerting rule would have done.
+#[derive(Debug, Default)]
+pub struct RuleOutcome {
+    /// Its file.
+    pub file: String,
+    /// Its group.
+    pub group: String,
+    /// The name of its alerts.
+    pub name: String,
+    /// The interval of its group.
+    pub interval: Duration,
+    /// The time between two evaluations in this run.
+    pub step: Duration,
+    /// How many evaluations were made.
+    pub evaluations: u64,
+    /// The first alerts, by the time at which they became pending.
+    pub alerts: Vec<PastAlert>,
+    /// How many alerts fired, listed or not.
+    pub fired: usize,
+    /// How many were pending and did not fire.
+    pub only_pending: usize,
+    /// The first reason why an evaluation failed. The alerts are then incomplete.
+    pub error: Option<String>,
+}
+
+/// The life of one alert. Times are in milliseconds.
+#[derive(Debug, Clone, PartialEq)]
+pub struct PastAlert {
+    /// The labels that identify it.
+    pub labels: LabelSet,
+    /// When its series appeared.
+    pub pending_ms: i64,
+    /// When it fired.
+    pub fired_ms: Option<i64>,
+    /// When it was resolved, or stopped being pending. `None` if it lasts to the last evaluation.
+    pub ended_ms: Option<i64>,
+    /// Its value when it fired, or else when it became pending.
+    pub value: f64,
+    /// Its annotation `summary`, `description` or `message` at that time.
+    pub summary: String,
+}
+
+impl Backtest<'_> {
+    /// Runs the valid alerting rules in the order of the files, from the one at place `first` on. Each is run when the
+    /// iterator reaches it.
+    pub fn run<'a>(&'a self, first: usize, archive: &'a dyn Archive) -> impl Iterator<Item = RuleOutcome> {
+        self.alerting().skip(first).map(move |(group, rule, query, alert)| {
+            let step_ms = self.step_ms(group, query);
+            let outcome = RuleOutcome {
+                file: group.file.clone(),
+                group: group.name.clone(),
+                name: alert.name.clone(),
+                interval: group.interval,
+                step: Duration::from_millis(step_ms.unsigned_abs()),
+                ..RuleOutcome::default()
+            };
+            let mut run =
+                Run { archive, group, rule, alert, history: History::default(), open: BTreeMap::new(), outcome };
+            // The times of the queries, which are earlier than the evaluations by the group's offset.
+            let [start_ms, end_ms] = [self.start_ms, self.end_ms].map(|time_ms| time_ms - millis(group.offset));
+            let mut first_ms = (start_ms.div_euclid(step_ms) + 1).saturating_mul(step_ms).min(end_ms);
+            while first_ms <= end_ms {
+                let last_ms = end_ms.min(first_ms.saturating_add(step_ms.saturating_mul(BACKTEST_CHUNK_STEPS - 1)));
+                let steps = Steps { first_ms, last_ms, step_ms };
+                let done = archive.with_engine(&mut |engine| {
+                    let series = Answers::new(self.files, archive, engine).series(query, steps)?;
+                    run.follow(&series, steps, engine.watch)
+                });
+                if let Err(error) = done {
+                    run.outcome.error = Some(error);
+                    break;
+                }
+                first_ms = last_ms.saturating_add(step_ms);
+            }
+            run.finish()
+        })
+    }
+
+    /// How many rules [`Backtest::run`] has to run.
+    pub fn rule_count(&self) -> usize {
+        self.alerting().count()
+    }
+
+    fn alerting(&self) -> impl Iterator<Item = (&Group, &Rule, &RuleQuery, &AlertRule)> {
+        rules_of(self.files).filter_map(|(group, rule, query)| match &rule.kind {
+            RuleKind::Alert(alert) => Some((group, rule, query, alert)),
+            RuleKind::Record(_) => None,
+        })
+    }
+
+    /// The smallest multiple of the group's interval that keeps the work within its limits.
+    fn step_ms(&self, group: &Group, query: &RuleQuery) -> i64 {
+        let span_ms = self.end_ms - self.start_ms;
+        let least_ms = match query {
+            RuleQuery::Metrics(_) => span_ms / BACKTEST_STEPS_MAX,
+            RuleQuery::Records(search) if search.sliding_request(self.end_ms).is_some() => {
+                (span_ms / BACKTEST_STEPS_MAX).max(millis(search.window) / BACKTEST_WINDOW_STEPS_MAX)
+            }
+            RuleQuery::Records(_) => span_ms / BACKTEST_QUERIES_MAX,
+        };
+        let interval_ms = millis(group.interval);
+        // Whole minutes read better than 52 seconds, and allow wider buckets.
+        let least_ms = if least_ms > interval_ms.max(30_000) { rounded_up(least_ms, 60_000) } else { least_ms };
+        rounded_up(least_ms.max(millis(self.step_min)).max(1), interval_ms)
+    }
+}
+
+fn rounded_up(number: i64, unit: i64) -> i64 {
+    (number.saturating_add(unit - 1) / unit).saturating_mul(unit)
+}
+
+fn rules_of(files: &[RuleFile]) -> impl Iterator<Item = (&Group, &Rule, &RuleQuery)> {
+    files.iter().flat_map(|file| &file.groups).flat_map(|group| {
+        group.rules.iter().filter_map(move |state| Some((group, &state.rule, state.rule.query.as_ref().ok()?)))
+    })
+}
+
+/// One rule while it is run.
+struct Run<'a> {
+    archive: &'a dyn Archive,
+    group: &'a Group,
+    rule: &'a Rule,
+    alert: &'a AlertRule,
+    history: History,
+    /// The alerts that have not ended.
+    open: BTreeMap<LabelSet, PastAlert>,
+    outcome: RuleOutcome,
+}
+
+impl Run<'_> {
+    /// Evaluates the rule at each step, with these series as its answers.
+    fn follow(&mut self, series: &[Series], steps: Steps, watch: &dyn QuestionWatch) -> Result<(), String> {
+        let are_labels_fixed = self.rule.labels.iter().all(|(_, template)| template.is_fixed());
+        let (mut read, mut present, mut before) = (vec![0; series.len()], Vec::new(), Vec::new());
+        let mut is_steady = false;
+        for time_ms in times_of(steps) {
+            watch.worked(1 + series.len()).map_err(|error| error.to_string())?;
+            self.outcome.evaluations += 1;
+            present.clear();
+            for (place, (one, read)) in series.iter().zip(&mut read).enumerate() {
+                if one.samples.times_ms.get(*read) == Some(&time_ms) {
+                    present.extend(self.rule.raises_alert(one.samples.values[*read]).then_some(place));
+                    *read += 1;
+                }
+            }
+            // Most evaluations find the same series as the one before, and nothing that waits.
+            if is_steady && present == before && (are_labels_fixed || present.is_empty()) {
+                continue;
+            }
+            let point = |place: &usize| {
+                let (Series { labels, samples }, at) = (&series[*place], read[*place] - 1);
+                let histogram = samples.histograms.get(at).cloned().flatten();
+                Point { labels: labels.clone(), time_ms, value: samples.values[at], histogram }
+            };
+            watch.worked(0).map_err(|error| error.to_string())?;
+            let evaluated = self.evaluate(&present.iter().map(point).collect::<Vec<_>>(), time_ms);
+            let mut alerts = self.history.alerts.values();
+            is_steady = evaluated.is_ok() && alerts.all(|alert| alert.fired_ms.is_some() && alert.missing_ms.is_none());
+            self.outcome.error = self.outcome.error.take().or(evaluated.err());
+            std::mem::swap(&mut present, &mut before);
+        }
+        Ok(())
+    }
+
+    fn evaluate(&mut self, points: &[Point], asked_ms: i64) -> Result<(), String> {
+        self.group.check_limit(points.len())?;
+        let (name, now_ms) = (&*self.alert.name, asked_ms + millis(self.group.offset));
+        let mut expander = Expander::new(self.archive, &self.group.external, asked_ms);
+        let mut seen = BTreeMap::new();
+        for point in points {
+            if seen.insert(with(point, &self.rule.labels, ("alertname", name), &mut expander), point).is_some() {
+                return Err(format!("two series become one alert: {:?}", point.labels));
+            }
+        }
+        let values = seen.iter().map(|(labels, point)| (labels.clone(), (crate::group::number_of(point), Vec::new())));
+        self.history.update(self.alert, values.collect(), now_ms);
+        self.history.alerts.retain(|_, alert| alert.is_active());
+        for (_, past) in self.open.extract_if(.., |labels, _| !self.history.alerts.contains_key(labels)) {
+            self.outcome.add(PastAlert { ended_ms: Some(now_ms), ..past });
+        }
+        let annotation = |key: &str| self.alert.annotations.iter().find(|(name, _)| name == key);
+        let template = ["summary", "description", "message"].into_iter().find_map(annotation);
+        for (labels, alert) in &self.history.alerts {
+            if self.open.get(labels).is_some_and(|past| past.fired_ms == alert.fired_ms) {
+                continue;
+            }
+            let count = if alert.state == AlertState::Firing { self.outcome.fired } else { self.outcome.only_pending };
+            let shown = template.zip(seen.get(labels)).filter(|_| count < BACKTEST_ALERTS_MAX);
+            let summary =
+                shown.map(|((_, template), point)| expander.expand(name, template, &point.labels, alert.value));
+            let past = PastAlert {
+                labels: labels.clone(),
+                pending_ms: alert.active_ms,
+                fired_ms: alert.fired_ms,
+                ended_ms: None,
+                value: alert.value,
+                summary: summary.unwrap_or_default().chars().take(BACKTEST_SUMMARY_CHARS_MAX).collect(),
+            };
+            self.open.insert(labels.clone(), past);
+        }
+        Ok(())
+    }
+
+    fn finish(mut self) -> RuleOutcome {
+        self.open.into_values().for_each(|past| self.outcome.add(past));
+        self.outcome.alerts.sort_by_key(|past| past.pending_ms);
+        self.outcome
+    }
+}
+
+impl RuleOutcome {
+    fn add(&mut self, past: PastAlert) {
+        let count = if past.fired_ms.is_some() { &mut self.fired } else { &mut self.only_pending };
+        *count += 1;
+        self.alerts.extend((*count <= BACKTEST_ALERTS_MAX).then_some(past));
+    }
+}
+
+fn times_of(Steps { first_ms, last_ms, step_ms }: Steps) -> impl Iterator<Item = i64> {
+    std::iter::successors(Some(first_ms), move |time_ms| time_ms.checked_add(step_ms))
+        .take_while(move |time_ms| *time_ms <= last_ms)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,178 @@
+//! The answers of a rule at many times, over the stored series and those that recording rules would have written.
+//!
+//! A selector that names a recorded metric makes its rules run over just the range that it reads. Their stored history
+//! is not used: it may be missing, or come from an earlier version of the rule. Only a rule that reads its own metric
+//! sees that history.
+
+use super::{Archive, rules_of, times_of};
+use crate::alert::millis;
+use crate::file::RuleFile;
+use crate::limits::BACKTEST_DEPTH_MAX;
+use crate::rule::{RuleKind, RuleQuery};
+use crate::search::{Search, Table};
+use model::{FoundSeries, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, STALE, Samples, SeriesError};
+use model::{SeriesSelection, SeriesSource};
+use promql::{Alone, Engine, Series, Steps, Value};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// The memory of a sample in a list that grows by doubling.
+const SAMPLE_BYTES: usize = 32;
+/// The memory of a label without its texts.
+const LABEL_BYTES: usize = 128;
+
+pub(super) struct Answers<'a> {
+    files: &'a [RuleFile],
+    archive: &'a dyn Archive,
+    stored: Engine<'a>,
+    /// The recorded metrics that are being computed, the outermost first.
+    within: Vec<&'a str>,
+    /// The recorded series that were found, by their places.
+    computed: Mutex<Vec<Arc<Samples>>>,
+}
+
+impl<'a> Answers<'a> {
+    pub(super) fn new(files: &'a [RuleFile], archive: &'a dyn Archive, stored: Engine<'a>) -> Answers<'a> {
+        Answers { files, archive, stored, within: Vec::new(), computed: Mutex::default() }
+    }
+
+    /// The series of a query, each with its samples at these steps.
+    pub(super) fn series(&self, query: &RuleQuery, steps: Steps) -> Result<Vec<Series>, String> {
+        let query = match query {
+            RuleQuery::Records(search) => return self.rows(search, steps),
+            RuleQuery::Metrics(query) => query,
+        };
+        match (Engine { source: self, ..self.stored }).range(query, steps).map_err(|error| error.to_string())?.value {
+            Value::Matrix(series) => Ok(series),
+            Value::Scalar { .. } | Value::Text { .. } | Value::Vector(_) => {
+                unreachable!("a range query gives a matrix")
+            }
+        }
+    }
+
+    fn rows(&self, search: &Search, steps: Steps) -> Result<Vec<Series>, String> {
+        let mut series = BTreeMap::<LabelSet, Samples>::new();
+        let mut add = |table: &Table, time_ms: i64| {
+            let (points, mut bytes) = (search.points(table, time_ms)?, 0);
+            for point in points.iter().filter(|point| !series.contains_key(&point.labels)) {
+                bytes += point.labels.iter().map(|(name, value)| LABEL_BYTES + name.len() + value.len()).sum::<usize>();
+            }
+            self.hold(bytes + points.len() * SAMPLE_BYTES)?;
+            points.into_iter().for_each(|point| series.entry(point.labels).or_default().push(time_ms, point.value));
+            Ok::<(), String>(())
+        };
+        let mut times = times_of(steps);
+        if let Some(first) = search.sliding_request(steps.first_ms) {
+            let count = u32::try_from((steps.last_ms - steps.first_ms) / steps.step_ms + 1).unwrap_or(u32::MAX);
+            let mut added = Ok(());
+            self.archive.slide(&first, Duration::from_millis(steps.step_ms.unsigned_abs()), count, &mut |table| {
+                added = times.next().map_or(Ok(()), |time_ms| add(table, time_ms));
+                added.is_ok()
+            })?;
+            added?;
+        } else if let Some(records) = self.archive.records() {
+            times.try_for_each(|time_ms| add(&records.search(&search.request(time_ms)?)?, time_ms))?;
+        }
+        Ok(series.into_iter().map(|(labels, samples)| Series { labels, samples }).collect())
+    }
+
+    fn hold(&self, bytes: usize) -> Result<(), String> {
+        let watch = self.stored.watch;
+        let held = watch.holds(isize::try_from(bytes).unwrap_or(isize::MAX));
+        held.and_then(|()| watch.worked(1 + bytes / SAMPLE_BYTES)).map_err(|error| error.to_string())
+    }
+
+    /// The metric that a selection names, if recording rules make it.
+    fn recorded_name(&self, selection: &SeriesSelection) -> Option<&'a str> {
+        let matcher = selection.matchers.iter().find(|matcher| &*matcher.name == NAME_LABEL)?;
+        let LabelTest::Equal(wanted) = &matcher.test else { return None };
+        let recording = rules_of(self.files).filter(|(_, rule, _)| matches!(rule.kind, RuleKind::Record(_)));
+        recording.map(|(_, rule, _)| rule.name()).find(|name| *name == &**wanted && !self.within.contains(name))
+    }
+
+    /// The selected series that the rules of this name would have written.
+    fn record(&self, name: &'a str, selection: &SeriesSelection) -> Result<BTreeMap<LabelSet, Samples>, String> {
+        if self.within.len() == BACKTEST_DEPTH_MAX {
+            return Err(format!("more than {BACKTEST_DEPTH_MAX} recording rules build on each other"));
+        }
+        let mut inner = Answers::new(self.files, self.archive, Engine { workers: &Alone, ..self.stored });
+        inner.within = self.within.iter().copied().chain([name]).collect();
+        let mut pieces = BTreeMap::<LabelSet, Vec<(Samples, i64)>>::new();
+        for (group, rule, query) in rules_of(self.files) {
+            let step_ms = millis(group.interval);
+            let first_ms = selection.first_ms.div_euclid(step_ms) * step_ms;
+            if !matches!(&rule.kind, RuleKind::Record(own) if own == name) || selection.last_ms < first_ms {
+                continue;
+            }
+            let added = rule.labels.iter().map(|(label, template)| (&**label, template.text()));
+            let added: Vec<_> =
+                added.chain([(NAME_LABEL, name)]).map(|(label, text)| (label.into(), text.into())).collect();
+            for series in inner.series(query, Steps { first_ms, last_ms: selection.last_ms, step_ms })? {
+                let labels = LabelSet::new(series.labels.iter().chain(&added).cloned().collect());
+                if selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name))) {
+                    self.hold(series.samples.times_ms.len() * SAMPLE_BYTES * 2)?;
+                    pieces.entry(labels).or_default().push((series.samples, step_ms));
+                }
+            }
+        }
+        Ok(pieces.into_iter().map(|(labels, pieces)| (labels, joined(&pieces))).collect())
+    }
+
+    fn computed(&self) -> MutexGuard<'_, Vec<Arc<Samples>>> {
+        self.computed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The samples of one series, from lists that each have a step. Like a live rule, it marks the series as stale where it ends.
+fn joined(pieces: &[(Samples, i64)]) -> Samples {
+    let all = pieces.iter().flat_map(|(samples, step_ms)| samples.iter().map(move |sample| (sample, *step_ms)));
+    let mut all: Vec<_> = all.collect();
+    all.sort_by_key(|(sample, _)| sample.time_ms);
+    all.dedup_by_key(|(sample, _)| sample.time_ms);
+    let mut samples = Samples::default();
+    for (place, (sample, step_ms)) in all.iter().enumerate() {
+        samples.push_sample(*sample);
+        let next_ms = sample.time_ms.saturating_add(*step_ms);
+        if all.get(place + 1).is_none_or(|(next, _)| next.time_ms > next_ms) {
+            samples.push(next_ms, STALE);
+        }
+    }
+    samples
+}
+
+impl SeriesSource for Answers<'_> {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+        let Some(name) = self.recorded_name(selection) else { return self.stored.source.find(selection, watch) };
+        let series = self.record(name, selection);
+        let series = series.map_err(|error| SeriesError::Stopped(format!("recording rule {name:?}: {error}")))?;
+        let mut computed = self.computed();
+        let found = series.into_iter().map(|(labels, samples)| {
+            computed.push(Arc::new(samples));
+            FoundSeries { labels, place: computed.len() as u64 - 1 }
+        });
+        Ok(found.collect())
+    }
+
+    fn read(
+        &self,
+        selection: &SeriesSelection,
+        series: &[FoundSeries],
+        watch: &dyn QuestionWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        if self.recorded_name(selection).is_none() {
+            return self.stored.source.read(selection, series, watch, each);
+        }
+        for (index, found) in series.iter().enumerate() {
+            let all = usize::try_from(found.place).ok().and_then(|place| self.computed().get(place).cloned());
+            let (all, mut samples) = (all.unwrap_or_default(), Samples::default());
+            let first = all.times_ms.partition_point(|time_ms| *time_ms < selection.first_ms);
+            let end = all.times_ms.partition_point(|time_ms| *time_ms <= selection.last_ms);
+            (first..end).for_each(|place| samples.push_sample(all.get(place)));
+            watch.worked(samples.times_ms.len())?;
+            each(index, &samples)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,197 @@
+//! Templates for the body of a notification, over the data that Alertmanager gives to its own.
+//!
+//! Always true: in a JSON body, whatever an action prints between quotes is escaped, so no label can end its string.
+
+use super::value::Value;
+use super::{Expander, External, Template, execute, printf};
+use crate::alert::{Alert, AlertState};
+use crate::group::Asker;
+use crate::limits::{DEPTH_MAX, REASON_CHARS_MAX};
+use basics::Timestamp;
+use model::LabelSet;
+use promql::{Answer, PromqlError, Query};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Alerts of one name that are sent together.
+#[derive(Debug, Clone, Copy)]
+pub struct Notification<'a> {
+    /// All of them, firing or resolved.
+    pub alerts: &'a [Alert],
+    /// How many of the first are in `.Alerts`. The others are counted in `.TruncatedAlerts`.
+    pub shown: usize,
+    /// The address at which people reach this collector; may be empty.
+    pub external_url: &'a str,
+    /// Whether the body is JSON.
+    pub is_json: bool,
+}
+
+/// A notification is built where no store can be read. The limits of steps and bytes bound its time.
+struct NoStore;
+
+impl Asker for NoStore {
+    fn ask(&self, _: &Query, _: i64) -> Result<Answer, PromqlError> {
+        Err(PromqlError::Evaluation("a notification cannot query; do it in an annotation of the rule".to_owned()))
+    }
+
+    fn monotonic(&self) -> Duration {
+        Duration::ZERO
+    }
+}
+
+impl Notification<'_> {
+    /// The body that a template makes of it.
+    ///
+    /// # Errors
+    /// Why the template failed.
+    pub fn expand(&self, template: &Template) -> Result<String, String> {
+        let Some(program) = &template.program else { return Ok(template.text.to_string()) };
+        let external = External { labels: LabelSet::default(), url: self.external_url.to_owned() };
+        let now_ms = self.alerts.iter().map(Alert::told_ms).max().unwrap_or(0);
+        let mut expander = Expander::new(&NoStore, &external, now_ms);
+        expander.is_json = self.is_json;
+        execute::run(program, &self.data(), &mut expander)
+            .map_err(|reason| reason.chars().take(REASON_CHARS_MAX).collect())
+    }
+
+    fn data(&self) -> Value {
+        let annotations = |alert: &Alert| {
+            LabelSet::new(alert.annotations.iter().map(|(name, text)| ((**name).into(), (**text).into())).collect())
+        };
+        let time = |time_ms| Value::Time(Timestamp::from_millis(time_ms).0);
+        let one = |alert: &Alert| {
+            let ended_ms = if let AlertState::Resolved { at_ms } = alert.state { Some(at_ms) } else { None };
+            map([
+                ("Annotations", Value::Labels(annotations(alert))),
+                ("EndsAt", time(ended_ms.unwrap_or(0))),
+                ("Fingerprint", Value::text(&format!("{:016x}", alert.fingerprint()))),
+                ("GeneratorURL", Value::text(&alert.url(self.external_url))),
+                ("Labels", Value::Labels(alert.labels.clone())),
+                ("StartsAt", time(alert.fired_ms.unwrap_or(alert.active_ms))),
+                ("Status", status(ended_ms.is_none())),
+                ("Value", Value::Float(alert.value)),
+            ])
+        };
+        let common = |pairs_of: &dyn Fn(&Alert) -> LabelSet| {
+            let shared = self.alerts.iter().map(pairs_of).reduce(|shared, own| {
+                LabelSet::new(shared.iter().filter(|(name, value)| own.value(name) == Some(value)).cloned().collect())
+            });
+            Value::Labels(shared.unwrap_or_default())
+        };
+        let name = self.alerts.first().map_or("", |alert| alert.labels.get("alertname"));
+        let left_out = self.alerts.len().saturating_sub(self.shown);
+        map([
+            ("Alerts", Value::Samples(self.alerts.iter().take(self.shown).map(one).collect())),
+            ("CommonAnnotations", common(&annotations)),
+            ("CommonLabels", common(&|alert| alert.labels.clone())),
+            ("ExternalURL", Value::text(self.external_url)),
+            ("GroupLabels", Value::Labels(LabelSet::new(vec![("alertname".into(), name.into())]))),
+            ("Receiver", Value::text("outrigger")),
+            ("Status", status(self.alerts.iter().any(Alert::is_active))),
+            ("TruncatedAlerts", Value::Int(i64::try_from(left_out).unwrap_or(i64::MAX))),
+        ])
+    }
+}
+
+fn status(is_firing: bool) -> Value {
+    Value::text(if is_firing { "firing" } else { "resolved" })
+}
+
+/// The entries must be sorted by their keys.
+fn map<const COUNT: usize>(entries: [(&str, Value); COUNT]) -> Value {
+    Value::Arguments(entries.into_iter().map(|(key, value)| (Arc::from(key), value)).collect())
+}
+
+/// The methods that Alertmanager gives to lists of alerts and to labels.
+pub(super) fn method(of: &Value, name: &str) -> Option<Value> {
+    let text = |text: &Arc<str>| Value::Text(text.clone());
+    let items: Arc<[Value]> = match (of, name) {
+        (Value::Labels(labels), _) if labels.value(name).is_some() => return None,
+        (Value::Samples(alerts), "Firing" | "Resolved") => {
+            let wanted = Some(status(name == "Firing"));
+            alerts.iter().filter(|alert| alert.field("Status") == wanted).cloned().collect()
+        }
+        (Value::Labels(labels), "Names") => labels.iter().map(|(name, _)| text(name)).collect(),
+        (Value::Labels(labels), "Values") => labels.iter().map(|(_, value)| text(value)).collect(),
+        (Value::Labels(labels), "SortedPairs") => {
+            labels.iter().map(|(name, value)| map([("Name", text(name)), ("Value", text(value))])).collect()
+        }
+        _ => return None,
+    };
+    Some(Value::Samples(items))
+}
+
+/// A text on one line, in which no chat finds a mention, a tag, a disguised link or code.
+pub fn strip_markup(text: &str) -> String {
+    const ZERO_WIDTH_SPACE: char = '\u{200b}';
+    let mut out = String::with_capacity(text.len());
+    for letter in text.chars() {
+        match letter {
+            '@' | '<' | ']' => out.extend([letter, ZERO_WIDTH_SPACE]),
+            '`' => out.push('\''),
+            '*' => out.push('∗'),
+            '~' => out.push('∼'),
+            // Line separators, and marks that reverse the direction of the text.
+            '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => out.push(' '),
+            _ => out.push(if letter.is_control() { ' ' } else { letter }),
+        }
+    }
+    out
+}
+
+/// Appends a text as it is written between the quotes of a JSON string.
+pub(super) fn push_escaped(out: &mut String, text: &str) -> Result<(), String> {
+    text.chars().try_for_each(|letter| match letter {
+        '"' | '\\' => printf::push(out, &format!("\\{letter}")),
+        '\n' => printf::push(out, "\\n"),
+        '\0'..='\u{1f}' => printf::push(out, &format!("\\u{:04x}", u32::from(letter))),
+        _ => printf::push(out, letter.encode_utf8(&mut [0; 4])),
+    })
+}
+
+/// Whether JSON is inside a string after this piece of it.
+pub(super) fn is_in_string_after(piece: &str, mut is_in_string: bool) -> bool {
+    let mut bytes = piece.bytes();
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_in_string = !is_in_string,
+            b'\\' => drop(bytes.next()),
+            _ => {}
+        }
+    }
+    is_in_string
+}
+
+/// Appends a value as JSON. A number that JSON cannot write is `null`.
+pub(super) fn push_json(out: &mut String, value: &Value, depth: usize) -> Result<(), String> {
+    let quoted = |out: &mut String, text: &str| {
+        printf::push(out, "\"").and_then(|()| push_escaped(out, text)).and_then(|()| printf::push(out, "\""))
+    };
+    match value {
+        _ if depth > DEPTH_MAX => Err(format!("the value is nested more than {DEPTH_MAX} deep")),
+        Value::Text(text) => quoted(out, text),
+        Value::Time(nanos) => quoted(out, &Timestamp(*nanos).to_string()),
+        Value::Bool(_) | Value::Int(_) => printf::push_value(out, value),
+        Value::Duration(nanos) => printf::push(out, &nanos.to_string()),
+        Value::Float(number) if number.is_finite() => printf::push_value(out, value),
+        Value::Nil | Value::Float(_) => printf::push(out, "null"),
+        Value::Labels(_) | Value::Arguments(_) | Value::Samples(_) => {
+            let is_list = matches!(value, Value::Samples(_));
+            printf::push(out, if is_list { "[" } else { "{" })?;
+            for (place, (key, element)) in (0..).map_while(|place| value.entry(place)).enumerate() {
+                printf::push(out, if place > 0 { "," } else { "" })?;
+                if !is_list {
+                    quoted(out, key.as_text()?).and_then(|()| printf::push(out, ":"))?;
+                }
+                push_json(out, &element, depth + 1)?;
+            }
+            printf::push(out, if is_list { "]" } else { "}" })
+        }
+        Value::Sample(labels, number) => push_json(
+            out,
+            &map([("Labels", Value::Labels(labels.clone())), ("Value", Value::Float(*number))]),
+            depth + 1,
+        ),
+        Value::Complex(..) | Value::Data(_) => Err(format!("unsupported type: {}", value.type_name())),
+    }
+}

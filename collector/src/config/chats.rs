@@ -1,0 +1,114 @@
+//! The list `collector.rules.chats`: chats, and webhooks whose body is a template.
+
+use api::{Chat, ChatBody, ChatFormat};
+use model::LabelSet;
+use rules::Template;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::config::ConfigDuration;
+use service::secret::Secret;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// A chat that is told about alerts, or a webhook whose body is a template.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ChatConfig {
+    /// The address of its incoming webhook. It is a secret, and is never shown.
+    #[serde(default, skip_serializing)]
+    pub url: Option<Secret<String>>,
+    /// A file that holds the address, in place of `url`. It is read at the start.
+    #[serde(default)]
+    pub url_file: Option<PathBuf>,
+    /// The chat whose form the messages have.
+    #[serde(default)]
+    pub format: Option<ChatFormat>,
+    /// For `telegram`: the chat that the bot writes to.
+    #[serde(default)]
+    pub chat_id: Option<String>,
+    /// In place of `format`: a Go template of the body, over the data of Alertmanager's templates.
+    #[serde(default)]
+    pub template: Option<String>,
+    /// For `template`: the type of the body; `application/json` by default.
+    #[serde(default)]
+    pub content_type: Option<String>,
+    /// Send only alerts that have these labels; all alerts by default.
+    #[serde(default, rename = "match")]
+    pub labels: BTreeMap<String, String>,
+    /// After this time an alert that still fires is sent again.
+    #[serde(default = "four_hours")]
+    #[schemars(extend("x-least" = "1m"))]
+    pub repeat_interval: ConfigDuration,
+    /// Whether the end of an alert is sent.
+    #[serde(default = "yes")]
+    pub send_resolved: bool,
+}
+
+fn four_hours() -> ConfigDuration {
+    ConfigDuration(Duration::from_secs(4 * 3_600))
+}
+
+fn yes() -> bool {
+    true
+}
+
+/// The key with a mistake, what is wrong, and what is allowed.
+pub(super) type ChatMistake = (&'static str, String, &'static str);
+
+impl ChatConfig {
+    /// The checked settings, or the mistakes in its address and in its body. No mistake shows the address.
+    pub(super) fn settings(&self) -> Result<Chat, Vec<ChatMistake>> {
+        let labels = self.labels.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into()));
+        let (labels, repeat_interval) = (LabelSet::new(labels.collect()), self.repeat_interval.0);
+        match (self.url(), self.body()) {
+            (Ok(url), Ok(body)) => Ok(Chat { url, body, labels, repeat_interval, send_resolved: self.send_resolved }),
+            (url, body) => Err(url.err().into_iter().chain(body.err()).collect()),
+        }
+    }
+
+    fn url(&self) -> Result<Secret<String>, ChatMistake> {
+        const ALLOWED: &str = "one address that begins with http:// or https://, without a user";
+        let (key, url) = match (&self.url, &self.url_file) {
+            (Some(url), None) => ("url", url.clone()),
+            (None, Some(path)) => {
+                let unread = |error| ("url_file", format!("cannot read {}: {error}", path.display()), ALLOWED);
+                ("url_file", Secret::read(path).map_err(unread)?)
+            }
+            _ => return Err(("url", "a chat needs one address".to_owned(), "either `url` or `url_file`")),
+        };
+        if is_webhook_address(url.expose()) {
+            Ok(url)
+        } else {
+            Err((key, "the address is not valid".to_owned(), ALLOWED))
+        }
+    }
+
+    fn body(&self) -> Result<ChatBody, ChatMistake> {
+        let mistake = |key, message: &str, allowed| Err((key, message.to_owned(), allowed));
+        if self.chat_id.is_some() != (self.format == Some(ChatFormat::Telegram)) {
+            let allowed = "with `format: telegram`, an id such as \"-1001234567890\"";
+            return mistake("chat_id", "Telegram needs a `chat_id`, and no other chat has one", allowed);
+        }
+        match (self.format, &self.template, self.content_type.as_deref()) {
+            (Some(format), None, None) => {
+                Ok(ChatBody::Ready { format, chat_id: self.chat_id.clone().unwrap_or_default() })
+            }
+            (Some(_), None, Some(_)) => mistake("content_type", "a `format` has its own type", "only with `template`"),
+            (None, Some(_), Some(text)) if http::HeaderValue::from_str(text).is_err() => {
+                mistake("content_type", "this cannot be sent as a header", "a type such as text/plain")
+            }
+            (None, Some(text), content_type) => {
+                let template =
+                    Template::parse(text).map_err(|error| ("template", error.to_string(), "a Go template"))?;
+                Ok(ChatBody::Template { template, content_type: content_type.unwrap_or("application/json").to_owned() })
+            }
+            _ => mistake("format", "a chat needs one form of its messages", "either `format` or `template`"),
+        }
+    }
+}
+
+/// Unlike other addresses, that of a webhook may have its key in a query.
+pub(super) fn is_webhook_address(url: &str) -> bool {
+    url.parse::<http::Uri>().is_ok() && super::bridges::is_address(url.split('?').next().unwrap_or(url))
+}
