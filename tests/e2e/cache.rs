@@ -15,7 +15,7 @@ mod process;
 mod relay;
 mod services;
 
-use process::CacheProcess;
+pub(crate) use process::CacheProcess;
 use std::process::Command;
 use testkit::http_client::HttpConnection;
 use testkit::outrigger_process::NETWORK_DEADLINE;

@@ -20,18 +20,22 @@ const MESSAGES: &str = "/api/v1/queue/topics/orders/messages";
 const BILLING: &str = "/api/v1/queue/topics/orders/subscriptions/billing";
 
 /// A running queue-bridge; killed when it is dropped.
-struct QueueProcess {
+pub(crate) struct QueueProcess {
     child: Child,
-    address: SocketAddr,
+    pub(crate) address: SocketAddr,
 }
 
 impl QueueProcess {
     fn start(dir: &Path) -> QueueProcess {
+        QueueProcess::start_with(dir, "")
+    }
+
+    pub(crate) fn start_with(dir: &Path, more_yaml: &str) -> QueueProcess {
         let address = free_address().unwrap();
         let config = dir.join("outrigger.yaml");
         let text =
             format!("data_dir: {}\nqueue: {{ http: {{ listen: \"{address}\" }} }}\n", dir.join("data").display());
-        fs::write(&config, text).unwrap();
+        fs::write(&config, text + more_yaml).unwrap();
         let log = File::options().create(true).append(true).open(dir.join("log")).unwrap();
         let mut command = Command::new(binary_path());
         command.args(["queue-bridge", "--config"]).arg(&config).stdin(Stdio::null());

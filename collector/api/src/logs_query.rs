@@ -141,7 +141,7 @@ fn answer(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<An
     let snapshot = question.snapshot();
     let answer = query::pipeline(&snapshot, &request, guard)?;
     let nothing = match is_asked_why {
-        true => nothing::look_behind_pipes(&snapshot, &request, &answer, guard)?,
+        true => nothing::look_behind_pipes(&snapshot, &request, &answer, question)?,
         false => None,
     };
     drop(snapshot);

@@ -167,7 +167,7 @@ pub(crate) fn search(question: &Question<'_>, (params, accepts_ndjson): Asked) -
     let newest_sequence = if question.tenant.is_some() { query::newest_sequence(&snapshot) } else { None };
     let is_nothing = answer.records.is_empty() && answer.next.is_none() && answer.cut_short.is_none();
     let nothing = match is_asked_why && is_nothing {
-        true => Some(nothing::look(&snapshot, &request.filter, request.range, guard)?),
+        true => Some(nothing::look(&snapshot, &request.filter, request.range, question)?),
         false => None,
     };
     drop(snapshot);

@@ -1,8 +1,11 @@
 //! Why nothing was found, as JSON.
 
+use crate::advice::{self, Advice};
+use crate::error::ApiError;
 use crate::json::{CutShortReason, Time};
 use crate::limits::UNKNOWN_FIELDS_MAX;
 use crate::named_fields;
+use crate::question::Question;
 use insights::{CountedFilter, Near, NothingAnswer, NothingRequest};
 use model::{Field, Filter, Signal, TimeRange, Value};
 use query::{Cell, PipelineAnswer, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest};
@@ -13,6 +16,8 @@ use signals::Snapshot;
 /// With `why=true`: why nothing was found.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Nothing {
+    /// Problems of senders that may be the reason.
+    advice: Vec<Advice>,
     /// The conditions that must all hold, each counted alone in the range.
     conditions: Vec<CountedQuery>,
     cut_short: CutShortReason,
@@ -60,15 +65,19 @@ pub(crate) fn look(
     snapshot: &Snapshot,
     filter: &Filter,
     range: TimeRange,
-    guard: &QueryGuard,
-) -> Result<Nothing, QueryError> {
+    question: &Question<'_>,
+) -> Result<Nothing, ApiError> {
+    let guard = question.guard;
     let answer = insights::nothing(snapshot, &NothingRequest { filter: filter.clone(), range }, guard)?;
     let mut fields = Vec::new();
     for unmet in answer.conditions.iter().filter(|condition| condition.records == 0) {
         named_fields::of_filter(&unmet.filter, &mut fields);
     }
     let unknown = unknown_fields(snapshot, fields, range, guard)?;
-    Ok(told(&answer, unknown, snapshot.signal()))
+    Ok(Nothing {
+        advice: advice::of_empty_search(question, filter, range)?,
+        ..told(&answer, unknown, snapshot.signal())
+    })
 }
 
 /// Diagnoses a piped query with no rows or an empty column; `None` when there is nothing to report.
@@ -76,15 +85,16 @@ pub(crate) fn look_behind_pipes(
     snapshot: &Snapshot,
     request: &PipelineRequest,
     answer: &PipelineAnswer,
-    guard: &QueryGuard,
-) -> Result<Option<Nothing>, QueryError> {
+    question: &Question<'_>,
+) -> Result<Option<Nothing>, ApiError> {
+    let guard = question.guard;
     if answer.cut_short.is_some() || !has_gap(&answer.rows) {
         return Ok(None);
     }
     let PipelineRequest { filter, range, .. } = request;
     // Records that pipes filtered out before counting still matched the query.
     if answer.matched == 0 && !has_match(snapshot, filter, *range, guard)? {
-        return look(snapshot, filter, *range, guard).map(Some);
+        return look(snapshot, filter, *range, question).map(Some);
     }
     let unknown = unknown_fields(snapshot, named_fields::of_pipes(&request.pipes), *range, guard)?;
     Ok((!unknown.is_empty()).then(|| told(&NothingAnswer::default(), unknown, snapshot.signal())))
@@ -143,6 +153,7 @@ fn told(answer: &NothingAnswer, unknown_fields: Vec<UnknownField>, signal: Signa
         q: text(&near.filter),
     };
     Nothing {
+        advice: Vec::new(),
         conditions: answer.conditions.iter().map(counted).collect(),
         cut_short: CutShortReason::of(answer.cut_short),
         first_after: answer.first_after.map(Time::of),

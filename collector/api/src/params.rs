@@ -157,7 +157,8 @@ pub(crate) fn number(
     let found = text.parse().ok().filter(|number| allowed.contains(number));
     found.ok_or_else(|| {
         let (from, to) = (allowed.start(), allowed.end());
-        ApiError::parameter(name, format!("{name} is a whole number from {from} to {to}"))
+        let to = if *to == usize::MAX { "on".to_owned() } else { format!("to {to}") };
+        ApiError::parameter(name, format!("{name} is a whole number from {from} {to}"))
     })
 }
 

@@ -46,7 +46,7 @@ pub(crate) fn open(
     let budget = admission.budget();
     let sizes = MetricStoreSettings::default().fit_into(budget.limit_bytes());
     let history = Arc::new(MetricStore::open(disk.clone(), &settings.data_dir.join(STORE_DIR), sizes, budget)?);
-    let fleet = Arc::new(FleetMetrics::new(settings.fleet, budget.clone(), settings.salt_seed));
+    let fleet = Arc::new(FleetMetrics::new(settings.fleet.clone(), budget.clone(), settings.salt_seed));
     if let Some(newest) = history.read_newest()? {
         fleet.restore(&newest).map_err(CollectorError::NewestMetrics)?;
     }

@@ -8,25 +8,18 @@ use crate::traces_command::{get, list};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Most services that are reported individually.
-const SERVICES_MAX: usize = 20;
 /// An event loop that has stalled for more seconds than this is reported.
 const STALL_REPORTED_S: f64 = 0.5;
-/// Below this many records a share is meaningless.
-const RECORDS_LEAST: u64 = 20;
 
 pub(super) async fn look(connection: &Connection, since: &str) -> Vec<Finding> {
-    let all = match counts(connection, "/api/v1/logs/query", "*", since).await {
+    let all = match counts(connection, "/api/v1/logs/query", since).await {
         Ok(all) => all,
         Err(problem) => {
             return vec![Finding::weak(problem, "these checks need a running collector: --url names another one")];
         }
     };
-    let with_trace = counts(connection, "/api/v1/logs/query", "trace_id:*", since).await.unwrap_or_default();
-    let without_level =
-        counts(connection, "/api/v1/logs/query", "NOT severity_number>0", since).await.unwrap_or_default();
-    let spans = counts(connection, "/api/v1/spans/query", "*", since).await.unwrap_or_default();
-    let mut found = services(&all, &with_trace, &without_level, &spans);
+    let spans = counts(connection, "/api/v1/spans/query", since).await.unwrap_or_default();
+    let mut found = advice(connection, since).await;
     found.extend(overflow(connection).await);
     found.extend(ledger(connection).await);
     found.extend(stalls(connection, since).await);
@@ -50,51 +43,25 @@ pub(super) async fn look(connection: &Connection, since: &str) -> Vec<Finding> {
 }
 
 /// Records by service.
-async fn counts(
-    connection: &Connection,
-    path: &str,
-    query: &str,
-    since: &str,
-) -> Result<BTreeMap<String, u64>, String> {
-    let query = format!("{query} | stats count() as records by service");
+async fn counts(connection: &Connection, path: &str, since: &str) -> Result<BTreeMap<String, u64>, String> {
+    let query = "* | stats count() as records by service";
     let client = ApiClient::of(connection, path).map_err(|failure| failure.message)?;
-    let answer = client.ask(&json!({ "q": query, "since": since }), &query).await.map_err(|failure| failure.message)?;
+    let answer = client.ask(&json!({ "q": query, "since": since }), query).await.map_err(|failure| failure.message)?;
     let row = |row: &Value| Some((row[0].as_str().unwrap_or("").to_owned(), row[1].as_u64()?));
     Ok(list(&answer, "rows").iter().filter_map(row).collect())
 }
 
-/// Finds what each service leaves out of its records.
-fn services(
-    all: &BTreeMap<String, u64>,
-    with_trace: &BTreeMap<String, u64>,
-    without_level: &BTreeMap<String, u64>,
-    spans: &BTreeMap<String, u64>,
-) -> Vec<Finding> {
-    let mut found = Vec::new();
-    if let Some(records) = all.get("").copied().filter(|records| *records > 0) {
-        found.push(Finding::weak(
-            format!("{records} log records name no service"),
-            "set OTEL_SERVICE_NAME, or service.name in the resource: everything here is grouped by it",
-        ));
-    }
-    for (service, records) in
-        all.iter().filter(|(service, records)| !service.is_empty() && **records >= RECORDS_LEAST).take(SERVICES_MAX)
-    {
-        let name = escaped(service);
-        if with_trace.get(service).is_none() {
-            let advice = if spans.contains_key(service) {
-                "it sends spans: have its logger send by OpenTelemetry too, so that a record knows its request"
-            } else {
-                "it sends no spans either: OpenTelemetry's agent for its language makes both without a change to the code"
-            };
-            found.push(Finding::weak(format!("{name}: 0 of {records} log records carry a trace id"), advice));
-        }
-        if without_level.get(service) == Some(records) {
-            found.push(Finding::weak(
-                format!("{name}: none of {records} log records has a severity"),
-                "send severityNumber or severityText: errors are found by it",
-            ));
-        }
+/// What the collector has to say about its senders.
+async fn advice(connection: &Connection, since: &str) -> Vec<Finding> {
+    let answer = match get(connection, "/api/v1/ingest/advice", &[("since", since.to_owned())], "").await {
+        Ok(answer) => answer,
+        Err(failure) => return vec![Finding::weak(failure.message, "the senders could not be checked; try again")],
+    };
+    let text = |value: &Value| escaped(value.as_str().unwrap_or_default());
+    let finding = |one: &Value| Finding::weak(text(&one["message"]), text(&one["remedy"]));
+    let mut found: Vec<Finding> = list(&answer, "advice").iter().map(finding).collect();
+    if answer["cut_short"].is_string() {
+        found.push(Finding::weak("not all senders could be checked", "give a shorter --since"));
     }
     found
 }
@@ -160,6 +127,3 @@ async fn ledger(connection: &Connection) -> Vec<Finding> {
     }
     found
 }
-
-#[cfg(test)]
-mod tests;

@@ -77,6 +77,7 @@ pub(crate) fn reasons(nothing: Option<&Value>) -> Vec<String> {
         if let Some(time) = nothing["first_after"].as_str() {
             lines.push(format!("  the first match after this range was at {}; give a later --end", escaped(time)));
         }
+        lines.extend(list("advice").iter().map(|one| format!("  {}; {}", text(&one["message"]), text(&one["remedy"]))));
         if nothing["cut_short"].is_string() {
             lines.push("  not all of this could be checked in time".to_owned());
         }

@@ -72,7 +72,7 @@ fn pattern_of(name: &str, families: &[FamilyView]) -> Option<Regex> {
 }
 
 /// The metrics whose name is `sent` followed only by a unit or a counter suffix.
-fn names_of(sent: &str, families: &[FamilyView]) -> Vec<String> {
+pub(crate) fn names_of(sent: &str, families: &[FamilyView]) -> Vec<String> {
     let begin: String = sent.chars().map(|letter| if letter.is_ascii_alphanumeric() { letter } else { '_' }).collect();
     let is_meant = |family: &&FamilyView| {
         let Some(rest) = family.name.strip_prefix(&*begin) else { return false };

@@ -10,7 +10,7 @@ use crate::question::Question;
 use crate::routes::{Access, ApiState};
 use axum::extract::State;
 use model::QuestionWatch;
-use promql::{Engine, PromqlError, Query, Settings, Steps};
+use promql::{Engine, PromqlError, Query, Settings, Steps, Value};
 
 /// `GET` and `POST /api/v1/query`
 pub(crate) async fn instant(
@@ -90,6 +90,14 @@ fn answered(
     })?;
     if state.metrics_ingest.as_ref().is_some_and(|ingest| ingest.is_replaying()) {
         answer.warnings.push(REPLAYING.to_owned());
+    }
+    let is_empty = match &answer.value {
+        Value::Vector(points) => points.is_empty(),
+        Value::Matrix(series) => series.is_empty(),
+        Value::Scalar { .. } | Value::Text { .. } => false,
+    };
+    if is_empty && answer.samples_read == 0 {
+        answer.infos.extend(crate::advice::of_empty_answer(question, &query.selectors()));
     }
     Ok(answer::write(&answer, question.text())?)
 }

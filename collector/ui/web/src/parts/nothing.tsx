@@ -5,6 +5,7 @@ import { toMoments, toSince } from '../frame/range';
 import { hrefWith } from '../frame/router';
 import { texts } from '../frame/texts';
 import { told } from '../frame/time';
+import { AdviceList } from './advice';
 import { withField } from './question';
 import { Cut } from './said';
 
@@ -50,6 +51,7 @@ export function Nothing({ why, q, of }: Unfound) {
       {(why?.last_before || why?.first_after) && (
         <p>{text().nearest} {why.last_before && near(why.last_before, text().before)}{why.last_before && why.first_after && ' · '}{why.first_after && near(why.first_after, text().after)}</p>
       )}
+      {why && why.advice.length > 0 && <AdviceList advice={why.advice} />}
       <p><a href={hrefWith(toSince('24h'))}>{text().wider}</a> · <a href={hrefWith(toSince('7d'))}>{text().always}</a></p>
       {why?.cut_short && <Cut reason={why.cut_short} />}
     </div>

@@ -8,6 +8,7 @@ import { href } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { texts } from '../../frame/texts';
 import { zone } from '../../frame/time';
+import { AdviceList } from '../../parts/advice';
 import { condition } from '../../parts/question';
 import { ledger, refusedOf, type Account, type Ledger, type Stored } from '../../parts/ledger';
 import { refusal } from '../../parts/refusals';
@@ -32,6 +33,7 @@ const text = texts({
     room: 'Room', disk: 'On disk', parts: (size: string, records: string) => `${size} in ${records} records`, daily: 'Grows by', aDay: (size: string) => `${size} a day`,
     left: 'Lasts for', days: (days: string) => `${days} more days at this rate`, byAge: 'old records expire by age before the room ends',
     wal: 'Write-ahead log of all signals', walUsed: (used: string, limit: string) => `${used} of ${limit}`, damaged: 'Damaged', damagedParts: (parts: string) => `${parts} parts are put aside; outrigger data check tells more`,
+    advice: 'What to change at senders',
     senders: 'Who sends', service: 'Service', version: 'Version', another: 'Send from another service', none: 'Nobody sent anything in this range.',
   },
   ko: {
@@ -45,6 +47,7 @@ const text = texts({
     room: '저장 공간', disk: '디스크', parts: (size: string, records: string) => `${size}, ${records}건`, daily: '증가', aDay: (size: string) => `하루 ${size}`,
     left: '남은 기간', days: (days: string) => `이 속도로 ${days}일`, byAge: '공간이 차기 전에 오래된 레코드가 만료됨',
     wal: '모든 신호의 쓰기 로그', walUsed: (used: string, limit: string) => `${limit} 중 ${used}`, damaged: '손상', damagedParts: (parts: string) => `파트 ${parts}개 격리됨, outrigger data check로 확인`,
+    advice: '보내는 쪽에서 고칠 점',
     senders: '보내는 서비스', service: '서비스', version: '버전', another: '다른 서비스에서 보내기', none: '이 범위에 데이터를 보낸 서비스가 없습니다.',
   },
 });
@@ -76,6 +79,7 @@ export default function Ingest() {
       {rejectedOf(value.accounts).length > 0 && (
         <Reasons title={text().rejections} rows={rejectedOf(value.accounts).map(([reason, records]) => [reason, text().records(count(records))])} />
       )}
+      <Advice />
       <Rules accounts={value.accounts} />
       <Storage wal={value.wal} signals={[['logs', value], ...(value.spans ? [['spans', value.spans] as [string, Stored]] : [])]} />
       <Senders />
@@ -113,6 +117,14 @@ function Accounts({ accounts }: { accounts: Account[] }) {
       </tbody>
     </table>
   );
+}
+
+function Advice() {
+  const chosen = range();
+  const { value, error, again } = useLoad(`advice ${JSON.stringify(chosen)} ${now.value}`, (signal) => get('/api/v1/ingest/advice', { ...asked(chosen), tz: zone() }, signal));
+  if (error) return <Failed error={error} again={again} />;
+  if (!value || (value.advice.length === 0 && !value.cut_short)) return null;
+  return <section class="refusals"><h2>{text().advice}</h2><AdviceList advice={value.advice} />{value.cut_short && <Cut reason={value.cut_short} />}</section>;
 }
 
 function Rules({ accounts }: { accounts: Account[] }) {

@@ -55,7 +55,11 @@ builder.Services.AddOpenTelemetry().UseOtlpExporter();`,
     text: (endpoints) => `${variables(endpoints)}export OTEL_LOGS_EXPORTER=otlp
 
 npm install @opentelemetry/api @opentelemetry/auto-instrumentations-node
-node --require @opentelemetry/auto-instrumentations-node/register «server.js»`,
+node --require @opentelemetry/auto-instrumentations-node/register «server.js»
+
+# An ES module (import) also needs the loader hook, or its spans have no routes:
+node --experimental-loader=@opentelemetry/instrumentation/hook.mjs \\
+  --require @opentelemetry/auto-instrumentations-node/register «server.mjs»`,
   },
   {
     name: 'Python',

@@ -1,0 +1,144 @@
+//! `GET /api/v1/ingest/advice`: what senders leave out or get wrong, and what to change.
+//!
+//! `outrigger doctor` and the page Ingest show all of it. A search or a PromQL query that finds nothing shows the part
+//! that may be the reason. The quirks behind it are listed in docs/senders.md.
+//!
+//! Start at [`Problem`].
+
+mod metrics;
+mod records;
+
+pub(crate) use metrics::of_empty_answer;
+pub(crate) use records::of_empty_search;
+
+use crate::answer_text::Answer;
+use crate::error::ApiError;
+use crate::json::CutShortReason;
+use crate::params::RangeParams;
+use crate::question::{Question, add_question};
+use crate::routes::Routes;
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::openapi::Operation;
+
+#[derive(Serialize, JsonSchema)]
+struct AdviceList {
+    advice: Vec<Advice>,
+    /// Some checks did not finish, and their advice is missing.
+    cut_short: CutShortReason,
+}
+
+/// One problem of one sender.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Advice {
+    /// How many records, spans or values it concerns; 0 where nothing is counted.
+    count: u64,
+    message: String,
+    /// The metric or the example that `message` names; empty for none.
+    name: String,
+    problem: Problem,
+    /// What to change.
+    remedy: &'static str,
+    /// The service, or for metrics the label `job`; empty for none.
+    service: String,
+}
+
+/// What is wrong.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "SenderProblem")]
+enum Problem {
+    NoService,
+    NoLevel,
+    NoTraceId,
+    NotInstrumented,
+    NotSampled,
+    NoRoute,
+    FailuresAsInfo,
+    StatusBeforeFailure,
+    FailedCountsAll,
+    TwoWriters,
+    TooManyNames,
+    SeriesLimit,
+}
+
+impl Problem {
+    fn advice(self, service: &str, count: u64, name: &str) -> Advice {
+        let (what, remedy) = self.texts(count, name);
+        let message = if service.is_empty() { what } else { format!("{service}: {what}") };
+        Advice { count, message, name: name.to_owned(), problem: self, remedy, service: service.to_owned() }
+    }
+
+    fn texts(self, count: u64, name: &str) -> (String, &'static str) {
+        match self {
+            Problem::NoService => (
+                format!("{count} log records name no service"),
+                "set OTEL_SERVICE_NAME, or service.name in the resource: everything here is grouped by it",
+            ),
+            Problem::NoLevel => (
+                format!("none of {count} log records has a level"),
+                "send severityNumber or severityText: errors are found by it",
+            ),
+            Problem::NoTraceId => (
+                format!("none of {count} log records has a trace id"),
+                "it sends spans: have its logger send by OpenTelemetry too, so that a record knows its request",
+            ),
+            Problem::NotInstrumented => (
+                format!("none of {count} log records has a trace id, and it sends no spans"),
+                "OpenTelemetry's agent for its language adds both without a change to the code",
+            ),
+            Problem::NotSampled => (
+                format!("{count} log records have a trace id, but it sends no spans"),
+                "its callers may mark their requests as not sampled, as ASP.NET Core does without OpenTelemetry: set \
+                 OTEL_TRACES_SAMPLER=always_on in the first service behind them; otherwise check its exporter of traces",
+            ),
+            Problem::NoRoute => (
+                format!("none of {count} server spans has a route, so its operations are only named GET or POST"),
+                "an ES module needs the loader hook: start node with \
+                 --experimental-loader=@opentelemetry/instrumentation/hook.mjs beside --require",
+            ),
+            Problem::FailuresAsInfo => (
+                format!("Traefik logged {count} failed requests with the level info"),
+                "find them by DownstreamStatus>=500, not by their level",
+            ),
+            Problem::StatusBeforeFailure => (
+                format!("Caddy sent {count} spans, and reports status 200 in them when a backend is down"),
+                "count its failures in its access log: status>=500",
+            ),
+            Problem::FailedCountsAll => (
+                format!("k6 counts all requests in {name}, not only those that failed"),
+                "the failures are in the metric that ends in _occurred_total, which is absent while there are none",
+            ),
+            Problem::TwoWriters => (
+                format!(
+                    "several processes write the same series, such as {name}, and their gauges overwrite each other"
+                ),
+                "set service.instance.id to another value for each replica: \
+                 OTEL_RESOURCE_ATTRIBUTES=service.instance.id=$HOSTNAME",
+            ),
+            Problem::TooManyNames => (
+                format!("it has too many names, such as {name}; its metrics count {count} under (other)"),
+                "keep ids out of names",
+            ),
+            Problem::SeriesLimit => (
+                format!("new series are left out at the limit; {name} has {count} values"),
+                "drop that label at its sender, or raise collector.metrics.series",
+            ),
+        }
+    }
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/ingest/advice", "What senders leave out or get wrong, and what to change")
+        .description("Log records and spans are checked within the range; metrics as they are now.")
+        .json::<AdviceList>(200, "For the caller's tenant; at most 20 services for each problem.");
+    add_question(routes, operation, "advice", answer);
+}
+
+fn answer(question: &Question<'_>, params: RangeParams) -> Result<Answer, ApiError> {
+    let range = params.range(question.state.present(params.tz.as_deref())?)?;
+    let mut advice = metrics::all(question);
+    let (of_records, cut_short) = records::all(question, range)?;
+    advice.extend(of_records);
+    question.json(&AdviceList { advice, cut_short: CutShortReason::of(cut_short) })
+}

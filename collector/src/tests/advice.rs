@@ -1,0 +1,149 @@
+//! What people are told about senders: by the list of advice, and where a search or a query finds nothing.
+
+use super::harness::{Harness, JSON, encoded, post};
+use super::prometheus::{ask, now_ms};
+use serde_json::{Value, json};
+
+const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
+
+fn attributes(pairs: &Value) -> Value {
+    let attribute = |(key, value): (&String, &Value)| {
+        let value = if value.is_string() { json!({ "stringValue": value }) } else { json!({ "intValue": value }) };
+        json!({ "key": key, "value": value })
+    };
+    pairs.as_object().unwrap().iter().map(attribute).collect()
+}
+
+fn nanos(ago_ms: i64) -> String {
+    format!("{}000000", now_ms() - ago_ms)
+}
+
+async fn send(collector: &Harness, path: &str, body: &Value) {
+    let answer = collector.otlp(post(path, &[("content-type", JSON)], body.to_string())).await;
+    assert_eq!((answer.status.as_u16(), answer.json()), (200, json!({})));
+    collector.wait_until_stored().await;
+}
+
+async fn send_logs(collector: &Harness, service: &str, count: usize, record: Value) {
+    let resource = json!({ "attributes": attributes(&json!({ "service.name": service })) });
+    let scope = json!({ "logRecords": vec![record; count] });
+    send(collector, "/v1/logs", &json!({ "resourceLogs": [{ "resource": resource, "scopeLogs": [scope] }] })).await;
+}
+
+async fn send_spans(collector: &Harness, resource: Value, own: Value) {
+    let span = |number: u8| {
+        json!({ "traceId": TRACE, "spanId": format!("{number:016x}"), "name": "GET", "kind": 2, "attributes": attributes(&own),
+                "startTimeUnixNano": nanos(9_000), "endTimeUnixNano": nanos(8_000) })
+    };
+    let scope = json!({ "spans": (1..=20).map(span).collect::<Value>() });
+    let spans = json!({ "resource": { "attributes": attributes(&resource) }, "scopeSpans": [scope] });
+    send(collector, "/v1/traces", &json!({ "resourceSpans": [spans] })).await;
+}
+
+async fn send_metric(collector: &Harness, metric: Value) {
+    let resource = json!({ "attributes": attributes(&json!({ "service.name": "shop" })) });
+    let metrics = json!({ "resource": resource, "scopeMetrics": [{ "metrics": [metric] }] });
+    send(collector, "/v1/metrics", &json!({ "resourceMetrics": [metrics] })).await;
+}
+
+fn problems(advice: &Value) -> Vec<String> {
+    let line = |one: &Value| format!("{} {} {}", one["problem"], one["service"], one["count"]).replace('"', "");
+    advice.as_array().unwrap().iter().map(line).collect()
+}
+
+async fn advice(collector: &Harness) -> Vec<String> {
+    let (status, answer) = collector.get("/api/v1/ingest/advice").await;
+    assert_eq!((status.as_u16(), &answer["cut_short"]), (200, &Value::Null), "{answer}");
+    problems(&answer["advice"])
+}
+
+async fn why(collector: &Harness, signal: &str, query: &str) -> Vec<String> {
+    let (_, answer) = collector.get(&format!("/api/v1/{signal}/search?why=true&q={}", encoded(query))).await;
+    problems(&answer["nothing"]["advice"])
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_sender_is_told_what_it_lacks_and_an_empty_search_hears_what_may_be_its_reason() {
+    let collector = Harness::start();
+    let (info, traced) = (json!({ "severityNumber": 9 }), json!({ "severityNumber": 9, "traceId": TRACE }));
+    send_logs(&collector, "", 5, info.clone()).await;
+    send_logs(&collector, "tiny", 3, json!({})).await;
+    send_logs(&collector, "batch", 20, json!({})).await;
+    send_logs(&collector, "behind-dotnet", 21, traced.clone()).await;
+    send_logs(&collector, "healthy", 20, traced).await;
+    send_logs(&collector, "module", 22, info).await;
+    let failed = json!({ "severityNumber": 9, "attributes": attributes(&json!({ "DownstreamStatus": 503 })) });
+    send_logs(&collector, "traefik", 2, failed).await;
+    let of_node = |service: &str| json!({ "service.name": service, "telemetry.sdk.language": "nodejs" });
+    send_spans(&collector, of_node("healthy"), json!({ "http.request.method": "GET", "http.route": "/cart" })).await;
+    send_spans(&collector, of_node("module"), json!({ "http.request.method": "GET" })).await;
+    send_spans(&collector, json!({ "service.name": "front", "webengine.name": "Caddy" }), json!({})).await;
+    for is_sealed in [false, true] {
+        if is_sealed {
+            collector.seal_head();
+        }
+        let want = [
+            "no_service  5",
+            "no_level batch 20",
+            "failures_as_info traefik 2",
+            "no_trace_id module 22",
+            "not_instrumented batch 20",
+            "not_sampled behind-dotnet 21",
+            "no_route module 20",
+            "status_before_failure front 20",
+        ];
+        assert_eq!(advice(&collector).await, want);
+        assert_eq!(why(&collector, "logs", "level>=error").await, want[1..3]);
+        assert_eq!(why(&collector, "logs", "level>=error service:traefik").await, [want[2]]);
+        assert_eq!(why(&collector, "logs", &format!("trace_id:{TRACE} service:module")).await, [want[3]]);
+        assert_eq!(why(&collector, "spans", "service:behind-dotnet").await, [want[5]]);
+        assert_eq!(why(&collector, "spans", "http.route:/orders").await, [want[6]]);
+        assert_eq!(why(&collector, "spans", "status:error").await, [want[7]]);
+        assert!(why(&collector, "logs", "timeout").await.is_empty());
+        assert!(why(&collector, "spans", "status:error service:healthy").await.is_empty());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replicas_without_an_id_have_their_true_increase_and_are_named() {
+    let collector = Harness::start();
+    let now = now_ms();
+    let at = |ago_ms: i64| format!("{}000000", now - ago_ms);
+    for round in 0..=12 {
+        for (total, started_ms, offset_ms) in [(5_000, 7_200_000, 3_000), (100, 3_600_000, 0)] {
+            let time = at((12 - round) * 10_000 + offset_ms);
+            let point = json!({ "asInt": total + round, "startTimeUnixNano": at(started_ms), "timeUnixNano": time });
+            let sum = json!({ "aggregationTemporality": 2, "isMonotonic": true, "dataPoints": [point] });
+            send_metric(&collector, json!({ "name": "two.orders", "sum": sum })).await;
+        }
+    }
+    // Without the extrapolation of `increase`.
+    let query = "sum(max_over_time(two_orders_total[5m]) - min_over_time(two_orders_total[5m])) + sum(resets(two_orders_total[5m]))";
+    assert_eq!(ask(&collector, query).await[0]["value"][1], "24");
+    assert_eq!(advice(&collector).await, ["two_writers shop 0"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_metric_that_is_asked_for_by_its_scraped_name_points_to_the_name_it_has() {
+    let collector = Harness::start();
+    let points = json!([{ "asInt": 3, "timeUnixNano": nanos(1_000) }]);
+    let sum = json!({ "aggregationTemporality": 2, "isMonotonic": true, "dataPoints": points });
+    send_metric(
+        &collector,
+        json!({ "name": "traefik_open_connections", "unit": "1", "gauge": { "dataPoints": points } }),
+    )
+    .await;
+    send_metric(&collector, json!({ "name": "envoy.cluster.upstream_rq_xx", "sum": sum })).await;
+    send_metric(&collector, json!({ "name": "k6_http_req_failed.total", "sum": sum })).await;
+    for (query, meant) in [
+        ("traefik_open_connections", Some("traefik_open_connections_ratio")),
+        ("sum(rate(envoy_cluster_upstream_rq_xx[5m]))", Some("envoy_cluster_upstream_rq_xx_total")),
+        ("traefik_open_connections_ratio{job='other'}", None),
+        ("traefik_open", None),
+    ] {
+        let (_, answer) = collector.get(&format!("/api/v1/query?query={}", encoded(query))).await;
+        let named = answer["infos"][0].as_str().and_then(|info| info.strip_prefix("did you mean ")?.split('?').next());
+        assert_eq!(named, meant, "{answer}");
+    }
+    assert_eq!(advice(&collector).await, ["failed_counts_all  0"]);
+}

@@ -1,0 +1,3 @@
+# The collector evaluates alerts.yml itself. Grafana logs an error at each start if this folder is missing.
+apiVersion: 1
+groups: []

@@ -1,0 +1,3 @@
+# No plugins are needed. Grafana logs an error at each start if this folder is missing.
+apiVersion: 1
+apps: []
