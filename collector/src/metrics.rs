@@ -87,6 +87,8 @@ pub enum Metric {
     FleetLeftOutPoints,
     /// Fleet: points that show two writers of one series.
     FleetFurtherWriterPoints,
+    /// Fleet: records that were counted as `(other)`.
+    FleetOtherRecords,
     /// Forwarded requests, by outcome.
     ForwardedRequests,
     /// Requests waiting to be forwarded.
@@ -103,7 +105,7 @@ pub enum Metric {
 
 impl Metric {
     /// All metrics, in the order of the documentation page.
-    pub const ALL: [Metric; 41] = [
+    pub const ALL: [Metric; 42] = [
         Metric::ReceivedRecords,
         Metric::StoredRecords,
         Metric::RejectedRecords,
@@ -139,6 +141,7 @@ impl Metric {
         Metric::FleetMemoryBytes,
         Metric::FleetLeftOutPoints,
         Metric::FleetFurtherWriterPoints,
+        Metric::FleetOtherRecords,
         Metric::ForwardedRequests,
         Metric::ForwardWaitingRequests,
         Metric::ForwardKeptRequests,
@@ -309,6 +312,12 @@ impl Metric {
                  service.instance.id.",
                 &[],
             ),
+            Metric::FleetOtherRecords => MetricDef::counter(
+                "outrigger_fleet_other_records_total",
+                "Spans, calls and log records that were counted as (other), because a service has too many span names or \
+                 callees, or there are too many services. The log names the service.",
+                &[],
+            ),
             Metric::ForwardedRequests => MetricDef::counter(
                 "outrigger_forwarded_requests_total",
                 "Requests for a destination of collector.forward: `sent`; `refused` permanently, and kept; `skipped` because the log could \
@@ -468,6 +477,7 @@ fn read_fleet(samples: &mut Samples, metrics: &MetricComponents) {
     set(samples, Metric::FleetLeftOutPoints, &["limit"], stats.over_limit);
     set(samples, Metric::FleetLeftOutPoints, &["conflict"], stats.conflicting);
     set(samples, Metric::FleetFurtherWriterPoints, &[], stats.further_writer_points);
+    set(samples, Metric::FleetOtherRecords, &[], stats.overflowed);
 }
 
 fn read_forwarded(samples: &mut Samples, forwarded: &[Arc<ForwardRoute>]) {

@@ -56,6 +56,7 @@ fn each_incident_is_found_by_the_commands_that_the_demo_prints() {
         assert!(run(line("outrigger logs ")).contains(message), "{part}");
         assert!(line("http").starts_with(&format!("http://{web}/ui/services?start=")), "{part}");
     }
+    crate::counted::check_past_hour(&process);
     stopped_cleanly(process);
 }
 

@@ -6,13 +6,21 @@
 //! A proxy's span is both sides: it answers its parent and calls its child. Pairs within one service make no edge, so of
 //! app, outbound proxy, inbound proxy and app only the pair in the middle counts. The span of a proxy's attempt only
 //! forwards its child to its parent, so a call counts once however often it was tried.
+//!
+//! A message may wait long and reach many consumers. So a producer's span is kept for minutes, and each consumer that names it as its
+//! parent or in a link makes a call.
 
-use crate::limits::{CALL_WAIT, WAITING_CALLS_MAX};
+use crate::counted::Timing;
+use crate::limits::{CALL_WAIT, MESSAGE_WAIT, WAITING_CALLS_MAX};
 use basics::Timestamp;
 use model::{Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames};
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// The memory of a kept side, with its key, its place in the order, and free space.
+pub(crate) const SIDE_BYTES: u64 = 3 * size_of::<Side>() as u64;
 
 /// The service of a stream.
 #[derive(Debug, PartialEq)]
@@ -25,6 +33,14 @@ pub(crate) struct Service {
     pub(crate) hash: u64,
 }
 
+impl Service {
+    pub(crate) fn new(id: ServiceId, label: Arc<str>, proxy: Option<ProxyRole>, seed: u64) -> Service {
+        let texts = [&*label, &id.namespace, &id.k8s_namespace];
+        let hash = texts.into_iter().fold(seed, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed));
+        Service { id, label, proxy, hash }
+    }
+}
+
 /// One side of a call.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Side {
@@ -34,7 +50,10 @@ pub(crate) struct Side {
     /// Its span, with the duration in seconds.
     pub(crate) span: PointExemplar,
     pub(crate) is_error: bool,
-    /// For a caller: what its span says about the callee.
+    /// How many calls its span stands for.
+    pub(crate) weight: f64,
+    pub(crate) timing: Timing,
+    /// For a caller: what its span says about the callee. For a consumer: its queue.
     pub(crate) peer: Option<Peer>,
     /// For an inbound proxy: its span, which is a request of the service unless the service reports that itself.
     pub(crate) request: Option<Box<ProxiedRequest>>,
@@ -77,7 +96,9 @@ impl Edge {
             return (!call.service.id.may_be(&answer.service.id)).then_some(Edge { client, server, connection });
         }
         let peer = call.peer.as_ref()?;
-        if let Some(server) = call.service.proxy.and_then(|_| names.at_address(&peer.name, &call.service.id)) {
+        if peer.kind == PeerKind::External
+            && let Some(server) = names.at_address(&peer.name, &call.service.id)
+        {
             return (*server != *client).then(|| Edge { client, server: server.into(), connection: None });
         }
         let connection = match peer.kind {
@@ -86,6 +107,12 @@ impl Edge {
             PeerKind::External => "virtual_node",
         };
         Some(Edge { client, server: (&*peer.name).into(), connection: Some(connection) })
+    }
+
+    /// From the queue that a consumer names to that consumer.
+    pub(crate) fn from_queue(consumer: &Side) -> Option<Edge> {
+        let (client, server) = ((&*consumer.peer.as_ref()?.name).into(), consumer.service.label.clone());
+        Some(Edge { client, server, connection: Some("messaging_system") })
     }
 }
 
@@ -109,7 +136,17 @@ pub(crate) enum Outcome {
     /// There was no space to wait for the answer.
     Evicted(Side),
     /// A proxy has repeated its call this many times.
-    Retried(Arc<Service>, u32),
+    Retried(Side, u32),
+    /// A consumer whose producer is not known.
+    Received(Side),
+}
+
+/// What a side waits as.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    Call,
+    Answer,
+    Consumer,
 }
 
 /// What has arrived of one call.
@@ -117,8 +154,8 @@ pub(crate) enum Outcome {
 struct Waiting {
     call: Option<Side>,
     answer: Option<Side>,
-    /// The proxy whose call was paired. It stays to count the retries.
-    paired: Option<Arc<Service>>,
+    /// The call of a proxy that was paired. It stays to count the retries.
+    paired: Option<Box<Side>>,
     answers: u32,
     attempts: u32,
 }
@@ -148,10 +185,10 @@ impl<T> Recent<T> {
         }
     }
 
-    /// Removes the next value that came before `oldest` or is beyond the limit. Also returns when it came.
-    fn expire_next(&mut self, oldest: Timestamp) -> Option<(SpanKey, T, Timestamp)> {
+    /// Removes the next value that came before `oldest` or is beyond `most`. Also returns when it came.
+    fn expire_next(&mut self, oldest: Timestamp, most: usize) -> Option<(SpanKey, T, Timestamp)> {
         while let Some((since, key)) = self.order.front().copied()
-            && (since < oldest || self.order.len() > WAITING_CALLS_MAX)
+            && (since < oldest || self.order.len() > most)
         {
             self.order.pop_front();
             if let Some(value) = self.by_key.remove(&key) {
@@ -171,6 +208,11 @@ pub(crate) struct Calls {
     requests: Recent<Arc<Service>>,
     /// The parents of proxies' attempts.
     attempts: Recent<SpanKey>,
+    /// The sides of producers, by their own spans.
+    producers: Recent<Side>,
+    /// Consumers that came first, by the span of their producer.
+    consumers: Recent<Vec<Side>>,
+    consumer_count: usize,
 }
 
 impl Calls {
@@ -193,6 +235,61 @@ impl Calls {
             waiting.answer = Some(side);
         }
         self.pair(key)
+    }
+
+    /// Adds a producer's side, by its own span.
+    pub(crate) fn produce(&mut self, key: SpanKey, side: Side, now: Timestamp) -> Vec<Outcome> {
+        self.producers.get_or_insert(key, now, || Side { peer: None, ..side.clone() });
+        let Some(consumers) = self.consumers.by_key.remove(&key) else {
+            return self.call(key, side, now).into_iter().collect();
+        };
+        self.consumer_count -= consumers.len();
+        self.waiting.by_key.remove(&key);
+        consumers.into_iter().map(|consumer| Outcome::Answered(side.clone(), consumer)).collect()
+    }
+
+    /// Adds a consumer's side, by a span that may be its producer's.
+    pub(crate) fn consume(&mut self, key: SpanKey, side: Side, now: Timestamp) -> Option<Outcome> {
+        // After a restart a producer is known only while it waits.
+        if let Some(producer) = self.waiting.by_key.get(&key).and_then(|waiting| waiting.call.as_ref())
+            && producer.is_message
+            && producer.service.proxy.is_none()
+        {
+            self.producers.get_or_insert(key, now, || producer.clone());
+            self.waiting.by_key.remove(&key);
+        }
+        if let Some(producer) = self.producers.by_key.get(&key) {
+            return Some(Outcome::Answered(producer.clone(), side));
+        }
+        if self.consumer_count < WAITING_CALLS_MAX {
+            self.consumer_count += 1;
+            self.consumers.get_or_insert(key, now, || Vec::with_capacity(1)).push(side);
+        }
+        None
+    }
+
+    /// The memory of what is kept for messages.
+    pub(crate) fn message_bytes(&self) -> u64 {
+        (self.producers.order.len() + self.consumer_count) as u64 * SIDE_BYTES
+    }
+
+    /// All sides that wait, in no order.
+    pub(crate) fn waiting_sides(&self) -> impl Iterator<Item = (Role, SpanKey, &Side)> {
+        let pairs = self.waiting.by_key.iter().flat_map(|(key, waiting)| {
+            let sides = [(Role::Call, &waiting.call), (Role::Answer, &waiting.answer)];
+            sides.into_iter().filter_map(|(role, side)| Some((role, *key, side.as_ref()?)))
+        });
+        let consumers = self.consumers.by_key.iter();
+        pairs.chain(consumers.flat_map(|(key, sides)| sides.iter().map(|side| (Role::Consumer, *key, side))))
+    }
+
+    /// Adds one of the [`Calls::waiting_sides`] of an earlier run. None of those make a pair.
+    pub(crate) fn restore(&mut self, role: Role, key: SpanKey, side: Side, now: Timestamp) {
+        match role {
+            Role::Call => self.call(key, side, now),
+            Role::Answer => self.answer(key, side, now),
+            Role::Consumer => self.consume(key, side, now),
+        };
     }
 
     /// Adds an attempt of a proxy. What answers it answers its parent.
@@ -219,26 +316,26 @@ impl Calls {
         }
         let (call, answer) = waiting.call.take().zip(waiting.answer.take())?;
         match call.service.proxy {
-            Some(_) => waiting.paired = Some(call.service.clone()),
+            Some(_) => waiting.paired = Some(Box::new(call.clone())),
             None => drop(self.waiting.by_key.remove(&key)),
         }
         Some(Outcome::Answered(call, answer))
     }
 
     /// Removes the calls that have waited long enough, and those beyond the limit.
-    pub(crate) fn ended(&mut self, now: Timestamp) -> Vec<Outcome> {
+    pub(crate) fn ended(&mut self, now: Timestamp, producers_max: usize) -> Vec<Outcome> {
         let oldest = now.saturating_sub(CALL_WAIT);
         let mut ended = Vec::new();
-        while let Some((key, waiting, since)) = self.waiting.expire_next(oldest) {
+        while let Some((key, waiting, since)) = self.waiting.expire_next(oldest, WAITING_CALLS_MAX) {
             let Waiting { call, answer, paired, answers, attempts } = waiting;
-            let caller = paired.or_else(|| Some(call.as_ref()?.service.clone()));
-            let tries = match caller.as_ref().and_then(|caller| caller.proxy) {
+            let caller = paired.as_deref().or(call.as_ref());
+            let tries = match caller.and_then(|caller| caller.service.proxy) {
                 None => 0,
                 // Its children may be the calls of a service that passes the trace on and reports nothing.
                 Some(ProxyRole::Inbound) => attempts,
                 Some(ProxyRole::Outbound | ProxyRole::Gateway) => attempts.max(answers),
             };
-            ended.extend(caller.filter(|_| tries > 1).map(|proxy| Outcome::Retried(proxy, tries - 1)));
+            ended.extend(caller.filter(|_| tries > 1).map(|proxy| Outcome::Retried(proxy.clone(), tries - 1)));
             match (call, answer) {
                 (Some(call), _) if since < oldest => ended.push(Outcome::Unanswered(call)),
                 (Some(call), _) => ended.push(Outcome::Evicted(call)),
@@ -250,8 +347,13 @@ impl Calls {
             }
         }
         // A request is looked up only after an answer has timed out, so it must stay twice as long.
-        while self.requests.expire_next(oldest.saturating_sub(CALL_WAIT)).is_some() {}
-        while self.attempts.expire_next(oldest).is_some() {}
+        while self.requests.expire_next(oldest.saturating_sub(CALL_WAIT), WAITING_CALLS_MAX).is_some() {}
+        while self.attempts.expire_next(oldest, WAITING_CALLS_MAX).is_some() {}
+        while self.producers.expire_next(now.saturating_sub(MESSAGE_WAIT), producers_max).is_some() {}
+        while let Some((_, consumers, _)) = self.consumers.expire_next(oldest, WAITING_CALLS_MAX / 2) {
+            self.consumer_count -= consumers.len();
+            ended.extend(consumers.into_iter().filter(|side| side.peer.is_some()).map(Outcome::Received));
+        }
         ended
     }
 }

@@ -189,7 +189,8 @@ impl Scrape {
 
     fn is_shown(&self, series: &Series) -> bool {
         let is_stale = series.is_repeated && series.seen < self.now.saturating_sub(STALE_AFTER);
-        series.value != SeriesValue::Ended && !is_stale
+        let is_replayed = series.tally.as_ref().is_some_and(|tally| tally.is_replayed);
+        series.value != SeriesValue::Ended && !is_stale && !is_replayed
     }
 
     /// Extends the classic range of a family to its native histograms. `None` when it shows none.

@@ -2,6 +2,7 @@
 
 mod forget;
 
+use crate::counted::{Overflow, WithHistory};
 use crate::exposition::{Format, Scrape, lock};
 use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
 use crate::snapshot::{self, SnapshotContent};
@@ -58,6 +59,19 @@ pub struct FleetStats {
     pub conflicting: u64,
     /// Points whose start time showed that they come from a further writer of their series.
     pub further_writer_points: u64,
+    /// Spans, calls and log records that were counted as [`OTHER`](crate::OTHER).
+    pub overflowed: u64,
+}
+
+/// How a request of spans or log records came in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Arrival {
+    /// The tenant.
+    pub tenant: TenantId,
+    /// When it was first received.
+    pub received: Timestamp,
+    /// True when an earlier run of the process received it.
+    pub is_replayed: bool,
 }
 
 /// The metadata of a metric.
@@ -126,19 +140,61 @@ impl FleetMetrics {
         *next = (*next).max(position + 1);
     }
 
-    /// Adds newly received spans to the rates, errors and durations of their services.
-    pub fn count_spans(&self, tenant: TenantId, received: Timestamp, batch: &DecodedRecords) {
-        self.change(&self.table(tenant), |table| table.count_spans(batch, received));
+    /// Adds spans to the rates, errors and durations of their services. Late ones go to `history` at once. Call it within
+    /// [`FleetMetrics::advance`].
+    pub fn count_spans(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
+        self.change(&self.table(arrival.tenant), |table| {
+            table.begin_counting(arrival.received, arrival.is_replayed, history);
+            table.count_spans(batch, arrival.received, history);
+        });
     }
 
-    /// Passes the metrics counted from spans, and the information about sources, to the history. Call it about every 15
-    /// seconds.
-    pub fn record_own(&self, now: Timestamp, mut sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
+    /// Like [`FleetMetrics::count_spans`], for log records.
+    pub fn count_logs(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
+        self.change(&self.table(arrival.tenant), |table| {
+            table.begin_counting(arrival.received, arrival.is_replayed, history);
+            table.count_logs(batch, arrival.received, history);
+        });
+    }
+
+    /// Call it after the last replayed request, and before the first new one. Until then scrapers see no counted series.
+    pub fn end_replay(&self, now: Timestamp, sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
+        self.write_all(sink_of, |table, sink| table.end_replay(now, sink));
+    }
+
+    /// Passes the totals of counted series, and the information about sources, to the history. Call it about every
+    /// [`RECORD_EVERY`](crate::limits::RECORD_EVERY).
+    pub fn record_own(&self, now: Timestamp, sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
+        self.write_all(sink_of, |table, sink| {
+            table.record_counted(now, sink);
+            table.record_sources(now, sink);
+        });
+    }
+
+    fn write_all(
+        &self,
+        mut sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink)),
+        write: impl Fn(&mut Table, &mut dyn SeriesSink),
+    ) {
         self.still(|| {
             for (tenant, table) in self.tables() {
-                sink_of(tenant, &mut |sink| self.change(&table, |table| table.record_own(now, sink)));
+                sink_of(tenant, &mut |sink| self.change(&table, |table| write(table, sink)));
             }
         });
+    }
+
+    /// The services of a tenant that had data counted as [`OTHER`](crate::OTHER) within the last hour, the largest count first.
+    pub fn overflows(&self, tenant: TenantId) -> Vec<Overflow> {
+        lock(&self.table(tenant)).counting.shares.overflows()
+    }
+
+    /// The overflows that began since the last call.
+    pub fn find_overflows(&self, now: Timestamp) -> Vec<(TenantId, Overflow)> {
+        let find = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
+            let new = lock(&table).counting.shares.new_overflows(now);
+            new.into_iter().map(move |overflow| (tenant, overflow))
+        };
+        self.tables().into_iter().flat_map(find).collect()
     }
 
     /// Begins a scrape. `scraper` identifies a recurring client, which first sees 0 for each series that started since
@@ -177,7 +233,6 @@ impl FleetMetrics {
         let mut reached = Vec::new();
         for (tenant, table) in self.tables() {
             self.change(&table, |table| {
-                table.end_waiting(now);
                 table.sweep(now);
                 let culprit = table.find_culprit().cloned();
                 reached.extend(culprit.map(|culprit| LimitReached {
@@ -220,6 +275,7 @@ impl FleetMetrics {
             stats.over_limit += table.left_out.over_limit;
             stats.conflicting += table.left_out.conflicting;
             stats.further_writer_points += table.writers.points;
+            stats.overflowed += table.counting.shares.overflowed;
         }
         stats
     }
@@ -277,6 +333,7 @@ impl FleetMetrics {
         table.bytes_max = before + SharedBytes { limit, used }.room_for(before);
         // A lowered scale stays, so a moment in which requests hold all memory is no reason for it.
         table.growth_bytes_max = before + SharedBytes { limit: share + share / GROWTH_SHARE, used }.room_for(before);
+        table.share_bytes = share;
         change(&mut table);
         if table.bytes >= before {
             self.bytes.fetch_add(table.bytes - before, Ordering::Relaxed);

@@ -3,8 +3,8 @@
 
 use crate::bounds::Bounds;
 use crate::labels::{hex, pairs, unescaped};
-use crate::limits::{ALL_EXEMPLARS_EVERY, EXEMPLAR_AGE_MAX, FRESH, STALE_AFTER};
-use crate::native::{Native, NativePoint};
+use crate::limits::{EXEMPLAR_AGE_MAX, FRESH, STALE_AFTER};
+use crate::native::NativePoint;
 use crate::numbers;
 use crate::series::{Histogram, PointTimes, Series, SeriesValue};
 use crate::starts::Interval;
@@ -16,7 +16,7 @@ use model::{
 use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
 
-/// The form of a series that is one native histogram.
+/// The form of a series that is one native histogram, or counted here.
 const NATIVE_FORM: u64 = 0;
 
 /// The numbers that the history uses for one series; a histogram has several.
@@ -72,29 +72,39 @@ impl Recorded {
     /// Passes a point of a native histogram to the history.
     fn record_native(&mut self, named: &SeriesName<'_>, point: &NativePoint, sink: &mut dyn SeriesSink) {
         let Interval { start_ms, time_ms } = point.interval;
+        self.make_whole(time_ms, sink);
+        let Some(histogram) = &point.histogram else {
+            return self.record_whole(named, model::Sample::float(time_ms, STALE), sink);
+        };
+        if let Some(time_ms) = point.empty_at_ms {
+            let value = SampleValue::Histogram(&Arc::new(histogram.emptied()));
+            self.record_whole(named, model::Sample { time_ms, start_ms: 0, value }, sink);
+        }
+        self.record_whole(named, model::Sample { time_ms, start_ms, value: SampleValue::Histogram(histogram) }, sink);
+    }
+
+    /// Passes a sample of a value that is one series in the history, under the name of its family.
+    pub(crate) fn record_whole(
+        &mut self,
+        named: &SeriesName<'_>,
+        sample: model::Sample<'_>,
+        sink: &mut dyn SeriesSink,
+    ) {
+        self.make_whole(sample.time_ms, sink);
+        let labels = || named.labels_of(&Sample { suffix: "", own_label: None, value: 0.0 });
+        append(&mut self.numbers[0], &labels, sample, sink);
+    }
+
+    /// Ends the series of any other form.
+    fn make_whole(&mut self, time_ms: i64, sink: &mut dyn SeriesSink) {
         if self.numbers.is_empty() || self.form != NATIVE_FORM {
             self.end(time_ms, sink);
             (self.form, self.numbers) = (NATIVE_FORM, [NO_SERIES].into());
         }
-        let labels = || named.labels_of(&Sample { suffix: "", own_label: None, value: 0.0 });
-        let number = &mut self.numbers[0];
-        let Some(histogram) = &point.histogram else {
-            return append(number, &labels, model::Sample::float(time_ms, STALE), sink);
-        };
-        if let Some(time_ms) = point.empty_at_ms {
-            let empty = Arc::new(histogram.emptied());
-            append(
-                number,
-                &labels,
-                model::Sample { time_ms, start_ms: 0, value: SampleValue::Histogram(&empty) },
-                sink,
-            );
-        }
-        append(number, &labels, model::Sample { time_ms, start_ms, value: SampleValue::Histogram(histogram) }, sink);
     }
 
     /// Passes an exemplar of the value that was just recorded. `bounds` are those of a classic histogram.
-    fn record_exemplar(
+    pub(crate) fn record_exemplar(
         &self,
         exemplar: &PointExemplar,
         bounds: Option<&Bounds>,
@@ -193,56 +203,10 @@ pub(crate) fn record_point(
     exemplars.iter().for_each(|exemplar| recorded.record_exemplar(exemplar, bounds, time_ms, sink));
 }
 
-/// Records the exemplars of counted durations that the history lacks: all of them, or only the best.
-fn record_counted_exemplars(native: &mut Native, most: usize, mut record: impl FnMut(&PointExemplar)) {
-    native.exemplars.sort_unstable_by_key(|kept| std::cmp::Reverse(kept.rank()));
-    for kept in native.exemplars.iter_mut().filter(|kept| !kept.is_recorded).take(most) {
-        record(&kept.exemplar);
-        kept.is_recorded = true;
-    }
-}
-
 impl Table {
-    /// Records the series that come from no point: metrics counted from spans, and information about recently active
-    /// sources.
-    pub(crate) fn record_own(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
-        let (now_ms, growth) = (millis(now), self.growth());
-        let is_time_for_all = now.saturating_sub(ALL_EXEMPLARS_EVERY) >= self.recorded_exemplars;
-        if is_time_for_all {
-            self.recorded_exemplars = now;
-        }
-        for (_, series) in self.series.iter_mut().filter(|(_, series)| series.is_counted) {
-            let Some(family) = self.families.get(series.family) else { continue };
-            let source = self.sources.get(series.source).map_or("", |source| &source.labels);
-            let (named, recorded) =
-                (SeriesName { family: &family.name, source, labels: &series.labels }, &mut series.recorded);
-            let has_begun = series.born > self.recorded_own && series.born != Timestamp::MIN;
-            let empty_at_ms = has_begun.then(|| millis(series.born).min(now_ms - 1));
-            if let SeriesValue::Native(native) = &mut series.value {
-                let before = native.bytes() as u64;
-                native.settle(growth);
-                self.bytes = (self.bytes + native.bytes() as u64).saturating_sub(before);
-                let interval = Interval { start_ms: series.since_ms.min(now_ms - 1), time_ms: now_ms };
-                let histogram = Some(Arc::new(native.histogram.clone()));
-                recorded.record_native(&named, &NativePoint { interval, histogram, empty_at_ms }, sink);
-                let most = if is_time_for_all { usize::MAX } else { 1 };
-                record_counted_exemplars(native, most, |exemplar| {
-                    recorded.record_exemplar(exemplar, None, now_ms, sink)
-                });
-                continue;
-            }
-            if let Some(empty_at_ms) = empty_at_ms {
-                recorded.record(&named, &series.value.at_zero(), empty_at_ms, sink);
-            }
-            recorded.record(&named, &series.value, now_ms, sink);
-        }
-        self.recorded_own = now;
-        self.record_sources(now, sink);
-    }
-
     /// Records `target_info`. A series ends in the millisecond in which its successor begins, so that a join always
     /// finds exactly one.
-    fn record_sources(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
+    pub(crate) fn record_sources(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
         let oldest = now.saturating_sub(STALE_AFTER);
         for (_, source) in self.sources.iter_mut() {
             let mut record = |labels: &str, value: f64| {

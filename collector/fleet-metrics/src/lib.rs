@@ -2,7 +2,7 @@
 //!
 //! Points arrive in the data model of OTLP. They are kept under the names, units and labels that Prometheus' own
 //! translation gives them, so that dashboards made for it work. Rates, errors and durations of services are counted
-//! from their spans as they arrive.
+//! from their spans, and log records by service and level (`counted.rs`).
 //!
 //! Always true:
 //! - no two series of a scrape have the same name and labels, whatever senders call their metrics;
@@ -19,12 +19,14 @@
 
 mod bounds;
 mod calls;
+mod counted;
 mod described;
 mod exposition;
 mod fleet;
 mod history;
 mod labels;
 pub mod limits;
+mod logs;
 mod names;
 mod native;
 mod numbers;
@@ -35,8 +37,9 @@ mod starts;
 mod table;
 mod writers;
 
+pub use counted::{OTHER, Overflow, WithHistory};
 pub use exposition::{Format, Scrape};
-pub use fleet::{FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached};
+pub use fleet::{Arrival, FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached};
 pub use writers::TwoWriters;
 
 #[doc(hidden)]

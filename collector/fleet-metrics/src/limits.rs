@@ -117,3 +117,60 @@ pub const NAME_CHARGE_BYTES: u64 = 512;
 
 /// Memory is reserved this far ahead of use, so that not every series needs a reservation.
 pub const RESERVE_BYTES: u64 = 256 * KIB;
+
+/// How often the totals of counted series should be recorded.
+pub const RECORD_EVERY: Duration = Duration::from_secs(15);
+
+/// A span or log record up to this age counts on arrival; an older one counts at its own time. Tail sampling usually waits half of it.
+pub const LIVE_AGE: Duration = Duration::from_secs(60);
+
+/// The same for a service that is catching up: twice the delay of an SDK's batches.
+pub const LIVE_AGE_WHILE_CATCHING_UP: Duration = Duration::from_secs(10);
+
+/// A service is catching up for this long after it sent something older than [`LIVE_AGE`].
+pub const CATCHING_UP_FOR: Duration = Duration::from_secs(30);
+
+/// Data of this age is a backlog. Scrapers see none of the late data of a service that is sending one.
+pub const BACKLOG_AGE: Duration = Duration::from_secs(300);
+
+/// Late counts are passed to the history when this many have gathered, which take about a megabyte.
+pub const LATE_COUNTS_MAX: usize = 8_192;
+
+/// A series has an empty correction this often after a late count: whole slots, and less than the lookback of Prometheus.
+pub const KEEP_ALIVE_MS: i64 = 16 * model::Sample::CORRECTION_SLOT_MS;
+
+/// The percentage of a tenant's series that those from spans may take. Further services count as `(other)`.
+pub const SPAN_SERIES_PERCENT: u64 = 50;
+
+/// The percentage from which further names and callees count as `(other)`. The rest is kept for those series.
+pub const NAMED_SPAN_SERIES_PERCENT: u64 = 40;
+
+/// A service gets a series for a new name or callee while it holds less than this fraction of those that are still free.
+pub const SERVICE_SHARE_OF_FREE: u64 = 4;
+
+/// The percentage of a tenant's series that those from log records may take. Further services count as `(other)`.
+pub const LOG_SERIES_PERCENT: u64 = 10;
+
+/// The memory that these percentages allow for a series, where memory holds fewer series than their limit.
+pub const COUNTED_SERIES_BYTES: u64 = KIB;
+
+/// Most services of a tenant that are named for counting as `(other)`; further ones are only counted.
+pub const OVERFLOWS_MAX: usize = 100;
+
+/// A span that is sent again within this time counts once.
+pub const REPEAT_WINDOW: Duration = Duration::from_secs(600);
+
+/// Each of the two generations of fingerprints takes at most this fraction of the memory that is free for series.
+pub const REPEATS_SHARE_OF_ROOM: u64 = 8;
+
+/// A generation holds this many fingerprints even when no memory is free.
+pub const REPEATS_MIN: usize = 1_024;
+
+/// How long a producer's span is kept for the consumers of its message.
+pub const MESSAGE_WAIT: Duration = Duration::from_secs(600);
+
+/// The kept spans of producers take at most this fraction of the memory for series; beyond it the oldest are dropped.
+pub const PRODUCERS_SHARE: u64 = 16;
+
+/// Most links of a consumer's span that make calls; further ones make none.
+pub const LINKS_MAX: usize = 1_024;

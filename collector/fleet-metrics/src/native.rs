@@ -7,7 +7,6 @@
 use crate::limits::{
     BUCKETS_WITHOUT_MEMORY, EXEMPLARS_MAX, FRESH, PENDING_DURATIONS_MAX, SPAN_BUCKETS_MAX, SPAN_SCALE,
 };
-use crate::numbers;
 use crate::series::{PointTimes, Series, SeriesValue};
 use crate::starts::{Interval, StartWatch};
 use basics::Timestamp;
@@ -20,9 +19,9 @@ use std::time::Duration;
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Native {
     pub(crate) histogram: NativeHistogram,
-    /// Durations that are not in the histogram yet. Searching its buckets for each one would miss the processor's cache
+    /// Durations that are not in the histogram yet, with their weights. Searching its buckets for each one would miss the processor's cache
     /// several times, and double the cost of counting a span.
-    pub(crate) pending: Vec<f64>,
+    pub(crate) pending: Vec<(f64, u32)>,
     /// One for each doubling of the value, so that slow requests keep theirs among many fast ones.
     pub(crate) exemplars: Vec<KeptExemplar>,
 }
@@ -155,13 +154,13 @@ impl Native {
         Native { histogram: NativeHistogram { layout, ..NativeHistogram::default() }, ..Native::default() }
     }
 
-    /// Counts a duration in seconds.
-    pub(crate) fn observe(&mut self, seconds: f64, growth: Growth) {
+    /// Counts a duration in seconds `weight` times.
+    pub(crate) fn observe(&mut self, seconds: f64, weight: u32, growth: Growth) {
         let is_full = !self.pending.is_empty() && self.pending.len() == self.pending.capacity();
         if is_full && (self.pending.len() >= PENDING_DURATIONS_MAX || growth == Growth::NoMemory) {
             self.settle(growth);
         }
-        self.pending.push(seconds);
+        self.pending.push((seconds, weight));
     }
 
     /// Adds the pending durations to the histogram.
@@ -169,25 +168,34 @@ impl Native {
         if self.pending.is_empty() {
             return;
         }
-        let (mut new, buckets_max) = (self.histogram.emptied(), self.buckets_max(SPAN_BUCKETS_MAX, growth));
-        let mut indexes: Vec<i32> = self.pending_indexes().collect();
-        indexes.sort_unstable();
-        let count = |count: usize| numbers::of_count(count as u64);
-        new.positive.reserve(indexes.len());
-        new.positive.extend(indexes.chunk_by(i32::eq).map(|run| Bucket { index: run[0], count: count(run.len()) }));
-        (new.count, new.zero_count) = (count(self.pending.len()), count(self.pending.len() - indexes.len()));
-        new.sum = self.pending.drain(..).sum();
-        basics::carry_on(self.histogram.add(&new), "both have one layout");
+        let mut new = self.histogram.emptied();
+        let mut buckets: Vec<(i32, u32)> = self.pending_buckets().collect();
+        buckets.sort_unstable_by_key(|(index, _)| *index);
+        let weight_of = |buckets: &[(i32, u32)]| buckets.iter().map(|(_, weight)| f64::from(*weight)).sum::<f64>();
+        new.positive.reserve(buckets.len());
+        let runs = buckets.chunk_by(|one, next| one.0 == next.0);
+        new.positive.extend(runs.map(|run| Bucket { index: run[0].0, count: weight_of(run) }));
+        for (seconds, weight) in self.pending.drain(..) {
+            (new.count, new.sum) = (new.count + f64::from(weight), new.sum + seconds * f64::from(weight));
+        }
+        new.zero_count = new.count - weight_of(&buckets);
+        self.absorb(&new, growth);
+    }
+
+    /// Adds other durations to the histogram.
+    pub(crate) fn absorb(&mut self, durations: &NativeHistogram, growth: Growth) {
+        let buckets_max = self.buckets_max(SPAN_BUCKETS_MAX, growth);
+        basics::carry_on(self.histogram.add(durations), "both are exponential");
         self.fit(buckets_max);
     }
 
-    /// The buckets of the pending durations that are above the zero bucket.
-    pub(crate) fn pending_indexes(&self) -> impl Iterator<Item = i32> {
+    /// The buckets and weights of the pending durations that are above the zero bucket.
+    pub(crate) fn pending_buckets(&self) -> impl Iterator<Item = (i32, u32)> {
         let (per_doubling, threshold) = (2f64.powi(self.scale().into()), self.histogram.layout.zero_threshold());
         // Unlike `exponential_index` it does not correct the rounding of the logarithm, which costs more than all else here.
         #[expect(clippy::cast_possible_truncation, reason = "at most 34 doublings of 2^20 buckets")]
-        let index = move |seconds: &f64| (seconds.log2() * per_doubling).ceil() as i32;
-        self.pending.iter().filter(move |seconds| **seconds > threshold).map(index)
+        let bucket = move |(seconds, weight): &(f64, u32)| ((seconds.log2() * per_doubling).ceil() as i32, *weight);
+        self.pending.iter().filter(move |(seconds, _)| *seconds > threshold).map(bucket)
     }
 
     /// Keeps an exemplar, unless a better one of its doubling has not reached the history yet.
@@ -210,7 +218,8 @@ impl Native {
 
     /// Memory that it takes.
     pub(crate) fn bytes(&self) -> usize {
-        let lists = self.pending.capacity() * size_of::<f64>() + self.exemplars.capacity() * size_of::<KeptExemplar>();
+        let lists =
+            self.pending.capacity() * size_of::<(f64, u32)>() + self.exemplars.capacity() * size_of::<KeptExemplar>();
         size_of::<Native>() + self.histogram.bytes() + lists
     }
 

@@ -1,6 +1,7 @@
 //! One series: what its points add up to.
 
 use crate::bounds::{Bounds, BoundsTable};
+use crate::counted::Tally;
 use crate::history::{Recorded, Taken, millis};
 use crate::limits::{EXEMPLARS_MAX, FRESH};
 use crate::native::{KeptExemplar, Native};
@@ -37,8 +38,8 @@ pub(crate) struct Series {
     pub(crate) starts: StartWatch,
     /// Its sender repeats the value regularly, so silence means that it has ended.
     pub(crate) is_repeated: bool,
-    /// Counted here from spans, not sent.
-    pub(crate) is_counted: bool,
+    /// For a series that is counted here, not sent.
+    pub(crate) tally: Option<Box<Tally>>,
     pub(crate) value: SeriesValue,
     /// Where its history goes.
     pub(crate) recorded: Recorded,
@@ -223,7 +224,8 @@ impl Series {
             SeriesValue::Native(native) => native.bytes(),
             SeriesValue::Summary(summary) => summary.quantiles.len() * 16 + size_of::<SummaryPoint>(),
         };
-        (self.labels.len() + value + self.recorded.bytes()) as u64
+        let tally = self.tally.as_ref().map_or(0, |tally| tally.bytes());
+        (self.labels.len() + value + tally + self.recorded.bytes()) as u64
     }
 }
 

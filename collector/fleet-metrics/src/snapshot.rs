@@ -1,7 +1,10 @@
 //! Serialises all series. Drawn in docs/formats/fleet-metrics.md.
 //!
-//! Metrics counted from spans are left out, and so are exemplars: both start afresh with the process.
+//! Exemplars are left out, and so are the totals that scrapers see of counted series: both start afresh with the process.
 
+mod calls;
+
+use crate::counted::Tally;
 use crate::history::Recorded;
 use crate::native::Native;
 use crate::series::{Histogram, Series, SeriesValue};
@@ -23,6 +26,7 @@ const NUMBER: u8 = 1;
 const HISTOGRAM: u8 = 2;
 const SUMMARY: u8 = 3;
 const NATIVE: u8 = 4;
+const COUNTED: u8 = 5;
 /// Marks a sum that is not known.
 const NO_SUM: u64 = u64::MAX;
 
@@ -59,10 +63,10 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
         out.text(&source.replaced);
     }
     let places: HashMap<u32, usize> = sources.iter().enumerate().map(|(place, (number, _))| (*number, place)).collect();
-    let sent = |family: &Family| -> Vec<&Series> {
-        family.series.iter().filter_map(|place| table.series.get(*place)).filter(|series| !series.is_counted).collect()
+    let series_of = |family: &Family| -> Vec<&Series> {
+        family.series.iter().filter_map(|place| table.series.get(*place)).collect()
     };
-    let families = table.families.iter().map(|(_, family)| (family, sent(family)));
+    let families = table.families.iter().map(|(_, family)| (family, series_of(family)));
     let families: Vec<(&Family, Vec<&Series>)> = families.filter(|(_, series)| !series.is_empty()).collect();
     out.count(families.len());
     for (family, series) in families {
@@ -82,6 +86,8 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
         out.0.push(described.kind as u8);
         out.u64(described.seen.0.cast_unsigned());
     }
+    [table.counting.recorded, table.counting.received].into_iter().for_each(|time| out.u64(time.0.cast_unsigned()));
+    calls::write(out, &table.counted.calls);
 }
 
 fn write_series(out: &mut SnapshotWriter, series: &Series) {
@@ -99,6 +105,11 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
         StartWatch::Restarted => [4, 0],
     });
     out.0.push(u8::from(series.is_repeated));
+    if let Some(tally) = &series.tally {
+        out.0.extend([COUNTED, u8::from(tally.has_begun)]);
+        out.u64(tally.since_ms.cast_unsigned());
+        return [&tally.total(&series.value), &tally.moved].into_iter().for_each(|native| write_native(out, native));
+    }
     match &series.value {
         SeriesValue::Ended => out.0.push(ENDED),
         SeriesValue::Number(number, _) => {
@@ -251,7 +262,9 @@ impl<'a> SnapshotReader<'a> {
             let kind = MetricType::from_number(self.byte()?.into());
             table.describe(&WrittenMetadata { name: &name, kind, help: &help, unit: &unit }, self.time()?);
         }
-        Some(())
+        (table.counting.recorded, table.counting.received) = (self.time()?, self.time()?);
+        table.recount_shares();
+        calls::read(self, &mut table.counted.calls, table.seed, table.counting.received)
     }
 
     fn native(&mut self) -> Option<Native> {
@@ -286,7 +299,15 @@ impl<'a> SnapshotReader<'a> {
             _ => return None,
         };
         let is_repeated = self.byte()? != 0;
+        let mut tally = None;
         let value = match self.byte()? {
+            COUNTED => {
+                let mut read = Tally::default();
+                (read.has_begun, read.since_ms) = (self.byte()? != 0, self.millis()?);
+                (read.unscraped, read.moved) = (self.native()?, self.native()?);
+                tally = Some(Box::new(read));
+                SeriesValue::Ended
+            }
             ENDED => SeriesValue::Ended,
             NUMBER => SeriesValue::Number(self.double()?, None),
             HISTOGRAM => {
@@ -316,7 +337,7 @@ impl<'a> SnapshotReader<'a> {
             since_ms,
             starts,
             is_repeated,
-            is_counted: false,
+            tally,
             value,
             recorded: Recorded::default(),
         })

@@ -1,76 +1,105 @@
-//! Rate, errors and duration of services, counted from their spans as they arrive.
+//! Rate, errors and duration of services, counted from their spans.
 //!
-//! The names are those that Grafana's dashboards for traces query. These counters start at 0 with the process, like
-//! those of any process, and are not in snapshots: to a scraper, a total that a crash set back a little would look like
-//! a large jump.
+//! The names are those that Grafana's dashboards for traces query. A span counts once, at its end, for as many as its sampling says.
+//! How the counts are kept and limited is in `counted.rs`.
 //!
 //! The requests of a service are its own request spans, and those of its inbound proxy that none of its own answers.
 //! The spans of an outbound proxy are only calls. The top span of a gateway is a request, whatever its kind, and
 //! so is the root span of a trace. All other spans have the label `is_request="false"`.
 
 mod reader;
+mod repeats;
 
-use crate::calls::{Calls, Edge, Outcome, ProxiedRequest, Service, Side, SpanKey, key_of};
-use crate::history::millis;
-use crate::labels::{cut, push_label};
-use crate::limits::{COUNTED_SERVICES_MAX, LABEL_BYTES_MAX};
-use crate::native::{KeptExemplar, Native};
+use crate::calls::{Calls, Edge, Outcome, ProxiedRequest, SIDE_BYTES, Service, Side, SpanKey, key_of};
+use crate::counted::{CountedMetric, Measurement, OTHER, Tier, Timing, WithHistory};
+use crate::labels::cut;
+use crate::limits::{COUNTED_SERVICES_MAX, LABEL_BYTES_MAX, PRODUCERS_SHARE};
 use crate::numbers;
-use crate::series::{Series, SeriesValue};
-use crate::table::{Family, FamilyKind, Table};
+use crate::table::{FamilyKind, Table};
 use basics::Timestamp;
 use model::{
-    DecodedRecords, Peer, PeerKind, PointExemplar, ProxyRefusal, ProxyRole, ServiceId, ServiceNames, SpanKind,
-    SpanStatus, Stream,
+    DecodedRecords, Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames, SpanKind, SpanStatus, Stream,
 };
 use reader::SpanReader;
+use repeats::Repeats;
 use std::collections::{HashMap, HashSet};
-use std::hash::BuildHasherDefault;
+use std::hash::{BuildHasher, BuildHasherDefault};
 use std::sync::Arc;
-use std::time::Duration;
-use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
+use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-/// Spans that ended longer ago than this are not counted: a rate describes the present, and they would all count at
-/// once.
-const LATE: Duration = Duration::from_secs(300);
+const OF_OPERATION: [CountedMetric; 2] = [
+    ("traces_spanmetrics_calls_total", FamilyKind::Counter, "Spans by service, name, kind and status."),
+    ("traces_spanmetrics_latency", FamilyKind::Histogram, "Duration of spans in seconds."),
+];
+const OF_EDGE: [CountedMetric; 4] = [
+    ("traces_service_graph_request_total", FamilyKind::Counter, "Calls between services."),
+    ("traces_service_graph_request_failed_total", FamilyKind::Counter, "Calls that failed."),
+    (
+        "traces_service_graph_request_server_seconds",
+        FamilyKind::Histogram,
+        "Duration of calls as the called service saw them.",
+    ),
+    ("traces_service_graph_request_client_seconds", FamilyKind::Histogram, "Duration of calls as the caller saw them."),
+];
+const REFUSALS: CountedMetric =
+    ("traces_proxy_refusals_total", FamilyKind::Counter, "Requests that a service's proxy refused.");
+const RETRIES: CountedMetric =
+    ("traces_proxy_retries_total", FamilyKind::Counter, "Attempts that a service's proxy repeated.");
 
-/// The slots of the series that are counted here.
+/// The slots of the series that are counted from spans, and the recent spans that later ones depend on.
 #[derive(Debug, Default)]
 pub(crate) struct SpanSeries {
-    operations: HashMap<u128, Operation, BuildHasherDefault<crate::table::PassThroughHasher>>,
-    edges: HashMap<Edge, EdgePlaces>,
-    calls: Calls,
+    operations: HashMap<u128, Places<2>, BuildHasherDefault<crate::table::PassThroughHasher>>,
+    edges: HashMap<Edge, Places<4>>,
+    pub(crate) calls: Calls,
+    pub(crate) repeats: Repeats,
+    /// What the table is charged for those two.
+    charged_bytes: u64,
+    /// What is left of the weights of proxies' refusals and retries.
+    proxy_carry: Carry,
     /// The services that have sent spans.
     ids: HashSet<ServiceId>,
     names: ServiceNames,
     /// The names of those that have sent spans themselves, not only through a proxy.
     instrumented: HashSet<Box<str>>,
-    /// The source of series that have none of their own.
-    source: Option<u32>,
 }
 
+/// The slots of the series of one operation or edge, in the order of their metrics.
 #[derive(Debug, Clone, Copy)]
-struct Operation {
-    calls: u32,
-    latency: u32,
+struct Places<const COUNT: usize> {
+    slots: [u32; COUNT],
+    carry: Carry,
 }
 
-#[derive(Debug, Clone, Copy)]
-struct EdgePlaces {
-    requests: u32,
-    failed: u32,
-    server: u32,
-    client: u32,
+/// The fraction that rounding has left of the weights so far. Counts stay whole numbers, and are never off by as much as 1.
+#[derive(Debug, Clone, Copy, Default)]
+struct Carry(f64);
+
+impl Carry {
+    /// Starts at a random fraction, so that the errors of many small series cancel out.
+    fn of_hash(hash: u64) -> Carry {
+        Carry((numbers::of_count(hash % 1_024) + 0.5) / 1_024.0)
+    }
+
+    #[inline]
+    fn round(&mut self, weight: f64) -> u32 {
+        let sum = self.0 + weight;
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "weights are positive, and the cast saturates"
+        )]
+        let whole = sum as u32;
+        self.0 = (sum - f64::from(whole)).min(1.0);
+        whole
+    }
 }
 
 impl SpanSeries {
     /// Forgets the slots of evicted series.
     pub(crate) fn sweep(&mut self, is_there: impl Fn(u32) -> bool) {
-        self.operations.retain(|_, operation| is_there(operation.calls) && is_there(operation.latency));
-        self.edges.retain(|_, places| {
-            [places.requests, places.failed, places.server, places.client].into_iter().all(&is_there)
-        });
-        self.source = None;
+        self.operations.retain(|_, places| places.slots.into_iter().all(&is_there));
+        self.edges.retain(|_, places| places.slots.into_iter().all(&is_there));
     }
 
     /// Notes the service of a stream, and returns its id.
@@ -99,7 +128,21 @@ struct SpanMeasurement {
     /// With the duration in seconds.
     span: PointExemplar,
     is_error: bool,
+    weight: f64,
+    timing: Timing,
     received: Timestamp,
+}
+
+impl SpanMeasurement {
+    fn of(side: &Side, received: Timestamp) -> SpanMeasurement {
+        SpanMeasurement { span: side.span, is_error: side.is_error, weight: side.weight, timing: side.timing, received }
+    }
+
+    #[inline]
+    fn rounded(&self, carry: &mut Carry) -> Measurement {
+        let SpanMeasurement { span, is_error, weight, timing, received } = *self;
+        Measurement { span, is_error, weight: carry.round(weight), timing, received }
+    }
 }
 
 /// What tells the series of a service's spans apart.
@@ -136,6 +179,8 @@ impl CountedSpan<'_> {
             is_message: matches!(self.kind, SpanKind::Producer | SpanKind::Consumer),
             span: self.measured.span,
             is_error: self.measured.is_error,
+            weight: self.measured.weight,
+            timing: self.measured.timing,
             peer: None,
             request: None,
         }
@@ -149,25 +194,25 @@ impl CountedSpan<'_> {
 }
 
 impl Table {
-    /// Counts newly received spans.
-    pub(crate) fn count_spans(&mut self, batch: &DecodedRecords, received: Timestamp) {
+    /// Counts the spans of a request.
+    pub(crate) fn count_spans(&mut self, batch: &DecodedRecords, received: Timestamp, history: WithHistory<'_>) {
         let ids: Vec<ServiceId> = batch.streams.iter().map(|stream| self.counted.learn(stream)).collect();
         let service_of = |(id, stream): (ServiceId, &Stream)| {
-            let label: Arc<str> = cut(&self.counted.names.label(&id), LABEL_BYTES_MAX).into();
-            let texts = [&*label, &id.namespace, &id.k8s_namespace];
-            let hash = texts.into_iter().fold(self.seed, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed));
-            Arc::new(Service { id, label, proxy: stream.proxy(), hash })
+            let label = cut(&self.counted.names.label(&id), LABEL_BYTES_MAX).into();
+            Arc::new(Service::new(id, label, stream.proxy(), self.seed))
         };
         let services: Vec<Arc<Service>> = ids.into_iter().zip(&batch.streams).map(service_of).collect();
         let spans = &SpanReader::of(batch, &services);
-        let oldest = received.saturating_sub(LATE);
-        for row in 0..batch.len() {
-            let nanos = batch.spans.duration[row].max(0);
-            let end = batch.time_unix_nano[row].saturating_add(nanos.cast_unsigned());
-            let is_late = Timestamp::from_unsigned_nanos(end).is_none_or(|end| end.0 != 0 && end < oldest);
-            if is_late {
-                continue;
-            }
+        let end_of =
+            |row: usize| batch.time_unix_nano[row].saturating_add(batch.spans.duration[row].max(0).cast_unsigned());
+        let time_of =
+            |row: usize| Timestamp::from_unsigned_nanos(end_of(row)).filter(|end| end.0 != 0).unwrap_or(received);
+        let hashes = services.iter().map(|service| service.hash).collect();
+        let lags = self.counting.lags.of_streams(hashes, &batch.stream, time_of, received);
+        let room_bytes = self.growth_bytes_max.saturating_sub(self.bytes);
+        let are_new = self.counted.repeats.note(batch, self.seed, room_bytes, received);
+        for row in (0..batch.len()).filter(|row| are_new[*row]) {
+            let (nanos, end, stream) = (batch.spans.duration[row].max(0), end_of(row), batch.stream[row] as usize);
             let seconds = numbers::of_int(nanos) / 1e9;
             let exemplar = PointExemplar {
                 time_unix_nano: end,
@@ -179,19 +224,34 @@ impl Table {
             let span = CountedSpan {
                 spans,
                 row,
-                service: &services[batch.stream[row] as usize],
+                service: &services[stream],
                 kind: SpanKind::from_number(batch.spans.kind[row].into()),
                 status,
                 name: cut(batch.body.get(row), LABEL_BYTES_MAX),
-                measured: SpanMeasurement { span: exemplar, is_error: status == SpanStatus::Error.number(), received },
+                measured: SpanMeasurement {
+                    span: exemplar,
+                    is_error: status == SpanStatus::Error.number(),
+                    weight: spans.weight(row),
+                    timing: lags[stream].timing(time_of(row)),
+                    received,
+                },
             };
             match span.service.proxy {
                 // Envoy's own calls, as to an authorisation service, are ordinary client spans.
                 Some(role) if !span.name.starts_with("async ") => self.count_proxy_span(&span, role),
                 Some(_) | None => self.count_own_span(&span),
             }
+            if self.has_many_late() {
+                self.flush_late(history);
+            }
         }
-        self.end_waiting(received);
+        self.end_waiting(received, history);
+    }
+
+    /// Charges the table for the recent spans that it remembers.
+    pub(crate) fn charge_recent_spans(&mut self) {
+        let bytes = self.counted.repeats.bytes() + self.counted.calls.message_bytes();
+        self.bytes = (self.bytes + bytes).saturating_sub(std::mem::replace(&mut self.counted.charged_bytes, bytes));
     }
 
     fn count_own_span(&mut self, span: &CountedSpan<'_>) {
@@ -200,15 +260,36 @@ impl Table {
         let key = OperationKey { name: span.name, kind: span.kind, status: span.status, is_request };
         self.count_operation(span.service, key, &span.measured);
         let calls = &mut self.counted.calls;
-        let outcome = if span.kind.is_call() {
-            own.and_then(|own| calls.call(own, Side { peer: span.spans.peer(span.row), ..span.side() }, now))
-        } else if span.kind.is_request() {
-            own.inspect(|own| calls.note_request(*own, span.service, now));
-            parent.and_then(|parent| calls.answer(parent, span.side(), now))
-        } else {
-            None
+        let call = || Side { peer: span.spans.peer(span.row), ..span.side() };
+        let outcome = match span.kind {
+            SpanKind::Client => own.and_then(|own| calls.call(own, call(), now)),
+            SpanKind::Server => {
+                own.inspect(|own| calls.note_request(*own, span.service, now));
+                parent.and_then(|parent| calls.answer(parent, span.side(), now))
+            }
+            SpanKind::Producer => {
+                let outcomes = own.map(|own| calls.produce(own, call(), now)).unwrap_or_default();
+                return outcomes.into_iter().for_each(|outcome| self.count_outcome(outcome, now));
+            }
+            SpanKind::Consumer => return self.count_consumer(span),
+            SpanKind::Unspecified | SpanKind::Internal => None,
         };
         outcome.into_iter().for_each(|outcome| self.count_outcome(outcome, now));
+    }
+
+    fn count_consumer(&mut self, span: &CountedSpan<'_>) {
+        let ([own, parent], now, calls) = (span.keys(), span.measured.received, &mut self.counted.calls);
+        own.inspect(|own| calls.note_request(*own, span.service, now));
+        // Only one side names the queue, so that the span makes one call from it at most.
+        let mut queue = span.spans.peer(span.row).filter(|peer| peer.kind == PeerKind::Queue);
+        let mut side = || Side { peer: queue.take(), ..span.side() };
+        let links = span.spans.links(span.row).into_iter().filter(|link| Some(*link) != parent);
+        let mut outcomes: Vec<Outcome> = links.filter_map(|link| calls.consume(link, side(), now)).collect();
+        outcomes.extend(match parent {
+            Some(parent) => calls.consume(parent, side(), now).or_else(|| calls.answer(parent, span.side(), now)),
+            None => Some(Outcome::Received(side())),
+        });
+        outcomes.into_iter().for_each(|outcome| self.count_outcome(outcome, now));
     }
 
     fn count_proxy_span(&mut self, span: &CountedSpan<'_>, role: ProxyRole) {
@@ -221,7 +302,7 @@ impl Table {
         }
         let facts = span.spans.proxy_facts(span.row);
         if let Some(refusal) = facts.refusal {
-            self.count_refusal(span.service, refusal, now);
+            self.count_of_proxy(REFUSALS, span.service, refusal.name(), &span.measured);
         }
         let upstream = facts.upstream.map(|name| Peer { kind: PeerKind::External, name });
         let call = match role {
@@ -245,10 +326,16 @@ impl Table {
     }
 
     /// Counts calls of which only one side has come in time.
-    pub(crate) fn end_waiting(&mut self, now: Timestamp) {
-        for outcome in self.counted.calls.ended(now) {
+    pub(crate) fn end_waiting(&mut self, now: Timestamp, history: WithHistory<'_>) {
+        let producers_max = usize::try_from(self.share_bytes / PRODUCERS_SHARE / SIDE_BYTES).unwrap_or(usize::MAX);
+        for outcome in self.counted.calls.ended(now, producers_max) {
             self.count_outcome(outcome, now);
+            if self.has_many_late() {
+                self.flush_late(history);
+            }
         }
+        self.flush_late(history);
+        self.charge_recent_spans();
     }
 
     fn count_outcome(&mut self, outcome: Outcome, received: Timestamp) {
@@ -263,49 +350,80 @@ impl Table {
                 let is_instrumented = self.counted.instrumented.contains(&call.service.id.name);
                 (call, None, is_instrumented)
             }
-            Outcome::Retried(service, retries) => return self.count_retries(&service, retries, received),
+            Outcome::Retried(call, retries) => {
+                let weight = call.weight * f64::from(retries);
+                let measured = SpanMeasurement { weight, ..SpanMeasurement::of(&call, received) };
+                return self.count_of_proxy(RETRIES, &call.service, "", &measured);
+            }
+            Outcome::Received(consumer) => {
+                let measured = SpanMeasurement::of(&consumer, received);
+                return Edge::from_queue(&consumer)
+                    .into_iter()
+                    .for_each(|edge| self.count_edge(edge, &measured, consumer.span));
+            }
         };
         if let Some(request) = call.request.as_ref().filter(|_| !is_reported) {
-            let measured = SpanMeasurement { span: call.span, is_error: call.is_error, received };
-            self.count_operation(&call.service, OperationKey::proxied(&request.name, request.status), &measured);
+            let key = OperationKey::proxied(&request.name, request.status);
+            self.count_operation(&call.service, key, &SpanMeasurement::of(&call, received));
         }
         self.count_call(&call, answer.as_ref(), received);
     }
 
-    fn count_refusal(&mut self, service: &Service, refusal: ProxyRefusal, received: Timestamp) {
-        let family =
-            family("traces_proxy_refusals_total", FamilyKind::Counter, "Requests that a service's proxy refused.");
-        if let Some(place) =
-            self.counted_series(family, &[("reason", refusal.name()), ("service", &service.label)], received)
-        {
-            self.add(place, 1, received);
-        }
-    }
-
-    fn count_retries(&mut self, service: &Service, retries: u32, received: Timestamp) {
-        let family =
-            family("traces_proxy_retries_total", FamilyKind::Counter, "Attempts that a service's proxy repeated.");
-        if let Some(place) = self.counted_series(family, &[("service", &service.label)], received) {
-            self.add(place, retries, received);
+    fn count_of_proxy(&mut self, metric: CountedMetric, service: &Service, reason: &str, measured: &SpanMeasurement) {
+        let mut series = |service: &str, tier: Tier| {
+            self.counted_series([metric], &[("reason", reason), ("service", service)], tier, measured.received)
+        };
+        if let Some([place]) = series(&service.label, Tier::Service).or_else(|| series(OTHER, Tier::Rest)) {
+            let measured = measured.rounded(&mut self.counted.proxy_carry);
+            self.count_in(place, &measured);
         }
     }
 
     fn count_operation(&mut self, service: &Service, key: OperationKey<'_>, measured: &SpanMeasurement) {
-        let facts = u32::from_le_bytes([key.kind.number(), key.status, key.is_request.into(), 0]);
-        let hash = xxh3_128_with_seed(key.name.as_bytes(), service.hash ^ u64::from(facts));
-        let known = self.counted.operations.get(&hash).copied();
-        let operation = known.or_else(|| {
-            let made = self.operation(service, key, measured.received)?;
-            self.counted.operations.insert(hash, made);
-            Some(made)
-        });
-        if let Some(Operation { calls, latency }) = operation {
-            self.add(calls, 1, measured.received);
-            self.observe(latency, measured);
+        if self.count_operation_in(Tier::Named, service, key, measured).is_some() {
+            return;
+        }
+        let (rest, now) = (OperationKey { name: OTHER, ..key }, measured.received);
+        if let Some(count) = self.count_operation_in(Tier::Service, service, rest, measured) {
+            return self.counting.shares.overflow(&service.label, ("span_name", key.name), count, now);
+        }
+        let others = Service::new(ServiceId::default(), OTHER.into(), None, self.seed);
+        if let Some(count) = self.count_operation_in(Tier::Rest, &others, rest, measured) {
+            self.counting.shares.overflow(OTHER, ("service", &service.label), count, now);
         }
     }
 
-    fn operation(&mut self, service: &Service, key: OperationKey<'_>, received: Timestamp) -> Option<Operation> {
+    /// Returns how many were counted; `None` when the operation gets no series.
+    #[inline]
+    fn count_operation_in(
+        &mut self,
+        tier: Tier,
+        service: &Service,
+        key: OperationKey<'_>,
+        measured: &SpanMeasurement,
+    ) -> Option<u32> {
+        let facts = u32::from_le_bytes([key.kind.number(), key.status, key.is_request.into(), 0]);
+        let hash = xxh3_128_with_seed(key.name.as_bytes(), service.hash ^ u64::from(facts));
+        let places = match self.counted.operations.get_mut(&hash) {
+            Some(places) => places,
+            None => {
+                let slots = self.operation(tier, service, key, measured.received)?;
+                let carry = Carry::of_hash(self.counted.operations.hasher().hash_one(hash));
+                self.counted.operations.entry(hash).or_insert(Places { slots, carry })
+            }
+        };
+        let (slots, measured) = (places.slots, measured.rounded(&mut places.carry));
+        slots.into_iter().for_each(|place| self.count_in(place, &measured));
+        Some(measured.weight)
+    }
+
+    fn operation(
+        &mut self,
+        tier: Tier,
+        service: &Service,
+        key: OperationKey<'_>,
+        received: Timestamp,
+    ) -> Option<[u32; 2]> {
         let OperationKey { name, kind, status, is_request } = key;
         let kind = match kind {
             SpanKind::Unspecified => "SPAN_KIND_UNSPECIFIED",
@@ -329,102 +447,64 @@ impl Table {
             ("span_name", name),
             ("status_code", status),
         ];
-        let calls =
-            family("traces_spanmetrics_calls_total", FamilyKind::Counter, "Spans by service, name, kind and status.");
-        let latency = family("traces_spanmetrics_latency", FamilyKind::Histogram, "Duration of spans in seconds.");
-        Some(Operation {
-            calls: self.counted_series(calls, &labels, received)?,
-            latency: self.counted_series(latency, &labels, received)?,
-        })
+        self.counted_series(OF_OPERATION, &labels, tier, received)
     }
 
     fn count_call(&mut self, call: &Side, answer: Option<&Side>, received: Timestamp) {
         let Some(edge) = Edge::of(call, answer, &self.counted.names) else { return };
-        let known = self.counted.edges.get(&edge).copied();
-        let Some(places) = known.or_else(|| self.edge(&edge, received)) else { return };
-        if known.is_none() {
-            self.counted.edges.insert(edge, places);
-        }
-        self.add(places.requests, 1, received);
-        // The answer to a proxy may be that of an attempt which it then repeated with success.
-        let is_error = call.is_error || (call.service.proxy.is_none() && answer.is_some_and(|answer| answer.is_error));
-        if is_error {
-            self.add(places.failed, 1, received);
-        }
-        self.observe(places.client, &SpanMeasurement { span: call.span, is_error, received });
-        self.observe(places.server, &SpanMeasurement { span: answer.unwrap_or(call).span, is_error, received });
+        let callee = answer.unwrap_or(call);
+        let measured = SpanMeasurement {
+            // The answer to a proxy may be that of an attempt which it then repeated with success.
+            is_error: call.is_error || (call.service.proxy.is_none() && callee.is_error),
+            // Both spans were sampled only as often as the rarer one.
+            weight: call.weight.max(callee.weight),
+            // A message may have waited long for its consumer.
+            timing: if callee.is_message { callee.timing } else { call.timing },
+            ..SpanMeasurement::of(call, received)
+        };
+        self.count_edge(edge, &measured, callee.span);
     }
 
-    fn edge(&mut self, edge: &Edge, received: Timestamp) -> Option<EdgePlaces> {
-        let labels =
-            [("client", &*edge.client), ("connection_type", edge.connection.unwrap_or("")), ("server", &*edge.server)];
-        let mut series =
-            |name: &str, kind: FamilyKind, help: &str| self.counted_series(family(name, kind, help), &labels, received);
-        Some(EdgePlaces {
-            requests: series("traces_service_graph_request_total", FamilyKind::Counter, "Calls between services.")?,
-            failed: series("traces_service_graph_request_failed_total", FamilyKind::Counter, "Calls that failed.")?,
-            server: series(
-                "traces_service_graph_request_server_seconds",
-                FamilyKind::Histogram,
-                "Duration of calls as the called service saw them.",
-            )?,
-            client: series(
-                "traces_service_graph_request_client_seconds",
-                FamilyKind::Histogram,
-                "Duration of calls as the caller saw them.",
-            )?,
-        })
-    }
-
-    /// Finds or creates a counted series, which starts at 0.
-    fn counted_series(&mut self, family: Family, labels: &[(&str, &str)], received: Timestamp) -> Option<u32> {
-        let source = self.counted.source.unwrap_or_else(|| self.unlabelled_source(received));
-        self.counted.source = Some(source);
-        let mut text = String::new();
-        labels
-            .iter()
-            .filter(|(_, value)| !value.is_empty())
-            .for_each(|(name, value)| push_label(&mut text, name, value));
-        let kind = family.kind;
-        let place = self.series_of(family, source, text.into())?;
-        let born = self.shown(received);
-        let series = self.series.get_mut(place)?;
-        if series.value == SeriesValue::Ended {
-            let before = series.bytes();
-            (series.born, series.since_ms, series.seen, series.is_repeated) = (born, millis(born), received, false);
-            series.value = match kind {
-                FamilyKind::Histogram => SeriesValue::Native(Box::new(Native::for_spans())),
-                FamilyKind::Gauge | FamilyKind::Counter | FamilyKind::Summary => SeriesValue::Number(0.0, None),
-            };
-            self.bytes += series.bytes() - before;
+    /// `measured` has the caller's span.
+    fn count_edge(&mut self, edge: Edge, measured: &SpanMeasurement, answer: PointExemplar) {
+        if self.count_edge_in(Tier::Named, &edge, measured, answer).is_some() {
+            return;
         }
-        Some(place)
-    }
-
-    fn add(&mut self, place: u32, more: u32, received: Timestamp) {
-        if let Some(Series { seen, value: SeriesValue::Number(count, _), .. }) = self.series.get_mut(place) {
-            *seen = received;
-            *count += f64::from(more);
+        let (rest, now) = (Edge { server: OTHER.into(), ..edge.clone() }, measured.received);
+        if let Some(count) = self.count_edge_in(Tier::Service, &rest, measured, answer) {
+            return self.counting.shares.overflow(&edge.client, ("server", &edge.server), count, now);
+        }
+        if let Some(count) = self.count_edge_in(Tier::Rest, &Edge { client: OTHER.into(), ..rest }, measured, answer) {
+            self.counting.shares.overflow(OTHER, ("service", &edge.client), count, now);
         }
     }
 
-    fn observe(&mut self, place: u32, measured: &SpanMeasurement) {
-        let growth = self.growth();
-        if let Some(Series { seen, value: SeriesValue::Native(native), .. }) = self.series.get_mut(place) {
-            let (SpanMeasurement { span, is_error, received }, before) = (*measured, native.bytes());
-            *seen = received;
-            native.observe(span.value, growth);
-            if span.trace_id != [0; 16] {
-                native.keep_exemplar(KeptExemplar { exemplar: span, is_failed: is_error, is_recorded: false });
+    /// Returns how many were counted; `None` when the edge gets no series.
+    fn count_edge_in(
+        &mut self,
+        tier: Tier,
+        edge: &Edge,
+        measured: &SpanMeasurement,
+        answer: PointExemplar,
+    ) -> Option<u32> {
+        let places = match self.counted.edges.get_mut(edge) {
+            Some(places) => places,
+            None => {
+                let connection = edge.connection.unwrap_or("");
+                let labels = [("client", &*edge.client), ("connection_type", connection), ("server", &*edge.server)];
+                let slots = self.counted_series(OF_EDGE, &labels, tier, measured.received)?;
+                let carry = Carry::of_hash(self.counted.edges.hasher().hash_one(edge));
+                self.counted.edges.entry(edge.clone()).or_insert(Places { slots, carry })
             }
-            self.bytes = (self.bytes + native.bytes() as u64).saturating_sub(before as u64);
-        }
+        };
+        let ([requests, failed, server, client], measured) = (places.slots, measured.rounded(&mut places.carry));
+        self.count_in(requests, &measured);
+        // Without failures the series must still exist, and last as long as the others.
+        self.count_in(failed, &Measurement { weight: if measured.is_error { measured.weight } else { 0 }, ..measured });
+        self.count_in(client, &measured);
+        self.count_in(server, &Measurement { span: answer, ..measured });
+        Some(measured.weight)
     }
-}
-
-fn family(name: &str, kind: FamilyKind, help: &str) -> Family {
-    let unit = if name.ends_with("_seconds") { "seconds" } else { "" };
-    Family { is_counted: true, ..Family::new(name.into(), kind, unit.into(), help.into()) }
 }
 
 #[cfg(test)]

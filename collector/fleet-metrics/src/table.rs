@@ -10,6 +10,7 @@ pub(crate) use slots::Slots;
 pub(crate) use source::Source;
 
 use crate::bounds::BoundsTable;
+use crate::counted::Counting;
 use crate::described::Described;
 use crate::exposition::ClassicRange;
 use crate::history::{Recorded, Taken, record_point};
@@ -35,7 +36,7 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 #[derive(Debug)]
 pub(crate) struct Table {
     pub(crate) seed: u64,
-    series_max: u32,
+    pub(crate) series_max: u32,
     pub(crate) families: Slots<Family>,
     /// The family that each name of a sample belongs to: a histogram has several.
     sample_names: BTreeMap<Box<str>, u32>,
@@ -55,6 +56,8 @@ pub(crate) struct Table {
     pub(crate) bytes_max: u64,
     /// At this size its native histograms gain no buckets.
     pub(crate) growth_bytes_max: u64,
+    /// The memory for the series of all tenants.
+    pub(crate) share_bytes: u64,
     /// The metadata from remote write, by the name of its metric.
     pub(crate) described: BTreeMap<Box<str>, Described>,
     pub(crate) left_out: LeftOut,
@@ -65,10 +68,7 @@ pub(crate) struct Table {
     looked_at: u64,
     /// The series that are counted from spans.
     pub(crate) counted: SpanSeries,
-    /// When those were last passed to the history.
-    pub(crate) recorded_own: Timestamp,
-    /// When all of their exemplars were.
-    pub(crate) recorded_exemplars: Timestamp,
+    pub(crate) counting: Counting,
     /// The number of running scrapes. No series changes its slot while there is one.
     pub(crate) scrapes: u32,
     /// When the last scrape began.
@@ -85,8 +85,6 @@ pub(crate) struct Family {
     /// The word that the name ends with; empty for none.
     pub(crate) unit: Box<str>,
     pub(crate) help: Box<str>,
-    /// Created for metrics counted from spans, not by a sender.
-    pub(crate) is_counted: bool,
     pub(crate) series: Vec<u32>,
     /// The classic buckets that its native histograms were scraped with.
     pub(crate) classic: ClassicRange,
@@ -95,7 +93,7 @@ pub(crate) struct Family {
 impl Family {
     /// A family of a sender, without series.
     pub(crate) fn new(name: Box<str>, kind: FamilyKind, unit: Box<str>, help: Box<str>) -> Family {
-        Family { name, kind, unit, help, is_counted: false, series: Vec::new(), classic: ClassicRange::default() }
+        Family { name, kind, unit, help, series: Vec::new(), classic: ClassicRange::default() }
     }
 
     /// Memory that its texts take, and the names of its samples.
@@ -183,6 +181,10 @@ impl Hasher for PassThroughHasher {
         }
     }
 
+    fn write_u64(&mut self, hash: u64) {
+        self.0 = hash;
+    }
+
     fn write_u128(&mut self, hash: u128) {
         let [low, high] = [hash, hash >> 64].map(|half| u64::try_from(half & u128::from(u64::MAX)).unwrap_or(0));
         self.0 = low ^ high;
@@ -206,14 +208,14 @@ impl Table {
             bytes: 0,
             bytes_max: u64::MAX,
             growth_bytes_max: u64::MAX,
+            share_bytes: u64::MAX,
             described: BTreeMap::new(),
             left_out: LeftOut::default(),
             writers: Writers::default(),
             culprit: None,
             looked_at: 0,
             counted: SpanSeries::default(),
-            recorded_own: Timestamp::MIN,
-            recorded_exemplars: Timestamp::MIN,
+            counting: Counting::default(),
             scrapes: 0,
             scraped: Timestamp::MIN,
             scrapers: BTreeMap::new(),
@@ -356,7 +358,6 @@ impl Table {
             self.left_out.over_limit += 1;
             return None;
         }
-        let is_counted = family.is_counted;
         let family = match known {
             Some(number) => number,
             None => self.add_family(family),
@@ -373,7 +374,7 @@ impl Table {
             since_ms: 0,
             starts: StartWatch::Unknown,
             is_repeated: true,
-            is_counted,
+            tally: None,
             value,
             recorded: Recorded::default(),
         }))
@@ -387,6 +388,11 @@ impl Table {
     pub(crate) fn series_in(&mut self, family: u32, source: u32, labels: Box<str>) -> Option<u32> {
         let Family { name, kind, .. } = self.families.get(family)?;
         self.series_of(Family::new(name.clone(), *kind, Box::default(), Box::default()), source, labels)
+    }
+
+    /// The slot of an existing series.
+    pub(crate) fn known_series(&self, name: &str, source: u32, labels: &str) -> Option<u32> {
+        self.places.get(&self.labels_hash(*self.sample_names.get(name)?, source, labels)).copied()
     }
 
     fn is_any_name_taken(&self, family: &Family) -> bool {
@@ -438,6 +444,11 @@ impl Table {
             self.bytes = self.bytes.saturating_sub(SERIES_CHARGE_BYTES + series.bytes());
         }
         self.forget_streams();
+        self.counted.repeats.expire(now);
+        self.charge_recent_spans();
+        if !old.is_empty() {
+            self.recount_shares();
+        }
         let series = &self.series;
         self.counted.sweep(|place| series.get(place).is_some());
         self.writers.sweep(now, |place| series.get(place).is_some());
@@ -466,7 +477,12 @@ impl Table {
     pub(crate) fn find_culprit(&mut self) -> Option<&Culprit> {
         let is_at_limit = self.left_out.over_limit > self.looked_at;
         self.looked_at = self.left_out.over_limit;
-        let largest = self.families.iter().map(|(_, family)| family).max_by_key(|family| family.series.len());
+        // Counted series keep to their shares, and no sender could drop their labels.
+        let is_sent = |family: &&Family| {
+            family.series.iter().filter_map(|place| self.series.get(*place)).any(|series| series.tally.is_none())
+        };
+        let sent = self.families.iter().map(|(_, family)| family).filter(is_sent);
+        let largest = sent.max_by_key(|family| family.series.len());
         let found = largest.filter(|_| is_at_limit).map(|family| {
             let mut values: BTreeMap<&str, HashSet<&str>> = BTreeMap::new();
             for series in family.series.iter().filter_map(|place| self.series.get(*place)) {

@@ -1,7 +1,7 @@
 //! What a scraper sees of what senders have sent.
 
 use crate::limits::{FORGET_AFTER, SCRAPERS_MAX, STALE_AFTER};
-use crate::{FleetMetrics, FleetSettings, Format};
+use crate::{Arrival, FleetMetrics, FleetSettings, Format};
 use basics::{MIB, MemoryBudget, TenantId, Timestamp};
 use model::{
     AttributeRows, Bucket, BucketLayout, DecodedMetrics, DecodedRecords, Exemplar, HistogramPoint, LabelSet,
@@ -131,7 +131,7 @@ impl Fleet {
         Fleet::with(FleetSettings::default())
     }
 
-    fn with(settings: FleetSettings) -> Fleet {
+    pub(crate) fn with(settings: FleetSettings) -> Fleet {
         let metrics = FleetMetrics::new(settings, MemoryBudget::new(64 * MIB), 7);
         let resource = vec![("service.name".into(), Value::Str("shop".into()))];
         let stream = Stream { resource, ..Stream::default() };
@@ -174,6 +174,18 @@ impl Fleet {
         let sink = Some(&mut *history as &mut dyn SeriesSink);
         self.metrics.advance(self.position.get(), || self.metrics.take(TENANT, self.now.get(), batch, sink));
         self.position.set(self.position.get() + 1);
+    }
+
+    pub(crate) fn arrival(&self) -> Arrival {
+        Arrival { tenant: TENANT, received: self.now.get(), is_replayed: false }
+    }
+
+    pub(crate) fn count(&self, spans: &DecodedRecords) {
+        self.metrics.count_spans(self.arrival(), spans, &mut |write| write(&mut *self.history.borrow_mut()));
+    }
+
+    pub(crate) fn record(&self) {
+        self.metrics.record_own(self.now.get(), |_, write| write(&mut *self.history.borrow_mut()));
     }
 
     /// Where it is, and all that is written down of it.
@@ -486,6 +498,7 @@ pub(crate) fn spans(services: &[&str], given: &[Spanned], now: Timestamp) -> Dec
         batch.body.push(span.name);
         batch.time_unix_nano.push((now.0 - span.millis * 1_000_000).cast_unsigned());
         batch.spans.duration.push(span.millis * 1_000_000);
+        batch.spans.added.push(0);
         batch.spans.kind.push(span.kind);
         batch.spans.status.push(span.status);
         batch.trace_id.push([9; 16]);
@@ -504,12 +517,12 @@ fn rate_errors_and_duration_of_services_come_from_their_spans() {
         Spanned { stream: 0, name: "GET /", kind: 2, status: 0, id: 1, parent: 0, millis: 30 },
         Spanned { stream: 0, name: "pay", kind: 3, status: 2, id: 2, parent: 1, millis: 20 },
         Spanned { stream: 1, name: "POST /pay", kind: 2, status: 2, id: 3, parent: 2, millis: 10 },
-        // An hour late: a rate is of now.
+        // An hour late, which a scraper would see as a spike.
         Spanned { stream: 1, name: "POST /pay", kind: 2, status: 2, id: 4, parent: 0, millis: 1 },
     ];
     let mut batch = spans(&["web", "bank"], &given, now);
     batch.time_unix_nano[3] -= 3_600_000_000_000;
-    fleet.metrics.count_spans(TENANT, now, &batch);
+    fleet.count(&batch);
     let text = fleet.scrape();
     for want in [
         "traces_spanmetrics_calls_total{service=\"web\",span_kind=\"SPAN_KIND_SERVER\",span_name=\"GET /\",status_code=\"STATUS_CODE_UNSET\"} 1\n",
@@ -530,7 +543,7 @@ fn rate_errors_and_duration_of_services_come_from_their_spans() {
     let (_, bytes) = fleet.snapshot();
     let after = Fleet::new();
     after.metrics.restore(&bytes).unwrap();
-    assert_eq!(after.scrape(), "", "counted again by each run of the process");
+    assert_eq!(after.scrape(), "", "for scrapers, each run of the process begins at 0");
 }
 
 #[test]
@@ -540,9 +553,9 @@ fn a_gateway_without_spans_for_its_calls_is_a_caller_all_the_same() {
         Spanned { stream: 1, name: "GET /", kind: 2, status: 0, id: 2, parent: 1, millis: 10 },
         Spanned { stream: 0, name: "ingress", kind: 2, status: 0, id: 1, parent: 0, millis: 12 },
     ];
-    fleet.metrics.count_spans(TENANT, fleet.now.get(), &spans(&["gateway", "web"], &given, fleet.now.get()));
+    fleet.count(&spans(&["gateway", "web"], &given, fleet.now.get()));
     fleet.pass(Duration::from_secs(20));
-    fleet.metrics.tend(fleet.now.get());
+    fleet.record();
     let graph = fleet.samples("traces_service_graph_request_total");
     assert_eq!(graph, ["traces_service_graph_request_total{client=\"gateway\",server=\"web\"} 1"]);
 }
@@ -593,7 +606,7 @@ fn from(resource: &[(&str, String)]) -> Stream {
 fn a_sender_may_use_the_names_that_are_counted_from_spans() {
     let fleet = Fleet::new();
     let given = [Spanned { stream: 0, name: "GET /", kind: 2, status: 0, id: 1, parent: 0, millis: 30 }];
-    let count = || fleet.metrics.count_spans(TENANT, fleet.now.get(), &spans(&["web"], &given, fleet.now.get()));
+    let count = || fleet.count(&spans(&["web"], &given, fleet.now.get()));
     let latency = head("traces.spanmetrics.latency", "", MetricKind::Histogram(Temporality::Cumulative));
     let labels = |point: Point| {
         let point = point.with("service", "web").with("span_kind", "SPAN_KIND_SERVER");

@@ -4,7 +4,8 @@
 //! forwarding destination ([`LogReader`](crate::LogReader)) needs every entry that it has not sent, but only up to a share of the log.
 //!
 //! Always true:
-//! - no entry is trimmed before the store writer has handled it and its store has sealed it;
+//! - no entry is trimmed before the store writer has handled it and its store has sealed it. Spans and log records are
+//!   counted as series, so their entries also wait for the store of metrics;
 //! - a store with nothing to seal holds no part of the log, however long ago its last seal was;
 //! - the retries file is written before the entries that it describes are trimmed.
 //!
@@ -69,6 +70,8 @@ pub(crate) struct SignalPositions {
     pub(crate) sealed: u64,
     /// The position behind the last entry that added something to the store.
     appended: u64,
+    /// For metrics: from the oldest entry of another signal whose counts may be unsealed, to the position behind the last.
+    counted: Range<u64>,
     /// Since when its few unsealed entries have kept many sealed ones of other signals on disk.
     pub(crate) pinning_since: Option<Duration>,
 }
@@ -82,17 +85,25 @@ pub(crate) struct HandledEntry {
     pub(crate) bytes: u64,
     /// False for an entry that was sealed already, repeats another one or cannot be read.
     pub(crate) is_appended: bool,
+    /// Its spans or log records were counted as series.
+    pub(crate) is_counted: bool,
 }
 
 impl SignalPositions {
     /// The oldest entry whose records exist only in the log and in memory.
-    pub(crate) fn oldest_unsealed(&self) -> Option<u64> {
+    fn oldest_own(&self) -> Option<u64> {
         (self.appended > self.sealed).then(|| self.entries.first_from(self.sealed).unwrap_or(self.sealed))
+    }
+
+    /// The oldest entry whose records or counts do.
+    pub(crate) fn oldest_unsealed(&self) -> Option<u64> {
+        let counted = (self.counted.end > self.sealed).then(|| self.counted.start.max(self.sealed));
+        self.oldest_own().into_iter().chain(counted).min()
     }
 
     /// The disk space of the entries that are not sealed.
     pub(crate) fn unsealed_bytes(&self) -> u64 {
-        self.oldest_unsealed().map_or(0, |oldest| self.entries.bytes_from(oldest))
+        self.oldest_own().map_or(0, |oldest| self.entries.bytes_from(oldest))
     }
 }
 
@@ -192,6 +203,10 @@ impl TelemetryLog {
             if entry.is_appended {
                 signal.appended = entry.position + 1;
             }
+            if entry.is_counted {
+                let SignalPositions { counted, sealed, .. } = &mut positions.signals[index_of(Telemetry::Metrics)];
+                *counted = if counted.end > *sealed { counted.start } else { entry.position }..entry.position + 1;
+            }
         }
         positions.stored = positions.stored.max(next);
     }
@@ -202,7 +217,7 @@ impl TelemetryLog {
         if used_bytes < limit_bytes - limit_bytes / LAST_SHARE_OF_LOG {
             return Ok(());
         }
-        let oldest = self.positions().signals.each_ref().map(SignalPositions::oldest_unsealed);
+        let oldest = self.positions().signals.each_ref().map(SignalPositions::oldest_own);
         let is_oldest = oldest[index_of(signal)].is_some_and(|own| oldest.iter().flatten().all(|other| own <= *other));
         if is_oldest { Err(WalError::Full { used_bytes, limit_bytes }) } else { Ok(()) }
     }

@@ -1,6 +1,8 @@
 //! Turns durable entries into searchable records and readable metrics, in log order: first the replay, then new
 //! requests.
 
+mod counter;
+
 use crate::admission::{Format, Ingest, json_growth_bytes};
 use crate::entry::{IngestEntry, signal_of};
 use crate::ledger::{DropReason, Ledger};
@@ -13,9 +15,10 @@ use crate::store_queue::Pending;
 use crate::telemetry_log::{HandledEntry, TelemetryLog};
 use crate::written_series::WrittenSeriesCache;
 use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, error_chain};
+use counter::RecordCounter;
 use fleet_metrics::FleetMetrics;
 use metric_store::MetricStore;
-use model::Telemetry;
+use model::{DecodedRecords, Telemetry};
 use signals::{NewRecords, RecordStore};
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,8 +40,7 @@ const INFLATE_STEP_BYTES: usize = 64 * 1024;
 pub struct StoreWriter {
     log: Arc<TelemetryLog>,
     routes: Vec<SignalRoute>,
-    /// Counts spans for the metrics of their services.
-    span_counter: Option<Arc<FleetMetrics>>,
+    counter: Option<RecordCounter>,
 }
 
 /// The path of one signal, from its admission to its store.
@@ -78,7 +80,7 @@ pub struct ReplayReport {
 impl StoreWriter {
     /// A writer without stores. Entries of a signal that gets none are left alone.
     pub fn new(log: Arc<TelemetryLog>) -> StoreWriter {
-        StoreWriter { log, routes: Vec::new(), span_counter: None }
+        StoreWriter { log, routes: Vec::new(), counter: None }
     }
 
     /// Adds the store of logs or spans. It reports that records are missing until [`StoreWriter::replay`] is done.
@@ -88,17 +90,21 @@ impl StoreWriter {
         self
     }
 
-    /// Adds the newest values and the history of metrics. Spans are counted there for the metrics of their services.
+    /// Adds the newest values and the history of metrics.
     pub fn with_metrics(
         mut self,
         ingest: Arc<Ingest>,
         fleet: Arc<FleetMetrics>,
         history: Arc<MetricStore>,
     ) -> StoreWriter {
-        self.span_counter = Some(fleet.clone());
         let destination = Destination::Metrics { fleet, history, written: WrittenSeriesCache::default() };
         self.routes.push(SignalRoute { ingest, destination });
         self
+    }
+
+    /// Counts spans and log records as series, in the stores that [`StoreWriter::with_metrics`] got.
+    pub fn with_counts(self, fleet: Arc<FleetMetrics>, history: Arc<MetricStore>) -> StoreWriter {
+        StoreWriter { counter: Some(RecordCounter { fleet, history }), ..self }
     }
 
     /// Reads the entries that the log held at the start into the stores, counting into the ledger.
@@ -150,6 +156,9 @@ impl StoreWriter {
             }
         }
         replay.store();
+        if let Some(RecordCounter { fleet, history }) = &self.counter {
+            fleet.end_replay(self.log.clock.now(), |tenant, write| history.write(tenant, |sink| write(sink)));
+        }
         self.log.note_stored(&[], next.0);
         for route in &self.routes {
             if let Destination::Records(store) = &route.destination {
@@ -181,48 +190,59 @@ impl StoreWriter {
 
     /// Decodes requests, makes their records readable, and counts them in the ledger. Returns the number of records.
     fn store_step(&self, step: WriteStep, origin: Origin) -> u64 {
-        let WriteStep { mut requests, mut handled } = step;
-        let mut stored = 0;
-        for route in &self.routes {
-            let own = requests.extract_if(.., |pending| pending.signal == route.ingest.signal());
-            stored += self.store_signal(route, own, origin, &mut handled);
+        let WriteStep { requests, mut handled } = step;
+        let mut taken: Vec<TakenRequests> = self.routes.iter().map(|_| TakenRequests::default()).collect();
+        // In the order of the log, because the position of the metrics covers all signals.
+        for pending in requests {
+            let number = self.routes.iter().position(|route| route.ingest.signal() == pending.signal);
+            let number = number.expect("every signal that is admitted has a store");
+            handled.push(self.take_request(&self.routes[number], pending, origin, &mut taken[number]));
         }
-        assert!(requests.is_empty(), "every signal that is admitted has a store");
+        let mut stored = 0;
+        for (route, TakenRequests { new, booked }) in self.routes.iter().zip(taken) {
+            if let Destination::Records(store) = &route.destination {
+                store.append(new);
+            }
+            for (tenant, records) in booked {
+                route.ingest.ledger().store(tenant, route.ingest.signal(), records);
+                stored += records;
+            }
+        }
         handled.sort_unstable_by_key(|entry| entry.position);
         self.log.note_stored(&handled, handled.last().map_or(0, |last| last.position + 1));
         stored
     }
 
-    fn store_signal(
+    fn take_request(
         &self,
         route: &SignalRoute,
-        requests: impl Iterator<Item = Pending>,
+        mut pending: Pending,
         origin: Origin,
-        handled: &mut Vec<HandledEntry>,
-    ) -> u64 {
-        let (ledger, signal) = (route.ingest.ledger(), route.ingest.signal());
-        // The counts are not persisted, so a replay would add to counts that restart at 0.
-        let counter = self.span_counter.as_deref().filter(|_| signal == Telemetry::Spans && origin == Origin::Sender);
-        let mut booked: Vec<(TenantId, u64)> = Vec::new();
-        let mut new = Vec::new();
-        for mut pending in requests {
-            let (tenant, position, records) = (pending.tenant, pending.position, u64::from(pending.records));
-            let mut entry = HandledEntry { signal, position, bytes: pending.entry_bytes, is_appended: false };
-            if self.is_repeat(ledger, &mut pending) {
-                route.destination.pass_over(&pending, &mut new);
-            } else if let Err(error) = route.destination.take(&route.ingest, pending, origin, counter, &mut new) {
-                drop_undecodable(ledger, position, (tenant, signal), records, &error);
-            } else {
-                booked.push((tenant, records));
-                entry.is_appended = true;
+        taken: &mut TakenRequests,
+    ) -> HandledEntry {
+        let (ledger, signal) = (route.ingest.ledger(), pending.signal);
+        let (tenant, position, records) = (pending.tenant, pending.position, u64::from(pending.records));
+        let mut entry =
+            HandledEntry { signal, position, bytes: pending.entry_bytes, is_appended: false, is_counted: false };
+        let counter = self.counter.as_ref().filter(|counter| counter.wants(tenant, signal, position));
+        if let (Destination::Records(store), Some(counter)) = (&route.destination, counter)
+            && origin == Origin::Replay
+            && position < store.sealed()
+        {
+            // Its records are in parts already, but its counts are not.
+            if let Ok(batch) = decode_records(&route.ingest, store, &pending) {
+                counter.count(&pending, origin, &batch);
+                entry.is_counted = true;
             }
-            handled.push(entry);
+        } else if self.is_repeat(ledger, &mut pending) {
+            route.destination.pass_over(&pending, &mut taken.new);
+        } else if let Err(error) = route.destination.take(&route.ingest, pending, origin, counter, &mut taken.new) {
+            drop_undecodable(ledger, position, (tenant, signal), records, &error);
+        } else {
+            taken.booked.push((tenant, records));
+            (entry.is_appended, entry.is_counted) = (true, counter.is_some());
         }
-        if let Destination::Records(store) = &route.destination {
-            store.append(new);
-        }
-        booked.iter().for_each(|(tenant, records)| ledger.store(*tenant, signal, *records));
-        booked.iter().map(|(_, records)| records).sum()
+        entry
     }
 
     /// Decides whether a request admitted during the replay, which has now finished, is a retry.
@@ -240,6 +260,14 @@ struct WriteStep {
     requests: Vec<Pending>,
     /// The entries among them that add nothing to a store.
     handled: Vec<HandledEntry>,
+}
+
+/// What the requests of one step have for one store.
+#[derive(Default)]
+struct TakenRequests {
+    new: Vec<NewRecords>,
+    /// The tenant and the number of records of each.
+    booked: Vec<(TenantId, u64)>,
 }
 
 impl Destination {
@@ -264,7 +292,7 @@ impl Destination {
         let (tenant, position, received) = (pending.tenant, pending.position, pending.received_at);
         match self {
             Destination::Records(_) => {
-                let batch = model::DecodedRecords::default();
+                let batch = DecodedRecords::default();
                 new.push(NewRecords { tenant, position, received, batch, ordinals: None, reservation: None });
             }
             Destination::Metrics { fleet, .. } => fleet.advance(position, || {}),
@@ -277,16 +305,14 @@ impl Destination {
         ingest: &Ingest,
         pending: Pending,
         origin: Origin,
-        span_counter: Option<&FleetMetrics>,
+        counter: Option<&RecordCounter>,
         new: &mut Vec<NewRecords>,
     ) -> Result<(), DecodeError> {
         match self {
             Destination::Records(store) => {
-                let mut batch = wire::otlp::records::decode(store.signal(), &pending.message, &pending.rejected)?;
-                check_count(batch.len(), &pending)?;
-                ingest.complete(&mut batch, pending.tenant, pending.received_at, pending.head_bytes);
-                if let Some(counter) = span_counter {
-                    counter.count_spans(pending.tenant, pending.received_at, &batch);
+                let batch = decode_records(ingest, store, &pending)?;
+                if let Some(counter) = counter {
+                    counter.count(&pending, origin, &batch);
                 }
                 new.push(new_records(pending, batch));
             }
@@ -350,7 +376,7 @@ impl Replay<'_> {
             None => {
                 self.step_bytes += bytes;
                 let signal = route.ingest.signal();
-                self.step.handled.push(HandledEntry { signal, position, bytes, is_appended: false });
+                self.step.handled.push(HandledEntry { signal, position, bytes, is_appended: false, is_counted: false });
             }
         }
         if self.step_bytes >= WRITER_STEP_BYTES {
@@ -362,7 +388,7 @@ impl Replay<'_> {
         Ok(())
     }
 
-    /// Turns an entry back into the request that was acknowledged. `None` when it adds nothing to the store.
+    /// Turns an entry back into the request that was acknowledged. `None` when it adds nothing to any store.
     fn request_of(&mut self, route: &SignalRoute, entry: &ReadEntry) -> Result<Option<Pending>, Closed> {
         let (position, signal) = (entry.position.0, route.ingest.signal());
         let (header, request) = match IngestEntry::decode(&entry.body) {
@@ -376,17 +402,21 @@ impl Replay<'_> {
         };
         // A seal during the replay ends before this entry, so only one of the previous run can cover it.
         let is_stored = position < route.destination.sealed();
-        if is_stored && header.has_untimed {
+        let counter = self.writer.counter.as_ref();
+        let is_done = is_stored && !counter.is_some_and(|counter| counter.wants(header.tenant, signal, position));
+        if is_done && header.has_untimed {
             return Ok(None);
         }
         let mut memory = ReplayMemory { ingest: &route.ingest, reservation: None, bytes: 0 };
-        self.reserve(&mut memory, entry.body.len() as u64 + if is_stored { 0 } else { header.head_bytes })?;
+        self.reserve(&mut memory, entry.body.len() as u64 + if is_done { 0 } else { header.head_bytes })?;
         let plain = self.plain_of(&header, request, &mut memory)?;
-        if self.is_repeat(&header, (signal, position), plain.as_deref()) || is_stored {
+        if self.is_repeat(&header, (signal, position), plain.as_deref()) || is_done {
             return Ok(None);
         }
         let ledger = route.ingest.ledger();
-        ledger.acknowledge(header.tenant, signal, header.receipt().received, &header.sums());
+        if !is_stored {
+            ledger.acknowledge(header.tenant, signal, header.receipt().received, &header.sums());
+        }
         let records = header.records();
         let message = match plain {
             Ok(plain) => self.message_of(&header, plain, &mut memory)?,
@@ -394,6 +424,7 @@ impl Replay<'_> {
         };
         let message = match message {
             Ok(message) => message,
+            Err(_) if is_stored => return Ok(None),
             Err(error) => {
                 drop_undecodable(ledger, position, (header.tenant, signal), u64::from(records), &error);
                 self.report.dropped += u64::from(records);
@@ -581,12 +612,19 @@ enum DecodeError {
     Count { found: usize, acknowledged: u32 },
 }
 
+fn decode_records(ingest: &Ingest, store: &RecordStore, pending: &Pending) -> Result<DecodedRecords, DecodeError> {
+    let mut batch = wire::otlp::records::decode(store.signal(), &pending.message, &pending.rejected)?;
+    check_count(batch.len(), pending)?;
+    ingest.complete(&mut batch, pending.tenant, pending.received_at, pending.head_bytes);
+    Ok(batch)
+}
+
 fn check_count(found: usize, pending: &Pending) -> Result<(), DecodeError> {
     let acknowledged = pending.records;
     if found == acknowledged as usize { Ok(()) } else { Err(DecodeError::Count { found, acknowledged }) }
 }
 
-fn new_records(pending: Pending, batch: model::DecodedRecords) -> NewRecords {
+fn new_records(pending: Pending, batch: DecodedRecords) -> NewRecords {
     let Pending { position, tenant, received_at, rejected, records, head_bytes, mut reservation, message, .. } =
         pending;
     // The body is not needed any more; what stays charged is the decoded form.

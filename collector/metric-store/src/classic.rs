@@ -273,7 +273,9 @@ impl SeriesSource for ClassicView<'_> {
 impl ClassicName {
     fn parse(name: &str) -> Option<ClassicName> {
         let (suffix, stem) = SUFFIXES.iter().find_map(|(suffix, text)| Some((*suffix, name.strip_suffix(text)?)))?;
-        Some(ClassicName { whole: name.into(), stem: stem.len(), suffix })
+        // The only histograms of these counters are their corrections.
+        let is_counted = stem == "log_records_total" || (stem.starts_with("traces_") && stem.ends_with("_total"));
+        (!is_counted).then(|| ClassicName { whole: name.into(), stem: stem.len(), suffix })
     }
 
     /// Selects the histograms whose classic series of this name are in a selection.

@@ -7,6 +7,7 @@
 //! Always true:
 //! - a float or histogram is returned bit for bit, including stale markers, other NaNs and the sign of zero;
 //! - of two samples of one series and time, the later arrival wins, wherever the two are stored. Two deltas add up;
+//! - corrections ([`model::Sample::CORRECTION_START_MS`]) are the exception to both: a read applies them to their series;
 //! - a deleted sample is in no later snapshot, also after a crash;
 //! - a [`SeriesSnapshot`] finds each label set once, and always returns the same samples for a series that it has found;
 //! - every acknowledged sample is in parts, or in the write-ahead log from [`MetricStore::sealed`] on. The file of newest values

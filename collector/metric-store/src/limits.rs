@@ -32,3 +32,11 @@ pub(crate) const CLASSIC_SLICE_MS: i64 = 2 * 3_600_000;
 pub(crate) const CLASSIC_SLICES_MAX: i64 = 512;
 /// The bounds that an exponential histogram gets in the classic view, at least and at most. Buckets are joined until they fit.
 pub(crate) const CLASSIC_BOUNDS: std::ops::RangeInclusive<usize> = 32..=512;
+
+/// A corrected series has a sample for each slot this near to a correction. Equal to the lookback of Prometheus.
+pub(crate) const CORRECTION_REACH_MS: i64 = 300_000;
+/// Running totals that are further apart have a gap between them.
+pub(crate) const TOTALS_APART_MS_MAX: i64 = 20_000;
+/// The value of a corrected counter depends on corrections after the range, which are read this far. Counts from before the range
+/// that arrived even later are missing from its value, but not from its rate.
+pub(crate) const CORRECTIONS_AHEAD_MS: i64 = 86_400_000;

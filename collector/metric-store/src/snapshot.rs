@@ -5,6 +5,7 @@
 //!
 //! Start at [`SeriesSnapshot::find`] and [`SeriesSnapshot::read`], which are those of [`SeriesSource`].
 
+mod corrections;
 mod labels;
 mod read;
 mod series_table;
@@ -36,6 +37,8 @@ pub struct SeriesSnapshot {
     pub(crate) quarantined: Vec<Arc<PartEntry>>,
     pub(crate) taken: Mutex<HashMap<(usize, u32), Arc<OpenSamples>>>,
     pub(crate) found: RwLock<Vec<Arc<Sources>>>,
+    /// Where the corrections of a metric's series are after a time.
+    pub(crate) later: Mutex<HashMap<MetricAfter, Arc<SourcesByLabels>>>,
     pub(crate) damage: Option<Mutex<Vec<String>>>,
 }
 
@@ -46,6 +49,10 @@ pub(crate) struct Sources {
     rows: Vec<(u32, u32, u32)>,
     open: Vec<Arc<OpenSamples>>,
 }
+
+/// The name of a metric, and a time in milliseconds.
+type MetricAfter = (Box<str>, i64);
+type SourcesByLabels = HashMap<LabelSet, Sources>;
 
 /// Takes the number of a head, a slot's place in it, the slot, and its samples.
 type EachOpen<'e> = &'e mut dyn FnMut(usize, u32, &Slot, &OpenSamples) -> Result<(), SeriesError>;

@@ -134,8 +134,8 @@ impl MetricStore {
     pub fn snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
         let TenantView { heads, parts, deleted_series, quarantined, .. } =
             self.store.tenant_view(tenant, |head| (head.clone(), head.moment()));
-        let (taken, found) = (Mutex::default(), RwLock::default());
-        SeriesSnapshot { tenant, heads, parts, deleted_series, quarantined, taken, found, damage: None }
+        let (taken, found, later) = (Mutex::default(), RwLock::default(), Mutex::default());
+        SeriesSnapshot { tenant, heads, parts, deleted_series, quarantined, taken, found, later, damage: None }
     }
 
     /// What the store holds in memory.

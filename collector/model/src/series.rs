@@ -144,6 +144,16 @@ pub enum SampleValue<'a> {
 }
 
 impl Sample<'_> {
+    /// The start time that marks a delta histogram as a correction of the running total in its series. No sender can give it.
+    ///
+    /// Late spans and log records are stored as corrections at their own time. A negative correction takes them out of the
+    /// step with which they joined the total. A store applies both when the series is read. The corrections of a counter
+    /// have custom bounds and only a count.
+    pub const CORRECTION_START_MS: i64 = -1;
+
+    /// Corrections that add counts are stored at the last millisecond of a slot of this length.
+    pub const CORRECTION_SLOT_MS: i64 = 15_000;
+
     /// A number without a start time.
     pub fn float(time_ms: i64, value: f64) -> Sample<'static> {
         Sample { time_ms, start_ms: 0, value: SampleValue::Float(value) }

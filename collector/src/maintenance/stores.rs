@@ -1,7 +1,8 @@
 //! What maintenance needs to know about a store besides the life cycle of its parts, for records and for metrics.
 
 use basics::Clock;
-use fleet_metrics::{FleetMetrics, LimitReached, TwoWriters};
+use fleet_metrics::limits::RECORD_EVERY;
+use fleet_metrics::{FleetMetrics, LimitReached, Overflow, TwoWriters};
 use ingest::{LogConsumer, Telemetry};
 use metric_store::MetricStore;
 use parts::Lifecycle;
@@ -13,8 +14,6 @@ use std::time::Duration;
 const SAMPLE_BYTES: u64 = 4;
 /// The memory of a packed bucket of a histogram.
 const BUCKET_BYTES: u64 = 2;
-/// How often derived series are written: the counts from spans, and the state of sources.
-const DERIVE_INTERVAL: Duration = Duration::from_secs(15);
 /// How often stale series leave the table of newest values.
 const EVICT_INTERVAL: Duration = Duration::from_secs(20);
 
@@ -90,7 +89,7 @@ impl MaintainedMetrics {
         log: LogConsumer,
         clock: Arc<dyn Clock>,
     ) -> MaintainedMetrics {
-        let tasks = MetricTasks { derive_at: DERIVE_INTERVAL, evict_at: Duration::ZERO, refused_series: 0 };
+        let tasks = MetricTasks { derive_at: RECORD_EVERY, evict_at: Duration::ZERO, refused_series: 0 };
         MaintainedMetrics { fleet, history, log, clock, tasks: Mutex::new(tasks) }
     }
 }
@@ -125,10 +124,12 @@ impl MaintainedStore for MaintainedMetrics {
 
     fn run_own_tasks(&self) {
         let (mut tasks, now) = (self.tasks.lock().unwrap_or_else(PoisonError::into_inner), self.clock.monotonic());
-        if now >= tasks.evict_at {
+        // A replay continues series that look idle until it gets to them.
+        if now >= tasks.evict_at && !self.is_replaying() {
             tasks.evict_at = now + EVICT_INTERVAL;
             self.fleet.new_two_writers().iter().for_each(log_two_writers);
             self.fleet.tend(self.clock.now()).iter().for_each(log_limit);
+            self.fleet.find_overflows(self.clock.now()).iter().for_each(log_overflow);
             let refused = self.history.refused_series();
             if refused > std::mem::replace(&mut tasks.refused_series, refused) {
                 tracing::warn!(
@@ -139,7 +140,7 @@ impl MaintainedStore for MaintainedMetrics {
             }
         }
         if now >= tasks.derive_at && !self.is_replaying() {
-            tasks.derive_at = now + DERIVE_INTERVAL;
+            tasks.derive_at = now + RECORD_EVERY;
             self.fleet.record_own(self.clock.now(), |tenant, work| self.history.write(tenant, |sink| work(sink)));
         }
     }
@@ -152,6 +153,19 @@ fn log_two_writers((tenant, found): &(basics::TenantId, TwoWriters)) {
         metric = &*found.metric,
         "several processes write the same series, and their gauges overwrite each other; set service.instance.id to another \
          value for each replica"
+    );
+}
+
+fn log_overflow((tenant, overflow): &(basics::TenantId, Overflow)) {
+    let Overflow { service, label, count, example } = overflow;
+    tracing::warn!(
+        %tenant,
+        service = &**service,
+        label,
+        count,
+        example = &**example,
+        advice = overflow.advice(),
+        "a label of the series that are counted from spans or log records has too many values; further ones count as (other)"
     );
 }
 

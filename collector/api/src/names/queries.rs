@@ -49,6 +49,7 @@ fn promql_for(name: &Name) -> Option<String> {
     // What is counted from spans has no job.
     let (labels, matchers) = match text {
         "traces_spanmetrics_calls_total" | "traces_spanmetrics_latency" => ("service", "{is_request!=\"false\"}"),
+        "log_records_total" => ("service, level", ""),
         _ if text.starts_with("traces_service_graph_") => ("client, server", ""),
         _ if text.starts_with("traces_proxy_") => ("service", ""),
         _ => ("job", ""),

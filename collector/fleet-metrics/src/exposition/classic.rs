@@ -53,7 +53,10 @@ impl ClassicRange {
         let with = |ends: Option<(i32, i32)>, index: i32| {
             Some(ends.map_or((index, index), |(first, last)| (first.min(index), last.max(index))))
         };
-        let sides = [ends(&histogram.negative), native.pending_indexes().fold(ends(&histogram.positive), with)];
+        let sides = [
+            ends(&histogram.negative),
+            native.pending_buckets().map(|(index, _)| index).fold(ends(&histogram.positive), with),
+        ];
         for (exponents, ends) in self.exponents.iter_mut().zip(sides) {
             let Some((first, last)) = ends else { continue };
             self.scale = self.scale.min(native.scale());

@@ -3,6 +3,7 @@
 //! A classic histogram or a summary is one value, so it is removed whole when a selector matches one of its names.
 
 use super::FleetMetrics;
+use crate::counted::Tally;
 use crate::history::{Recorded, millis};
 use crate::labels::{pairs, unescaped};
 use crate::series::{Series, SeriesValue};
@@ -31,6 +32,7 @@ impl Table {
             if is_in_range(selection, time_of(series)) && suffixes(&series.value).iter().any(fits) {
                 let before = series.bytes();
                 (series.value, series.recorded) = (SeriesValue::Ended, Recorded::default());
+                series.tally.iter_mut().for_each(|tally| **tally = Tally::default());
                 (series.seen, series.time, series.start) = (Timestamp::MIN, 0, 0);
                 self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
             }

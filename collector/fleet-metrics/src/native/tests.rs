@@ -168,13 +168,13 @@ fn histograms_that_grow_do_not_fill_the_memory() {
 fn durations_are_counted_in_their_buckets_until_those_are_too_many() {
     let mut native = Native::for_spans();
     let durations = [0.090, 0.125, 1e-9, 86_400.0];
-    durations.iter().chain(&[0.0]).for_each(|seconds| native.observe(*seconds, Growth::Allowed));
+    durations.iter().chain(&[0.0]).for_each(|seconds| native.observe(*seconds, 1, Growth::Allowed));
     native.settle(Growth::Allowed);
     let mut want = durations.map(|seconds| exponential_index(seconds, SPAN_SCALE));
     want.sort_unstable();
     assert_eq!(native.histogram.positive.iter().map(|bucket| bucket.index).collect::<Vec<_>>(), want);
     assert_eq!((native.histogram.count, native.histogram.zero_count), (5.0, 1.0));
-    (0..3_000).for_each(|step| native.observe(1e-6 * 1.005f64.powi(step), Growth::Allowed));
+    (0..3_000).for_each(|step| native.observe(1e-6 * 1.005f64.powi(step), 1, Growth::Allowed));
     assert!(native.pending.capacity() <= PENDING_DURATIONS_MAX);
     native.settle(Growth::Allowed);
     assert_eq!((native.scale(), native.histogram.ranges().map(|range| range.count).sum()), (SPAN_SCALE - 1, 3_005.0));
@@ -191,8 +191,8 @@ fn failed_and_slow_spans_become_the_exemplars() {
             given.push(Spanned { stream: 0, name: "pay", kind: 3, status, id, parent: 99, millis });
             given.push(Spanned { stream: 1, name: "POST", kind: 2, status: 0, id: id + 1, parent: id, millis: 1 });
         }
-        fleet.metrics.count_spans(TENANT, fleet.now.get(), &spans(&["web", "bank"], &given, fleet.now.get()));
-        fleet.metrics.record_own(fleet.now.get(), |_, write| write(&mut *fleet.history.borrow_mut()));
+        fleet.count(&spans(&["web", "bank"], &given, fleet.now.get()));
+        fleet.record();
         let history = fleet.history.borrow();
         let (_, exemplars) = history.find("traces_service_graph_request_client_seconds", ("client", "web"));
         exemplars.iter().map(|exemplar| exemplar.value).collect::<Vec<_>>()

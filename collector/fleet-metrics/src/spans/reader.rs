@@ -1,9 +1,12 @@
 //! Reads what the attributes of a request's spans say about their callees and their proxies.
 
-use crate::calls::Service;
+use crate::calls::{Service, SpanKey, key_of};
 use crate::labels::cut;
-use crate::limits::LABEL_BYTES_MAX;
-use model::{DecodedRecords, PEER_KEYS, PROXY_KEYS, Peer, ProxyFacts, ProxyRole, SpanKind, ValueKind};
+use crate::limits::{LABEL_BYTES_MAX, LINKS_MAX};
+use model::{
+    AddedAttribute, AddedAttributes, DecodedRecords, PEER_KEYS, PROXY_KEYS, Peer, ProxyFacts, ProxyRole, SpanId,
+    SpanKind, TraceId, Value, ValueKind, sampling_weight,
+};
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -43,6 +46,42 @@ impl<'a> SpanReader<'a> {
     /// What a caller's span says about the callee.
     pub(super) fn peer(&self, row: usize) -> Option<Peer> {
         Peer::named_by(&mut self.texts(row, &self.peer_keys).map(|text| (!text.is_empty()).then(|| text.into())))
+    }
+
+    /// How many spans a span stands for.
+    #[inline]
+    pub(super) fn weight(&self, row: usize) -> f64 {
+        self.added(row, AddedAttribute::TraceState).map_or(1.0, sampling_weight)
+    }
+
+    /// The spans that a span links to, each once.
+    pub(super) fn links(&self, row: usize) -> Vec<SpanKey> {
+        let Some(Value::Array(links)) = self.added(row, AddedAttribute::Links).and_then(Value::parse_text_form) else {
+            return Vec::new();
+        };
+        let key = |link: &Value| {
+            let Value::Map(fields) = link else { return None };
+            let text = |name: &str| match fields.iter().find(|(key, _)| &**key == name)? {
+                (_, Value::Str(text)) => Some(text),
+                _ => None,
+            };
+            key_of(text("trace_id")?.parse::<TraceId>().ok()?.bytes(), text("span_id")?.parse::<SpanId>().ok()?.bytes())
+        };
+        let mut keys: Vec<SpanKey> = links.iter().filter_map(key).take(LINKS_MAX).collect();
+        keys.sort_unstable();
+        keys.dedup();
+        keys
+    }
+
+    /// The text of a field that is kept as an attribute.
+    #[inline]
+    fn added(&self, row: usize, wanted: AddedAttribute) -> Option<&'a str> {
+        let added = AddedAttributes(self.batch.spans.added[row]);
+        if added.with(wanted) != added {
+            return None;
+        }
+        let (rows, from_end) = (&self.batch.attributes, added.iter().skip_while(|other| *other != wanted).count());
+        Some(rows.text.get(rows.entries(row).nth_back(from_end - 1)?))
     }
 
     pub(super) fn proxy_facts(&self, row: usize) -> ProxyFacts {

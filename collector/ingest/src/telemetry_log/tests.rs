@@ -10,6 +10,7 @@ use basics::{Disk, KIB, MIB, MemoryBudget};
 use bytes::Bytes;
 use fleet_metrics::{FleetMetrics, FleetSettings};
 use metric_store::{MetricStore, MetricStoreSettings};
+use model::{LabelMatcher, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
 use serde_json::json;
 use signals::RecordStore;
 use std::error::Error;
@@ -25,6 +26,18 @@ const SEGMENT_BYTES: u64 = 32 * KIB;
 
 type Outcome<T> = Result<T, Box<dyn Error>>;
 type Answer = mpsc::Receiver<Result<Receipt, IngestError>>;
+
+struct Patient;
+
+impl QuestionWatch for Patient {
+    fn worked(&self, _: usize) -> Result<(), SeriesError> {
+        Ok(())
+    }
+
+    fn holds(&self, _: isize) -> Result<(), SeriesError> {
+        Ok(())
+    }
+}
 
 /// A collector without threads.
 struct Pipeline {
@@ -72,6 +85,30 @@ impl Pipeline {
             Pipeline { log, ingests, records, fleet, history, wal_writer: opened.writer, store_writer, clock };
         Telemetry::ALL.into_iter().try_for_each(|signal| pipeline.release(signal))?;
         Ok(pipeline)
+    }
+
+    /// Also counts spans and log records as series.
+    fn counting(self) -> Pipeline {
+        Pipeline { store_writer: self.store_writer.with_counts(self.fleet.clone(), self.history.clone()), ..self }
+    }
+
+    /// The last totals of log records and of spans in the history.
+    fn counted(&self) -> [f64; 2] {
+        self.fleet
+            .record_own(NOW.saturating_add(PINNED_FOR), |tenant, write| self.history.write(tenant, |sink| write(sink)));
+        ["log_records_total", "traces_spanmetrics_calls_total"].map(|name| {
+            let name = LabelMatcher { name: NAME_LABEL.into(), test: LabelTest::Equal(name.into()), is_negated: false };
+            let selection = SeriesSelection { matchers: vec![name], first_ms: 0, last_ms: i64::MAX };
+            let (snapshot, mut total) = (self.history.snapshot(TENANT), 0.0);
+            let found = snapshot.find(&selection, &Patient).unwrap();
+            let mut add = |_, samples: &Samples| {
+                assert!(samples.values.is_sorted(), "{samples:?}");
+                total += samples.values.last().unwrap();
+                Ok(())
+            };
+            snapshot.read(&selection, &found, &Patient, &mut add).unwrap();
+            total
+        })
     }
 
     fn ingest(&self, signal: Telemetry) -> &Ingest {
@@ -232,6 +269,22 @@ fn a_quiet_store_seals_early_when_it_keeps_much_of_what_others_have_sealed() {
 }
 
 #[test]
+fn counts_keep_the_log_until_the_metrics_are_sealed_and_make_them_seal_early() {
+    let mut pipeline = Pipeline::new(4 * MIB).counting();
+    pipeline.fill_with_logs(4);
+    pipeline.seal(Logs).unwrap();
+    assert_eq!((pipeline.log.kept().start, pipeline.is_holding_back(Metrics)), (1, false));
+    pipeline.clock.pass(PINNED_FOR);
+    assert!(pipeline.is_holding_back(Metrics));
+    pipeline.seal(Metrics).unwrap();
+    assert!(pipeline.log.kept().is_empty());
+
+    let mut pipeline = Pipeline::new(MIB).counting();
+    (0..1_000).find_map(|number| pipeline.deliver(Logs, number).err()).unwrap();
+    pipeline.deliver(Metrics, 1).expect("the logs have filled the log");
+}
+
+#[test]
 fn stores_with_similar_loads_do_not_make_each_other_seal_before_a_quarter_of_the_log_is_used() {
     let mut pipeline = Pipeline::new(2 * MIB);
     for number in 0..100 {
@@ -331,7 +384,7 @@ fn a_reader_gets_the_requests_of_its_signal_and_counts_exactly_those_that_it_mis
 
 /// Sends and seals until the disk stops. Counts the requests that were sent and those that were acknowledged.
 fn send_and_seal(disk: &FaultyDisk, sent: &mut Vec<(Telemetry, u64)>, acknowledged: &mut [u64; 3]) -> Outcome<()> {
-    let mut pipeline = Pipeline::open(disk, MIB)?;
+    let mut pipeline = Pipeline::open(disk, MIB)?.counting();
     // Each signal is sealed once while each of the others has unsealed entries before and behind its own.
     for (round, sealed) in (0..).zip([Spans, Logs, Metrics, Logs, Spans]) {
         for (place, signal) in Telemetry::ALL.into_iter().enumerate() {
@@ -355,7 +408,7 @@ fn after_a_power_cut_at_any_call_every_acknowledged_request_of_every_signal_is_t
         drop(send_and_seal(&disk, &mut sent, &mut acknowledged));
         disk.cut_power(if call % 2 == 0 { Unsynced::Lost } else { Unsynced::ByLot });
 
-        let mut pipeline = Pipeline::open(&disk, MIB).unwrap();
+        let mut pipeline = Pipeline::open(&disk, MIB).unwrap().counting();
         assert_eq!(pipeline.store_writer.replay().unwrap().damages, 0, "call {call}");
         let found = pipeline.counts();
         assert!(found.iter().zip(acknowledged).all(|(found, yes)| *found >= yes), "call {call}: {found:?}");
@@ -363,5 +416,10 @@ fn after_a_power_cut_at_any_call_every_acknowledged_request_of_every_signal_is_t
         sent.iter().for_each(|(signal, number)| drop(pipeline.deliver(*signal, *number).unwrap()));
         let wanted = Telemetry::ALL.map(|signal| sent.iter().filter(|(of, _)| *of == signal).count() as u64);
         assert_eq!(pipeline.counts(), wanted, "call {call}");
+        assert_eq!(
+            pipeline.counted().map(|total| total.to_string()),
+            [0, 1].map(|place| wanted[place].to_string()),
+            "call {call}"
+        );
     }
 }

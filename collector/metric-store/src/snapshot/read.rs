@@ -3,13 +3,17 @@
 //! Histograms and exemplars are charged to the query row by row, before they are unpacked. The histograms of a series are
 //! released once the caller has seen them, so a caller that keeps some charges them itself.
 
-use super::{SeriesSnapshot, Sources, compare, signed};
-use crate::limits::SAMPLES_AT_ONCE;
+use super::corrections::{corrected, correction, first_correction, is_of_counter};
+use super::{SeriesSnapshot, Sources, SourcesByLabels, compare, lock, signed};
+use crate::limits::{CORRECTIONS_AHEAD_MS, SAMPLES_AT_ONCE};
 use crate::open_samples::exemplar_bytes;
-use model::{BucketLayout, Exemplar, FoundSeries, LabelSet, QuestionWatch, Samples, SeriesError, SeriesSelection};
+use model::{
+    BucketLayout, Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples,
+    SeriesError, SeriesSelection,
+};
 use parts::PartError;
 use parts::series::{RowKinds, RowReader, put_in_order, thin_exemplars};
-use std::sync::PoisonError;
+use std::sync::{Arc, PoisonError};
 
 /// The memory of a sample in the lists of [`Samples`], which may be half empty and are copied to be sorted.
 const LISTED_BYTES: usize = 96;
@@ -44,6 +48,7 @@ impl SeriesSnapshot {
                 .ok()
                 .and_then(|place| self.found.read().unwrap_or_else(PoisonError::into_inner).get(place).cloned());
             reading.samples(&sources.expect("series are read from the snapshot that found them"), &mut samples)?;
+            reading.correct(&found.labels, &mut samples)?;
             worked += samples.times_ms.len();
             if worked >= SAMPLES_AT_ONCE {
                 watch.worked(std::mem::take(&mut worked))?;
@@ -56,6 +61,25 @@ impl SeriesSnapshot {
         }
         reading.end()?;
         watch.worked(worked)
+    }
+
+    /// The series of a metric that may have corrections in a range. They are searched once for each query.
+    fn with_corrections(
+        &self,
+        metric: &str,
+        (first_ms, last_ms): (i64, i64),
+        watch: &dyn QuestionWatch,
+    ) -> Result<Arc<SourcesByLabels>, SeriesError> {
+        let key = (Box::from(metric), first_ms);
+        if let Some(known) = lock(&self.later).get(&key) {
+            return Ok(known.clone());
+        }
+        let name = LabelMatcher { name: NAME_LABEL.into(), test: LabelTest::Equal(metric.into()), is_negated: false };
+        let selection = SeriesSelection { matchers: vec![name], first_ms, last_ms };
+        let table = self.collect(&selection, RowKinds::HISTOGRAMS, None, watch)?;
+        let found: Arc<SourcesByLabels> = Arc::new(table.labels.into_iter().zip(table.sources).collect());
+        lock(&self.later).insert(key, found.clone());
+        Ok(found)
     }
 
     /// The exemplars in the range of the series that match, sorted by labels and then by time. They stay charged to the query.
@@ -116,6 +140,28 @@ impl<'a> Reading<'a> {
         // Late samples, and those that were sent again in another part.
         put_in_order(samples);
         Ok(())
+    }
+
+    /// Applies the corrections among the samples of a series, if there are any.
+    fn correct(&mut self, labels: &LabelSet, samples: &mut Samples) -> Result<(), SeriesError> {
+        let Some(first) = first_correction(samples) else { return Ok(()) };
+        // For a histogram this would mean reading all of its later totals.
+        let later_count = if is_of_counter(first) { self.later_corrections(labels)? } else { 0.0 };
+        let (result, bytes) = corrected(samples, first, later_count, self.range, self.watch)?;
+        *samples = result;
+        self.series_bytes += bytes;
+        Ok(())
+    }
+
+    /// The sum of a counter's corrections after the range.
+    fn later_corrections(&mut self, labels: &LabelSet) -> Result<f64, SeriesError> {
+        let later = (self.range.1.saturating_add(1), self.range.1.saturating_add(CORRECTIONS_AHEAD_MS));
+        let all = self.snapshot.with_corrections(labels.get(NAME_LABEL), later, self.watch)?;
+        let Some(sources) = all.get(labels) else { return Ok(0.0) };
+        let (own, mut samples) = (std::mem::replace(&mut self.range, later), Samples::default());
+        let read = self.samples(sources, &mut samples);
+        self.range = own;
+        read.map(|()| samples.iter().filter_map(correction).map(|correction| correction.count).sum())
     }
 
     fn exemplars(&mut self, sources: &Sources) -> Result<Vec<Exemplar>, SeriesError> {

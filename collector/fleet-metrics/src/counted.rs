@@ -1,0 +1,434 @@
+//! Series that are counted here, from spans and log records, and how their counts reach the history at their own time.
+//!
+//! The history gets the running total of each series every 15 seconds. A count that arrives late joins that total too, and is also
+//! stored as two corrections: one adds it at its own time, and one takes it out of the step at its arrival. The store applies them.
+//!
+//! Always true:
+//! - the total in the history continues across restarts: it is in the snapshot, and a replay adds what came after that;
+//! - scrapers see a total of their own, which begins at 0 with the process and leaves out backlogs. They cannot put a count in the
+//!   past, so either would be a spike to them.
+//!
+//! docs/decisions/0026 has the reasons. Start at [`Table::count_in`] and [`Table::record_counted`].
+
+mod shares;
+mod timing;
+
+pub use shares::{OTHER, Overflow};
+pub(crate) use shares::{Shares, Tier};
+pub(crate) use timing::{Lags, Timing};
+
+use crate::history::{SeriesName, millis};
+use crate::labels::push_label;
+use crate::limits::{
+    ALL_EXEMPLARS_EVERY, COUNTED_SERIES_BYTES, FORGET_AFTER, KEEP_ALIVE_MS, LATE_COUNTS_MAX, RECORD_EVERY,
+};
+use crate::native::{Growth, KeptExemplar, Native};
+use crate::series::{Series, SeriesValue};
+use crate::table::{Family, FamilyKind, Table};
+use basics::Timestamp;
+use model::{BucketLayout, NativeHistogram, PointExemplar, ResetHint, Sample, SampleValue, SeriesSink};
+use std::sync::Arc;
+
+/// Calls its argument with the history of one tenant.
+pub type WithHistory<'a> = &'a mut dyn FnMut(&mut dyn FnMut(&mut dyn SeriesSink));
+
+/// What the counted series of a tenant have in common.
+#[derive(Debug)]
+pub(crate) struct Counting {
+    pub(crate) shares: Shares,
+    pub(crate) lags: Lags,
+    /// Empty whenever the table is not locked.
+    late: Vec<LateCount>,
+    /// When the totals were last recorded.
+    pub(crate) recorded: Timestamp,
+    /// When all exemplars were.
+    recorded_exemplars: Timestamp,
+    /// When the last request arrived.
+    pub(crate) received: Timestamp,
+    /// That request is being replayed.
+    is_replaying: bool,
+}
+
+impl Default for Counting {
+    fn default() -> Counting {
+        let (shares, lags, late, never) = (Shares::default(), Lags::default(), Vec::new(), Timestamp::MIN);
+        Counting {
+            shares,
+            lags,
+            late,
+            recorded: never,
+            recorded_exemplars: never,
+            received: never,
+            is_replaying: false,
+        }
+    }
+}
+
+/// What the history needs of a counted series besides the value that scrapers see. A counter uses only the count of each histogram.
+#[derive(Debug)]
+pub(crate) struct Tally {
+    /// The part of the total that scrapers do not see.
+    pub(crate) unscraped: Native,
+    /// The late counts that joined the total since it was last recorded.
+    pub(crate) moved: Native,
+    /// When the total was 0; 0 while nothing is counted.
+    pub(crate) since_ms: i64,
+    /// The history has that 0.
+    pub(crate) has_begun: bool,
+    /// The value has only counts of an earlier run so far.
+    pub(crate) is_replayed: bool,
+    /// The range in which empty corrections were last written.
+    kept_alive_ms: (i64, i64),
+}
+
+impl Default for Tally {
+    fn default() -> Tally {
+        let (unscraped, moved) = (Native::for_spans(), Native::for_spans());
+        Tally { unscraped, moved, since_ms: 0, has_begun: false, is_replayed: false, kept_alive_ms: (0, 0) }
+    }
+}
+
+impl Tally {
+    pub(crate) fn bytes(&self) -> usize {
+        self.unscraped.bytes() + self.moved.bytes()
+    }
+
+    /// The total of the history, given the value that scrapers see.
+    pub(crate) fn total(&self, value: &SeriesValue) -> Native {
+        let mut total = match value {
+            SeriesValue::Native(native) => {
+                Native { histogram: native.histogram.clone(), pending: native.pending.clone(), exemplars: Vec::new() }
+            }
+            SeriesValue::Number(count, _) => of_count(*count),
+            SeriesValue::Ended | SeriesValue::Histogram(_) | SeriesValue::Summary(_) => Native::for_spans(),
+        };
+        total.settle(Growth::Allowed);
+        if self.unscraped.histogram.count > 0.0 {
+            total.absorb(&self.unscraped.histogram, Growth::Allowed);
+        }
+        total
+    }
+
+    /// The times of the empty corrections that keep a series from vanishing after a late count, as its totals would have.
+    fn keep_alive(&mut self, slot_ms: i64, until_ms: i64) -> impl Iterator<Item = i64> + use<> {
+        let until_ms = until_ms.min(slot_ms.saturating_add(millis(Timestamp(0).saturating_add(FORGET_AFTER))));
+        let (first_ms, last_ms) = self.kept_alive_ms;
+        let is_joined = slot_ms <= last_ms && until_ms >= first_ms;
+        self.kept_alive_ms =
+            if is_joined { (first_ms.min(slot_ms), last_ms.max(until_ms)) } else { (slot_ms, until_ms) };
+        let times_ms = ((slot_ms + 1).div_euclid(KEEP_ALIVE_MS) + 1..).map(|step| step * KEEP_ALIVE_MS - 1);
+        times_ms.take_while(move |time_ms| *time_ms < until_ms).filter(move |ms| !(first_ms..last_ms).contains(ms))
+    }
+}
+
+/// One span or call, or some log records.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Measurement {
+    /// With the duration in seconds.
+    pub(crate) span: PointExemplar,
+    pub(crate) is_error: bool,
+    /// How many it counts for.
+    pub(crate) weight: u32,
+    pub(crate) timing: Timing,
+    pub(crate) received: Timestamp,
+}
+
+impl Measurement {
+    /// One for counters alone.
+    pub(crate) fn of_count(weight: u32, timing: Timing, received: Timestamp) -> Measurement {
+        let span = PointExemplar { time_unix_nano: 0, value: 0.0, trace_id: [0; 16], span_id: [0; 8] };
+        Measurement { span, is_error: false, weight, timing, received }
+    }
+
+    fn exemplar(&self) -> Option<KeptExemplar> {
+        let kept = KeptExemplar { exemplar: self.span, is_failed: self.is_error, is_recorded: false };
+        (self.span.trace_id != [0; 16]).then_some(kept)
+    }
+}
+
+#[derive(Debug)]
+struct LateCount {
+    place: u32,
+    slot_ms: i64,
+    is_scraped: bool,
+    measured: Measurement,
+}
+
+/// A metric that is counted here: its name, kind and help text.
+pub(crate) type CountedMetric = (&'static str, FamilyKind, &'static str);
+
+impl Table {
+    /// Prepares for the counts of a request. A replay records the totals at the times at which the earlier run did.
+    pub(crate) fn begin_counting(&mut self, received: Timestamp, is_replayed: bool, history: WithHistory<'_>) {
+        if self.counting.recorded == Timestamp::MIN {
+            self.counting.recorded = received;
+        }
+        self.counting.is_replaying = is_replayed;
+        while is_replayed && self.counting.recorded.saturating_add(RECORD_EVERY) <= received {
+            let next = self.counting.recorded.saturating_add(RECORD_EVERY);
+            history(&mut |sink| self.record_counted(next, sink));
+            self.counting.recorded = next.max(received.saturating_sub(FORGET_AFTER));
+        }
+        self.counting.received = self.counting.received.max(received);
+    }
+
+    /// Records the totals as the earlier run left them and as this one finds them, and begins those of scrapers at 0.
+    pub(crate) fn end_replay(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
+        if self.counting.received > self.counting.recorded {
+            self.record_counted(self.counting.received, sink);
+        }
+        self.record_totals(now, sink);
+        self.counting.is_replaying = false;
+        for (_, series) in self.series.iter_mut() {
+            let before = series.bytes();
+            if let Some(tally) = series.tally.as_mut().filter(|tally| tally.is_replayed) {
+                (tally.unscraped, tally.is_replayed) = (tally.total(&series.value), false);
+                series.value = SeriesValue::Ended;
+                self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
+            }
+        }
+        self.counted.sweep(|_| false);
+    }
+
+    /// Finds or creates one series of each metric, all with the same labels. `None` when their share is used up.
+    pub(crate) fn counted_series<const COUNT: usize>(
+        &mut self,
+        metrics: [CountedMetric; COUNT],
+        labels: &[(&str, &str)],
+        tier: Tier,
+        received: Timestamp,
+    ) -> Option<[u32; COUNT]> {
+        let source = self.unlabelled_source(received);
+        let mut text = String::new();
+        for (name, value) in labels.iter().filter(|(_, value)| !value.is_empty()) {
+            push_label(&mut text, name, value);
+        }
+        let mut places = [0; COUNT];
+        for (number, (name, kind, help)) in metrics.into_iter().enumerate() {
+            let known = self.known_series(name, source, &text);
+            let is_of_kind = |place: &u32| {
+                self.series
+                    .get(*place)
+                    .and_then(|series| self.families.get(series.family))
+                    .is_some_and(|family| family.kind == kind)
+            };
+            places[number] = match known {
+                Some(place) => Some(place).filter(is_of_kind)?,
+                None if number == 0 && !self.counting.shares.has_room((name, &text), tier, self.counted_capacity()) => {
+                    return None;
+                }
+                None => {
+                    let unit = if name.ends_with("_seconds") { "seconds" } else { "" };
+                    let family = Family::new(name.into(), kind, unit.into(), help.into());
+                    let place = self.series_of(family, source, text.as_str().into())?;
+                    self.counting.shares.note((name, &text));
+                    place
+                }
+            };
+            self.begin_series(places[number], kind, known.is_none(), received);
+        }
+        Some(places)
+    }
+
+    /// The number of series that the shares of counted ones refer to.
+    fn counted_capacity(&self) -> u64 {
+        u64::from(self.series_max).min(self.share_bytes / COUNTED_SERIES_BYTES)
+    }
+
+    /// Finds out anew what each service holds of the counted series.
+    pub(crate) fn recount_shares(&mut self) {
+        let counted = self.series.iter().filter(|(_, series)| series.tally.is_some());
+        let named = counted.filter_map(|(_, series)| Some((&*self.families.get(series.family)?.name, &*series.labels)));
+        self.counting.shares.recount(named);
+    }
+
+    /// Gives a series the value 0, unless it has a value.
+    fn begin_series(&mut self, place: u32, kind: FamilyKind, is_new: bool, received: Timestamp) {
+        let born = self.shown(received);
+        let Some(series) = self.series.get_mut(place).filter(|series| series.value == SeriesValue::Ended) else {
+            return;
+        };
+        let before = series.bytes();
+        (series.born, series.since_ms, series.seen, series.is_repeated) = (born, millis(born), received, false);
+        series.value = match kind {
+            FamilyKind::Histogram => SeriesValue::Native(Box::new(Native::for_spans())),
+            FamilyKind::Gauge | FamilyKind::Counter | FamilyKind::Summary => SeriesValue::Number(0.0, None),
+        };
+        if is_new {
+            series.tally = Some(Box::default());
+        }
+        if let Some(tally) = &mut series.tally {
+            tally.is_replayed = self.counting.is_replaying;
+            if tally.since_ms == 0 {
+                tally.since_ms = millis(received) & !1;
+            }
+        }
+        self.bytes += series.bytes() - before;
+    }
+
+    /// Adds a measurement to a counter or a histogram.
+    #[inline]
+    pub(crate) fn count_in(&mut self, place: u32, measured: &Measurement) {
+        let growth = self.growth();
+        let Some(series) = self.series.get_mut(place) else { return };
+        series.seen = measured.received;
+        if let Timing::Late { slot_ms, is_scraped } = measured.timing {
+            self.counting.late.push(LateCount { place, slot_ms, is_scraped, measured: *measured });
+            if !is_scraped {
+                return;
+            }
+        }
+        match &mut series.value {
+            SeriesValue::Number(count, _) => *count += f64::from(measured.weight),
+            SeriesValue::Native(native) => {
+                let before = native.bytes();
+                native.observe(measured.span.value, measured.weight, growth);
+                measured.exemplar().into_iter().for_each(|exemplar| native.keep_exemplar(exemplar));
+                self.bytes = (self.bytes + native.bytes() as u64).saturating_sub(before as u64);
+            }
+            SeriesValue::Ended | SeriesValue::Histogram(_) | SeriesValue::Summary(_) => {}
+        }
+    }
+
+    /// Whether so many late counts have gathered that they should be recorded.
+    pub(crate) fn has_many_late(&self) -> bool {
+        self.counting.late.len() >= LATE_COUNTS_MAX
+    }
+
+    /// Records the late counts that have gathered. The history is locked only if there are any.
+    pub(crate) fn flush_late(&mut self, history: WithHistory<'_>) {
+        if !self.counting.late.is_empty() {
+            history(&mut |sink| self.record_late(sink));
+        }
+    }
+
+    /// Records late counts as corrections at their own time.
+    pub(crate) fn record_late(&mut self, sink: &mut dyn SeriesSink) {
+        let mut late = std::mem::take(&mut self.counting.late);
+        late.sort_unstable_by_key(|count| (count.place, count.slot_ms, count.is_scraped));
+        for counts in late.chunk_by(|one, next| one.place == next.place) {
+            let growth = self.growth();
+            let Some(series) = self.series.get_mut(counts[0].place) else { continue };
+            let Some(family) = self.families.get(series.family) else { continue };
+            let before = series.bytes();
+            record_late_of(series, family, counts, growth, sink);
+            self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
+        }
+    }
+
+    /// Counts the calls that have waited long enough, and records the totals of all counted series.
+    pub(crate) fn record_counted(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
+        self.end_waiting(now, &mut |work| work(sink));
+        self.record_totals(now, sink);
+    }
+
+    fn record_totals(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
+        let growth = self.growth();
+        let is_time_for_all = now.saturating_sub(ALL_EXEMPLARS_EVERY) >= self.counting.recorded_exemplars;
+        if is_time_for_all {
+            self.counting.recorded_exemplars = now;
+        }
+        // Totals have even times and corrections odd ones, so neither replaces the other. The millisecond before a total must not
+        // end a slot either.
+        let time_ms = millis(now) & !1;
+        let time_ms = if time_ms % Sample::CORRECTION_SLOT_MS == 0 { time_ms + 2 } else { time_ms };
+        for (_, series) in self.series.iter_mut().filter(|(_, series)| series.tally.is_some()) {
+            let Some(family) = self.families.get(series.family) else { continue };
+            let before = series.bytes();
+            if let SeriesValue::Native(native) = &mut series.value {
+                native.settle(growth);
+            }
+            record_total(series, family, time_ms, sink);
+            if let SeriesValue::Native(native) = &mut series.value {
+                native.exemplars.sort_unstable_by_key(|kept| std::cmp::Reverse(kept.rank()));
+                let most = if is_time_for_all { usize::MAX } else { 1 };
+                for kept in native.exemplars.iter_mut().filter(|kept| !kept.is_recorded).take(most) {
+                    series.recorded.record_exemplar(&kept.exemplar, None, time_ms, sink);
+                    kept.is_recorded = true;
+                }
+            }
+            self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
+        }
+        self.counting.recorded = now;
+    }
+}
+
+/// `counts` are sorted by their slots.
+fn record_late_of(
+    series: &mut Series,
+    family: &Family,
+    counts: &[LateCount],
+    growth: Growth,
+    sink: &mut dyn SeriesSink,
+) {
+    let Series { tally: Some(tally), recorded, labels, born, .. } = series else { return };
+    let named = SeriesName { family: &family.name, source: "", labels };
+    let (mut moved, mut unscraped) = (Native::for_spans(), Native::for_spans());
+    for counts in counts.chunk_by(|one, next| one.slot_ms == next.slot_ms) {
+        let (slot_ms, mut delta) = (counts[0].slot_ms, Native::for_spans());
+        for LateCount { measured, is_scraped, .. } in counts {
+            for sum in [&mut delta, &mut moved].into_iter().chain((!is_scraped).then_some(&mut unscraped)) {
+                match family.kind {
+                    FamilyKind::Histogram => sum.observe(measured.span.value, measured.weight, Growth::Allowed),
+                    FamilyKind::Gauge | FamilyKind::Counter | FamilyKind::Summary => {
+                        sum.histogram.count += f64::from(measured.weight);
+                    }
+                }
+            }
+        }
+        delta.settle(Growth::Allowed);
+        let delta = correction(delta.histogram, family.kind);
+        recorded.record_whole(&named, correction_at(slot_ms, &delta), sink);
+        for time_ms in tally.keep_alive(slot_ms, millis(*born)) {
+            recorded.record_whole(&named, correction_at(time_ms, &Arc::new(delta.emptied())), sink);
+        }
+        let exemplars = counts.iter().filter_map(|count| count.measured.exemplar());
+        if let Some(best) = exemplars.max_by_key(KeptExemplar::rank).filter(|_| family.kind == FamilyKind::Histogram) {
+            recorded.record_exemplar(&best.exemplar, None, slot_ms, sink);
+        }
+    }
+    for (sum, mut more) in [(&mut tally.moved, moved), (&mut tally.unscraped, unscraped)] {
+        more.settle(Growth::Allowed);
+        sum.absorb(&more.histogram, growth);
+    }
+}
+
+fn record_total(series: &mut Series, family: &Family, time_ms: i64, sink: &mut dyn SeriesSink) {
+    let Series { tally: Some(tally), recorded, labels, value, .. } = series else { return };
+    if tally.since_ms == 0 {
+        return;
+    }
+    tally.since_ms = tally.since_ms.min(time_ms - 2);
+    let (named, since_ms) = (SeriesName { family: &family.name, source: "", labels }, tally.since_ms);
+    let total = tally.total(value).histogram;
+    let zero = (!std::mem::replace(&mut tally.has_begun, true)).then(|| (since_ms, 0, total.emptied()));
+    if tally.moved.histogram.count > 0.0 {
+        let moved = std::mem::replace(&mut tally.moved, Native::for_spans()).histogram;
+        let mut negated = moved.emptied();
+        basics::carry_on(negated.subtract(&moved), "both have one layout");
+        recorded.record_whole(&named, correction_at(time_ms - 1, &correction(negated, family.kind)), sink);
+    }
+    for (time_ms, start_ms, total) in zero.into_iter().chain([(time_ms, since_ms, total)]) {
+        if family.kind == FamilyKind::Histogram {
+            let value = SampleValue::Histogram(&Arc::new(total));
+            recorded.record_whole(&named, Sample { time_ms, start_ms, value }, sink);
+        } else {
+            recorded.record_whole(&named, Sample::float(time_ms, total.count), sink);
+        }
+    }
+}
+
+fn of_count(count: f64) -> Native {
+    let mut native = Native::for_spans();
+    native.histogram.count = count;
+    native
+}
+
+fn correction(counts: NativeHistogram, kind: FamilyKind) -> Arc<NativeHistogram> {
+    let layout = if kind == FamilyKind::Histogram { counts.layout } else { BucketLayout::Custom(Arc::default()) };
+    Arc::new(NativeHistogram { reset_hint: ResetHint::Delta, layout, ..counts })
+}
+
+fn correction_at(time_ms: i64, correction: &Arc<NativeHistogram>) -> Sample<'_> {
+    Sample { time_ms, start_ms: Sample::CORRECTION_START_MS, value: SampleValue::Histogram(correction) }
+}

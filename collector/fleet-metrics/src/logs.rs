@@ -1,0 +1,92 @@
+//! Counts log records by service and level. The records of a request are added up first, so most cost one addition.
+
+use crate::counted::{CountedMetric, Measurement, OTHER, Tier, Timing, WithHistory};
+use crate::labels::cut;
+use crate::limits::LABEL_BYTES_MAX;
+use crate::table::{FamilyKind, Table};
+use basics::Timestamp;
+use model::{DecodedRecords, Level, Severity, UNNAMED_SERVICE};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+const RECORDS: CountedMetric = ("log_records_total", FamilyKind::Counter, "Log records by service and level.");
+
+/// The records of one stream and level.
+#[derive(Clone, Copy, Default)]
+struct Run {
+    /// The slot of their series, and the tier that it belongs to, once it was looked up.
+    place: Option<(Option<u32>, Tier)>,
+    /// Those that are not in the series yet, which have one timing.
+    pending: Option<(Timing, u32)>,
+}
+
+impl Table {
+    /// Counts the log records of a request.
+    pub(crate) fn count_logs(&mut self, batch: &DecodedRecords, received: Timestamp, history: WithHistory<'_>) {
+        let time_of = |row: usize| {
+            let sent =
+                [batch.time_unix_nano[row], batch.observed_time_unix_nano[row]].into_iter().find(|time| *time != 0);
+            sent.and_then(Timestamp::from_unsigned_nanos).unwrap_or(received)
+        };
+        let services: Vec<&str> = batch
+            .streams
+            .iter()
+            .map(|stream| cut(stream.service().unwrap_or(UNNAMED_SERVICE), LABEL_BYTES_MAX))
+            .collect();
+        let hashes = services.iter().map(|service| xxh3_64_with_seed(service.as_bytes(), !self.seed)).collect();
+        let lags = self.counting.lags.of_streams(hashes, &batch.stream, time_of, received);
+        // By stream and level; the last is for records without one.
+        let mut runs = vec![[Run::default(); Level::ALL.len() + 1]; services.len()];
+        for (row, stream) in batch.stream.iter().map(|stream| *stream as usize).enumerate() {
+            let severity = match batch.severity[row] {
+                0 => Severity(0).or_from_text(batch.severity_text.get(row)),
+                number => Severity(number),
+            };
+            let (level, timing) = (severity.level(), lags[stream].timing(time_of(row)));
+            let run =
+                &mut runs[stream][Level::ALL.iter().position(|one| Some(*one) == level).unwrap_or(Level::ALL.len())];
+            match &mut run.pending {
+                Some((known, count)) if *known == timing => *count += 1,
+                Some(_) | None => {
+                    self.count_run(run, services[stream], level, received, history);
+                    run.pending = Some((timing, 1));
+                }
+            }
+        }
+        for (service, runs) in services.into_iter().zip(&mut runs) {
+            for (number, run) in runs.iter_mut().enumerate() {
+                self.count_run(run, service, Level::ALL.get(number).copied(), received, history);
+            }
+        }
+        self.flush_late(history);
+    }
+
+    fn count_run(
+        &mut self,
+        run: &mut Run,
+        service: &str,
+        level: Option<Level>,
+        received: Timestamp,
+        history: WithHistory<'_>,
+    ) {
+        let Some((timing, count)) = run.pending.take() else { return };
+        let mut series = |service: &str, tier: Tier| {
+            let labels = [("level", level.map_or("", Level::name)), ("service", service)];
+            (self.counted_series([RECORDS], &labels, tier, received).map(|[place]| place), tier)
+        };
+        let (place, tier) = *run.place.get_or_insert_with(|| match series(service, Tier::Named) {
+            (None, _) => series(OTHER, Tier::Rest),
+            found => found,
+        });
+        let Some(place) = place else { return };
+        if tier == Tier::Rest {
+            self.counting.shares.overflow(OTHER, ("service", service), count, received);
+        }
+        self.count_in(place, &Measurement::of_count(count, timing, received));
+        if self.has_many_late() {
+            self.flush_late(history);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;
