@@ -1,6 +1,8 @@
 //! The collector through its receiver and API: real log, real store, no socket.
 
+mod advice;
 mod api_document;
+mod counted;
 mod deletes;
 mod explained_answers;
 pub(crate) mod harness;
@@ -17,3 +19,5 @@ mod prometheus;
 mod refused_requests;
 mod restart;
 mod saved_views;
+mod tempo;
+mod traces_as_sent;

@@ -149,7 +149,7 @@ fn ports_of_containers_are_those_that_the_program_listens_on() {
     let urls = configs.split(|sign: char| sign.is_whitespace() || "\"'{},".contains(sign));
     asked.extend(urls.filter_map(|word| word.strip_prefix("http://")).map(str::to_owned));
     for target in &asked {
-        let (name, port) = target.split_once(':').unwrap();
+        let (name, port) = target.split('/').next().unwrap().split_once(':').unwrap();
         assert!(ours[name].contains(&port.parse().unwrap()), "nobody listens on {target}");
     }
 }
@@ -257,7 +257,23 @@ fn boards_and_data_sources_know_each_other() {
     let sources = yaml(&file("dashboards/provisioning/datasources/outrigger.yaml"));
     let sources = sources["datasources"].as_array().unwrap();
     let uids: Vec<&str> = sources.iter().filter_map(|source| source["uid"].as_str()).collect();
-    assert_eq!(uids, ["outrigger-metrics", "outrigger-own-metrics", "outrigger-jaeger"]);
+    assert_eq!(
+        uids,
+        ["outrigger-metrics", "outrigger-own-metrics", "outrigger-jaeger", "outrigger-logs", "outrigger-tempo"]
+    );
+    assert_eq!(sources[4]["url"], "http://collector:7070/tempo");
+    for link in ["tracesToLogsV2", "tracesToMetrics"] {
+        assert_eq!(
+            sources[4]["jsonData"][link], sources[2]["jsonData"][link],
+            "both sources of traces have the same links"
+        );
+    }
+    assert_eq!(sources[2]["jsonData"]["tracesToLogsV2"]["datasourceUid"], uids[3]);
+    let derived = &sources[3]["jsonData"]["derivedFields"][0];
+    assert_eq!(
+        (derived["matcherRegex"].as_str(), derived["datasourceUid"].as_str()),
+        (Some("trace_id"), Some(uids[2]))
+    );
     let exemplars = &sources[0]["jsonData"]["exemplarTraceIdDestinations"][0];
     assert_eq!((exemplars["name"].as_str(), exemplars["datasourceUid"].as_str()), (Some("trace_id"), Some(uids[2])));
     assert_eq!(sources[2]["jsonData"]["tracesToMetrics"]["datasourceUid"], uids[0]);

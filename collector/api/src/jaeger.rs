@@ -3,13 +3,14 @@
 //!
 //! [`render`] describes its trace format, and [`v3`] has the newer API under `/api/v3`.
 
-mod render;
+pub(crate) mod render;
 mod v3;
 
 use crate::answer_text::{Answer, JSON, Stopped};
 use crate::error::ApiError;
 use crate::json::end_after_list;
 use crate::limits::{TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
+use crate::otlp_json;
 use crate::params::number;
 use crate::question::{Question, add_question};
 use crate::routes::{Access, ApiState, Routes};
@@ -152,7 +153,7 @@ fn write_traces(
             text.write_all(if total == 0 { begin.as_bytes() } else { b"," })?;
             match version {
                 Version::V1 => render::write_trace(*id, &trace, text),
-                Version::V3 => v3::write_trace(*id, &trace, text),
+                Version::V3 => otlp_json::write_trace(*id, &trace, v3::DIALECT, text),
             }
         });
         match written {

@@ -166,6 +166,11 @@ impl<'g> Question<'g> {
         hold_regexes(&self.regexes, search_lang::regex_bytes(text, present))
     }
 
+    /// Like [`Question::hold_regexes_of`], for a query in another language.
+    pub(crate) fn hold_regex_bytes(&self, bytes: usize) -> Result<(), ApiError> {
+        hold_regexes(&self.regexes, bytes)
+    }
+
     /// The caller's records.
     pub(crate) fn snapshot(&self) -> Snapshot {
         snapshot_of(&self.state.store, self.tenant)

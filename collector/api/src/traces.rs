@@ -290,7 +290,11 @@ fn write(
 }
 
 /// Writes `begin`, then the items with commas between them.
-fn put_list(text: &mut AnswerText<'_>, begin: &str, items: impl Iterator<Item: Serialize>) -> Result<(), Stopped> {
+pub(crate) fn put_list(
+    text: &mut AnswerText<'_>,
+    begin: &str,
+    items: impl Iterator<Item: Serialize>,
+) -> Result<(), Stopped> {
     text.piece(|text| text.write_all(begin.as_bytes()))?;
     for (index, item) in items.enumerate() {
         text.piece(|text| {

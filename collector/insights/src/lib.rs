@@ -28,6 +28,7 @@ pub use services::{
     ServiceBucket, ServicesAnswer, ServicesRequest, of_service, operations, qualified_services, service_graph,
     service_labels, service_series, services,
 };
+pub use traffic::for_each_stream;
 
 #[cfg(test)]
 mod tests;

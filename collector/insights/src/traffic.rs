@@ -322,20 +322,25 @@ pub(crate) struct Senders {
 
 impl Senders {
     pub(crate) fn of(snapshot: &Snapshot, range: TimeRange) -> Senders {
-        let (mut senders, mut seen) = (Senders::default(), HashSet::new());
-        let mut add = |stream: &Arc<Stream>| {
+        let mut senders = Senders::default();
+        for_each_stream(snapshot, range, &mut |stream| {
             senders.has_proxies |= stream.proxy().is_some();
             let id = stream.service_id();
             senders.names.add(&id);
             senders.ids.insert(id);
-        };
-        for batch in snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty()) {
-            batch.streams().iter().filter(|stream| seen.insert(Arc::as_ptr(stream))).for_each(&mut add);
-        }
-        for part in snapshot.parts().iter().filter(|part| !part.entry().extent().intersect(range).is_empty()) {
-            // The scan reports a part that cannot be opened.
-            part.part().streams().iter().flat_map(|streams| streams.iter()).for_each(&mut add);
-        }
+        });
         senders
+    }
+}
+
+/// Calls `each` with the streams of the batches and parts that have records in a range. Some come more than once.
+pub fn for_each_stream(snapshot: &Snapshot, range: TimeRange, each: &mut dyn FnMut(&Arc<Stream>)) {
+    let mut seen = HashSet::new();
+    for batch in snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty()) {
+        batch.streams().iter().filter(|stream| seen.insert(Arc::as_ptr(stream))).for_each(&mut *each);
+    }
+    for part in snapshot.parts().iter().filter(|part| !part.entry().extent().intersect(range).is_empty()) {
+        // The scan reports a part that cannot be opened.
+        part.part().streams().iter().flat_map(|streams| streams.iter()).for_each(&mut *each);
     }
 }

@@ -31,6 +31,7 @@ mod stream;
 mod telemetry;
 mod text_column;
 mod time_range;
+mod trace_filter;
 mod value;
 mod zone;
 
@@ -67,5 +68,6 @@ pub use stream::{Attributes, EntityRef, Stream};
 pub use telemetry::Telemetry;
 pub use text_column::TextColumn;
 pub use time_range::TimeRange;
+pub use trace_filter::TraceFilter;
 pub use value::{Value, ValueKind};
 pub use zone::{Present, TimeStep, Zone};

@@ -46,3 +46,9 @@ pub(crate) const CONTEXT_HITS_MAX: usize = 100;
 pub(crate) const PIPES_GRACE: Duration = Duration::from_secs(2);
 /// Most spans of a listed trace that a worker keeps, to find copies and wrong clocks. A longer trace is listed as stored.
 pub(crate) const OUTLINES_MAX: usize = 131_072;
+/// Most filters on spans in one condition on traces; more are refused. Each has a bit in a `u64`.
+pub(crate) const SPANSETS_MAX: usize = 64;
+/// Most traces that are checked against such a condition at once.
+pub(crate) const CANDIDATES_MAX: usize = 1_000;
+/// Most matching spans of a trace that can be returned with its summary.
+pub const SPANSET_SPANS_MAX: usize = 100;

@@ -3,15 +3,17 @@
 //! A trace is just its spans: nothing is stored about traces as such, so a span that comes late or is in another part
 //! counts like any other. Copies of a span, shared span ids and wrong clocks are dealt with here, for every API.
 //!
-//! Start at [`traces`] and [`trace`].
+//! Start at [`traces`] and [`trace`]; [`spansets`] takes conditions on whole traces.
 
 mod clocks;
 mod ids;
 mod kept;
 mod outline;
+mod spansets;
 mod summary;
 
 pub use clocks::ClockSkew;
+pub use spansets::{SpansetsAnswer, SpansetsRequest, spansets};
 pub use summary::{RootSpan, ServiceShare, TraceSummary};
 
 use crate::limits::PIPES_GRACE;
@@ -21,14 +23,14 @@ use crate::work::Work;
 use basics::Reservation;
 use clocks::Clocks;
 use evaluate::{CutShort, QueryError, QueryGuard, Stop};
-use ids::{newest, slowest};
+use ids::{ChosenTraces, newest, slowest};
 use kept::Kept;
 use model::{Field, Filter, Record, ServiceId, TimeRange, TraceId, Value};
 use outline::{Outline, repair_ids};
 use signals::Snapshot;
 use std::collections::HashMap;
 use std::time::Duration;
-use summary::{Gathered, Summaries};
+use summary::{Gathered, Summaries, Summarized};
 
 /// What is asked.
 #[derive(Debug, Clone, PartialEq)]
@@ -81,25 +83,35 @@ const AROUND: Duration = Duration::from_secs(24 * 3600);
 ///
 /// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn traces(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) -> Result<TracesAnswer, QueryError> {
-    let found = match request.order {
-        TracesOrder::Newest => newest(snapshot, request, guard)?,
+    let mut found = match request.order {
+        TracesOrder::Newest => newest(snapshot, request, None, guard)?,
         TracesOrder::Slowest => slowest(snapshot, request, guard)?,
     };
-    let mut answer =
-        TracesAnswer { traces: Vec::new(), scanned: found.scanned, cut_short: found.cut_short, work: found.work };
+    let all = summarize(snapshot, &mut found, (&request.filter, &[]), guard)?;
+    let traces = all.into_iter().map(|trace| trace.summary).collect();
+    Ok(TracesAnswer { traces, scanned: found.scanned, cut_short: found.cut_short, work: found.work })
+}
+
+/// Summarizes the chosen traces, in their order, and adds what that took to `found`. The filters are those of
+/// [`Summaries::new`].
+fn summarize(
+    snapshot: &Snapshot,
+    found: &mut ChosenTraces,
+    (filter, sets): (&Filter, &[Filter]),
+    guard: &QueryGuard,
+) -> Result<Vec<Summarized>, QueryError> {
     let times = found.chosen.iter().map(|chosen| basics::Timestamp(chosen.time));
-    let Some((first, last)) = times.clone().min().zip(times.max()) else { return Ok(answer) };
+    let Some((first, last)) = times.clone().min().zip(times.max()) else { return Ok(Vec::new()) };
     let around = TimeRange { start: first.saturating_sub(AROUND), end: last.saturating_add(AROUND) };
     let of_any = Filter::Or(found.chosen.iter().filter_map(|chosen| of_trace(&chosen.trace_id)).collect());
     // Traces that were found in time are shown even after the deadline.
     let late_guard = guard.later(PIPES_GRACE);
-    let scan = scan_all(snapshot, &of_any, around, &late_guard, || Summaries::new(&request.filter))?;
+    let scan = scan_all(snapshot, &of_any, around, &late_guard, || Summaries::new(filter, sets))?;
     let mut all = Gathered::default();
     scan.outputs.into_iter().for_each(|drafts| all.absorb(drafts));
-    answer.traces = all.finish(found.chosen.iter().map(|chosen| chosen.trace_id));
-    answer.cut_short = answer.cut_short.into_iter().chain(scan.cut_short).min();
-    answer.work = answer.work.and(scan.work);
-    Ok(answer)
+    found.cut_short = found.cut_short.into_iter().chain(scan.cut_short).min();
+    found.work = found.work.and(scan.work);
+    Ok(all.finish(found.chosen.iter().map(|chosen| chosen.trace_id)))
 }
 
 /// The filter for the spans of a trace; `None` for the all-zero id.

@@ -12,3 +12,11 @@ pub fn search_lang(data: &[u8]) {
         assert!(!mistake.message.is_empty(), "a mistake is said");
     }
 }
+
+/// Parses any bytes as TraceQL.
+pub fn traceql(data: &[u8]) {
+    let text = String::from_utf8_lossy(data);
+    if let Err(mistake) = crate::traceql::parse(&text) {
+        assert!(text.get(mistake.span.clone()).is_some(), "a span is within its query: {mistake:?}");
+    }
+}

@@ -8,7 +8,8 @@
 //!
 //! docs/search.md explains the operators, and [`model::Filter`] the meaning of a filter.
 //!
-//! Pipes may follow a filter; they are parsed here and run elsewhere.
+//! Pipes may follow a filter; they are parsed here and run elsewhere. [`traceql`] compiles the selectors of Tempo's
+//! language to the same filters.
 //!
 //! Start at [`parse`] and [`parse_pipeline`].
 
@@ -27,6 +28,7 @@ mod regex;
 mod render;
 mod scanner;
 mod time;
+pub mod traceql;
 mod value;
 
 pub use error::SearchLangError;

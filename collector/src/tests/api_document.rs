@@ -186,6 +186,9 @@ fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
     let texts: &[&str] = match path.trim_start_matches("/prometheus") {
         "/api/v1/query" => &["query=up", "query=up[5m]", "query=1", "query=%22text%22", "query=rate(up[5m])"],
         "/api/v1/query_range" | "/api/v1/query_exemplars" => &[&range],
+        "/loki/api/v1/query" => &["query=count_over_time(%7B%7D%5B1d%5D)", "query=1"],
+        "/loki/api/v1/query_range" => &["query=%7B%7D&since=1d", "query=rate(%7B%7D%5B1h%5D)&since=1d"],
+        _ if path.starts_with("/loki/") => &["since=1d"],
         "/api/v1/series" => &["match[]=up"],
         "/api/v1/labels" => &["", "limit=1"],
         "/api/v1/traces/{trace_id}" => &["", "compact=true"],

@@ -342,6 +342,23 @@ impl Harness {
         self.seal();
     }
 
+    /// Waits until the spans that were acknowledged are searchable.
+    pub(super) async fn wait_for_spans(&self) {
+        let give_up = Instant::now() + Duration::from_secs(20);
+        while self.components.spans.ingest.ledger().view().values().any(|account| account.in_flight > 0)
+            || !self.get("/api/v1/spans/search?limit=1").await.1["cut_short"].is_null()
+        {
+            assert!(Instant::now() < give_up, "spans stay in flight");
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+    }
+
+    /// Moves all spans into parts.
+    pub(super) fn seal_spans(&self) {
+        assert!(self.components.spans.store.freeze());
+        assert!(self.components.spans.store.seal().unwrap().is_some());
+    }
+
     /// Ends the answers that go on for as long as their readers like, as the first step of a stop does.
     pub(super) fn end_streams(&self) {
         self.components.api.end_streams();

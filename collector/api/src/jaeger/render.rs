@@ -95,7 +95,7 @@ pub(super) fn write_trace(id: TraceId, trace: &TraceAnswer, out: &mut impl Write
 }
 
 /// Says why spans of a trace are missing, and which clocks are wrong.
-pub(super) fn warnings(trace: &TraceAnswer) -> Vec<String> {
+pub(crate) fn warnings(trace: &TraceAnswer) -> Vec<String> {
     let too_long = trace.has_more.then(|| {
         let count = trace.records.len();
         format!(
@@ -110,7 +110,7 @@ pub(super) fn warnings(trace: &TraceAnswer) -> Vec<String> {
 }
 
 /// The span that carries the warnings of its trace, since Grafana shows only those of spans: the root, or the first.
-pub(super) fn warned_span(trace: &TraceAnswer) -> Option<&Record> {
+pub(crate) fn warned_span(trace: &TraceAnswer) -> Option<&Record> {
     let is_root = |record: &&Record| record.span.is_some_and(|span| span.parent_span_id.is_none());
     trace.records.iter().find(is_root).or(trace.records.first())
 }
@@ -207,14 +207,14 @@ fn log(event: &Value) -> JaegerLog<'_> {
     JaegerLog { fields, timestamp: time.div_euclid(NANOS_PER_MICRO) }
 }
 
-pub(super) fn at<'v>(value: &'v Value, key: &str) -> Option<&'v Value> {
+pub(crate) fn at<'v>(value: &'v Value, key: &str) -> Option<&'v Value> {
     match value {
         Value::Map(entries) => entries.iter().find(|(name, _)| &**name == key).map(|(_, value)| value),
         _ => None,
     }
 }
 
-pub(super) fn text_at(value: &Value, key: &str) -> String {
+pub(crate) fn text_at(value: &Value, key: &str) -> String {
     match at(value, key) {
         Some(Value::Str(text)) => text.to_string(),
         _ => String::new(),

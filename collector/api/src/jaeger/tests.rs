@@ -58,7 +58,7 @@ fn a_trace_that_is_too_long_says_so_in_both_versions() {
         trace.has_more = has_more;
         let (mut old, mut new) = (Vec::new(), Vec::new());
         render::write_trace(id, &trace, &mut old).unwrap();
-        v3::write_trace(id, &trace, &mut new).unwrap();
+        otlp_json::write_trace(id, &trace, v3::DIALECT, &mut new).unwrap();
         let old: Value = serde_json::from_slice(&old).unwrap();
         assert_eq!(old["warnings"][0].as_str().is_some_and(|text| text.contains("only 2 spans")), has_more);
         assert_eq!((&old["spans"][0]["warnings"], &old["spans"][1]["warnings"]), (&Value::Null, &old["warnings"]));

@@ -14,6 +14,8 @@ use std::collections::HashMap;
 /// The chosen traces, and the work that took.
 pub(super) struct ChosenTraces {
     pub(super) chosen: Vec<Chosen>,
+    /// Where a search for older ones continues.
+    pub(super) oldest: Option<RecordPosition>,
     pub(super) scanned: u64,
     pub(super) cut_short: Option<CutShort>,
     pub(super) work: Work,
@@ -29,12 +31,15 @@ fn trace_id_of(columns: RecordColumns<'_>, row: usize) -> [u8; 16] {
 pub(super) fn newest(
     snapshot: &Snapshot,
     request: &TracesRequest,
+    before: Option<RecordPosition>,
     guard: &QueryGuard,
 ) -> Result<ChosenTraces, QueryError> {
-    let scan = Scan::new(snapshot, &request.filter, Window::overlapping(request.range))?;
+    let scan = Scan::new(snapshot, &request.filter, Window { before, ..Window::overlapping(request.range) })?;
     let mut newest = Newest { limit: request.limit, found: HashMap::new(), floor: None };
     let progress = scan.newest_first(&mut newest, guard);
+    newest.keep_newest();
     Ok(ChosenTraces {
+        oldest: newest.floor,
         chosen: newest.into_chosen(progress.stopped_at()),
         scanned: progress.scanned,
         cut_short: scan.cut_short(progress.stop)?,
@@ -103,8 +108,7 @@ impl Newest {
     }
 
     /// Newest first. After an early end, only matches newer than everything unread are certain.
-    fn into_chosen(mut self, frontier: Option<RecordPosition>) -> Vec<Chosen> {
-        self.keep_newest();
+    fn into_chosen(self, frontier: Option<RecordPosition>) -> Vec<Chosen> {
         let mut found: Vec<([u8; 16], RecordPosition)> = self.found.into_iter().collect();
         found.retain(|(_, position)| frontier.is_none_or(|frontier| *position > frontier));
         found.sort_unstable_by_key(|(_, position)| Reverse(*position));
@@ -126,7 +130,13 @@ pub(super) fn slowest(
         let known = all.found.entry(trace_id).or_insert(longest);
         *known = longest.max(*known);
     }
-    Ok(ChosenTraces { chosen: all.into_chosen(), scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
+    Ok(ChosenTraces {
+        chosen: all.into_chosen(),
+        oldest: None,
+        scanned: scan.scanned,
+        cut_short: scan.cut_short,
+        work: scan.work,
+    })
 }
 
 /// How long a span took, and when it began: the later one first among equals.

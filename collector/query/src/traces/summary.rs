@@ -2,7 +2,7 @@
 
 use super::clocks::{ClockSkew, Clocks};
 use super::outline::{Outline, repair_ids};
-use crate::limits::{ENTRY_BYTES, OUTLINES_MAX};
+use crate::limits::{ENTRY_BYTES, OUTLINES_MAX, SPANSET_SPANS_MAX};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
 use basics::Timestamp;
 use evaluate::{QueryError, QueryGuard, Question, Stop};
@@ -61,6 +61,15 @@ pub struct ServiceShare {
     pub errors: u64,
 }
 
+/// A summary, with what a search by conditions on whole traces needs.
+pub(super) struct Summarized {
+    pub(super) summary: TraceSummary,
+    /// A bit for each further filter that some span matches.
+    pub(super) sets: u64,
+    /// Its first matches, by their time as sent.
+    pub(super) matches: Vec<Outline>,
+}
+
 /// The least span names its trace: one without a parent, then the earliest, then the longest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
@@ -93,6 +102,7 @@ pub(super) struct Draft {
     matched: u64,
     /// Each with its spans, and those that failed.
     services: Vec<(ServiceId, u64, u64)>,
+    sets: u64,
     /// All of its spans, unless they are too many.
     outlines: Vec<Outline>,
 }
@@ -126,6 +136,7 @@ impl Draft {
         self.spans += other.spans;
         self.errors += other.errors;
         self.matched += other.matched;
+        self.sets |= other.sets;
         self.outlines.extend(other.outlines);
         other.services.iter().for_each(|(service, spans, errors)| self.share(service, *spans, *errors));
         if other.named_by.as_ref().is_some_and(|(rank, ..)| self.would_be_named_by(*rank)) {
@@ -138,13 +149,11 @@ impl Draft {
     }
 
     /// Counts again, with each span once and on the clock of the root.
-    fn recount(&mut self, names: &ServiceNames) -> Vec<ClockSkew> {
-        let mut spans = std::mem::take(&mut self.outlines);
-        if spans.len() as u64 != self.spans {
+    fn recount(&mut self, mut spans: Vec<Outline>, names: &ServiceNames) -> Vec<ClockSkew> {
+        let (clocks, mut services) = (Clocks::of(&spans), HashMap::new());
+        if spans.len() as u64 == self.spans && clocks.offsets.iter().all(|offset| *offset == 0) {
             return Vec::new();
         }
-        repair_ids(&mut spans);
-        let (clocks, mut services) = (Clocks::of(&spans), HashMap::new());
         *self = Draft { named_by: self.named_by.take(), ..Draft::default() };
         for (span, offset) in spans.iter_mut().zip(&clocks.offsets) {
             span.start = span.start.saturating_sub(*offset);
@@ -153,8 +162,12 @@ impl Draft {
         clocks.skews(names)
     }
 
-    fn finish(mut self, trace_id: TraceId, names: &ServiceNames) -> Option<TraceSummary> {
-        let clock_skews = self.recount(names);
+    fn finish(mut self, trace_id: TraceId, names: &ServiceNames) -> Option<Summarized> {
+        let (mut spans, sets) = (std::mem::take(&mut self.outlines), self.sets);
+        let has_all = spans.len() as u64 == self.spans;
+        repair_ids(&mut spans);
+        let matches = spans.iter().filter(|span| span.is_match).take(SPANSET_SPANS_MAX).cloned().collect();
+        let clock_skews = if has_all { self.recount(spans, names) } else { Vec::new() };
         let mut by_label: BTreeMap<Box<str>, (u64, u64)> = BTreeMap::new();
         for (service, spans, errors) in &self.services {
             let (all, failed) = by_label.entry(names.label(service)).or_default();
@@ -166,7 +179,7 @@ impl Draft {
         let (rank, service, span) = self.named_by?;
         let span = Some(RootSpan { service: names.label(&service), ..span });
         let (root, first) = if rank.has_parent { (None, span) } else { (span, None) };
-        Some(TraceSummary {
+        let summary = TraceSummary {
             trace_id,
             start: Timestamp(self.start?),
             end: Timestamp(self.end),
@@ -177,7 +190,8 @@ impl Draft {
             matched: self.matched,
             services,
             clock_skews,
-        })
+        };
+        Some(Summarized { summary, sets, matches })
     }
 }
 
@@ -199,13 +213,14 @@ impl TraceSummary {
             }
         }
         let names = draft.service_ids().collect();
-        draft.finish(trace_id, &names)
+        draft.finish(trace_id, &names).map(|trace| trace.summary)
     }
 }
 
 /// What one worker has gathered of the wanted traces.
 pub(super) struct Summaries {
     question: Question,
+    sets: Vec<Question>,
     drafts: Drafts,
     /// What was reserved for outlines.
     outline_bytes: u64,
@@ -224,9 +239,10 @@ const DRAFT_BYTES: u64 = ENTRY_BYTES + 1_024;
 const OUTLINE_BYTES: u64 = 3 * size_of::<Outline>() as u64;
 
 impl Summaries {
-    /// `matched` counts the spans that match this.
-    pub(super) fn new(filter: &Filter) -> Result<Summaries, QueryError> {
-        Ok(Summaries { question: Question::compile(filter)?, drafts: HashMap::new(), outline_bytes: 0 })
+    /// `matched` counts the spans that match `filter`. For each of `sets`, it is noted whether any span matches.
+    pub(super) fn new(filter: &Filter, sets: &[Filter]) -> Result<Summaries, QueryError> {
+        let sets = sets.iter().map(Question::compile).collect::<Result<_, _>>()?;
+        Ok(Summaries { question: Question::compile(filter)?, sets, drafts: HashMap::new(), outline_bytes: 0 })
     }
 }
 
@@ -238,7 +254,7 @@ impl Gathered {
     }
 
     /// The summaries of these traces, in their order. A service has one label in all of them.
-    pub(super) fn finish(mut self, trace_ids: impl Iterator<Item = [u8; 16]>) -> Vec<TraceSummary> {
+    pub(super) fn finish(mut self, trace_ids: impl Iterator<Item = [u8; 16]>) -> Vec<Summarized> {
         let names: ServiceNames = self.0.values().flat_map(Draft::service_ids).collect();
         trace_ids.filter_map(|id| self.0.remove(&id)?.finish(TraceId::new(id)?, &names)).collect()
     }
@@ -273,6 +289,8 @@ impl Accumulator for Summaries {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
         let asked = self.question.matches(matches.slice, matches.mask, guard)?;
+        let sets = self.sets.iter().map(|set| set.matches(matches.slice, matches.mask, guard));
+        let sets = sets.collect::<Result<Vec<_>, _>>()?;
         if matches.is_damaged() {
             return Ok(());
         }
@@ -310,6 +328,7 @@ impl Accumulator for Summaries {
                 stream: batch.streams()[stream as usize].clone(),
             };
             draft.add(&span, service);
+            draft.sets |= sets.iter().rfold(0, |bits, set| bits << 1 | u64::from(set.has(place)));
             let rank = Rank::of(&span);
             // Outlines leave most of the memory to the rest of the query.
             let has_room = draft.outlines.len() < OUTLINES_MAX && 2 * self.outline_bytes < guard.free_bytes();

@@ -38,3 +38,10 @@ fn parents_in_a_circle_and_spans_without_ids_are_drawn_once() {
     let text = drawn(&answer, 80);
     assert_eq!(text.lines().count(), 5, "{text}");
 }
+
+#[test]
+fn a_wrong_clock_is_named_below_the_headline() {
+    let trace = json!({ "clock_skews": [{ "message": "the clock of stock is 5 s behind" }] });
+    let text = drawn(&json!({ "trace": trace, "spans": [span("a", "", "shop", 0, 1)] }), 80);
+    assert_eq!(text.lines().nth(1), Some("the clock of stock is 5 s behind"));
+}

@@ -38,6 +38,8 @@ export interface TraceSummary {
   spans: number;
   errors: number;
   matched?: number;
+  /** Services whose clock differs from that of the root; negative when it is behind. */
+  clock_skews?: { service: string; offset_nano: number }[];
   services: { service: string; spans: number; errors: number }[];
 }
 

@@ -81,6 +81,7 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
   return (
     <>
       <Finding root={root} cause={cause} slow={slow} usual={usual} />
+      <Clocks trace={trace} />
       <div class="bar">
         <span>
           <b>{text().spans(count(tree.nodes.length))}</b> {facts.join(', ')}
@@ -107,6 +108,13 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
       </div>
     </>
   );
+}
+
+/** A line for each service whose clock differs from that of the root. */
+export function Clocks({ trace }: { trace: Pick<Trace, 'trace'> }) {
+  // The offset is an estimate, so two digits are enough.
+  const by = (nanos: number) => duration(Number(Math.abs(nanos).toPrecision(2)));
+  return <>{trace.trace?.clock_skews?.map(({ service, offset_nano }) => <p key={service} class="cut">{text().clock(service, by(offset_nano), offset_nano < 0)}</p>)}</>;
 }
 
 interface Told {

@@ -19,7 +19,9 @@ export function recordsOf(span: Span, { logs, has_more_logs }: Pick<Trace, 'logs
   // The service of a span may be shown with its namespace.
   const ofService = logs.filter(({ service }) => service && `${span.service}.`.startsWith(`${service}.`));
   const mayBeLeftOut = has_more_logs && ofService.some((record) => record.span_id);
-  if (mayBeLeftOut || logs.some((record) => record.span_id === span.span_id)) return { q: `${ofTrace} span_id:${span.span_id}`, label: text().records };
+  // Stored records have the id that the span was sent with.
+  const id = span.attributes?.['outrigger.sent_span_id'] ?? span.span_id;
+  if (mayBeLeftOut || logs.some((record) => record.span_id === span.span_id)) return { q: `${ofTrace} span_id:${String(id)}`, label: text().records };
   const record = ofService.find(({ service }) => service === span.service) ?? ofService[0];
   return record ? { q: `${ofTrace} ${condition('service', record.service)}`, label: text().serviceRecords } : { q: ofTrace, label: text().traceRecords };
 }

@@ -1,8 +1,8 @@
 import { render, type ComponentChild } from 'preact';
 import { expect, test } from 'vitest';
 import type { Record_ } from '../../api/client';
-import type { Span } from '../../parts/spans';
-import { Finding } from '.';
+import type { Span, TraceSummary } from '../../parts/spans';
+import { Clocks, Finding } from '.';
 import { Logs, recordsOf } from './logs';
 import { causeOf, treeOf, type Node } from './tree';
 
@@ -38,4 +38,15 @@ test('the headline says that a span failed, and with which status', () => {
 
 test('the lines of a sidecar are marked', () => {
   expect(textsOf(<Logs records={[record('cart', { resource }), record('web')]} begun={null} chosen="" id="t" />, 'li p')).toEqual(['sidecar in GET /', 'GET /']);
+});
+
+test('a wrong clock is named', () => {
+  const trace = { clock_skews: [{ service: 'stock', offset_nano: -5.003e9 }, { service: 'bank', offset_nano: 3e8 }] } as TraceSummary;
+  const lines = textsOf(<Clocks trace={{ trace }} />, 'p').map((line) => line.split('. ')[0]);
+  expect(lines).toEqual(['The clock of stock is 5.00 s behind', 'The clock of bank is 300 ms ahead']);
+});
+
+test('a span that got a new id leads to the records with the id that it was sent with', () => {
+  const renamed = { ...span, attributes: { 'outrigger.sent_span_id': 'b' } };
+  expect(recordsOf(renamed, { logs: [record('cart', { span_id: 'a' })], has_more_logs: false }).q).toBe('trace_id:t span_id:b');
 });

@@ -1,5 +1,5 @@
-// The spans of a trace as a tree, in the order in which they are drawn. Nothing is corrected: a span whose parent is missing
-// stands as a root of its own and is counted, and a clock that runs ahead is seen as it is.
+// The spans of a trace as a tree, in the order in which they are drawn. The server sends each span once, with an id of its own. A
+// span whose parent is missing is a root of its own and is counted, and times are drawn as they were sent.
 import type { Span } from '../../parts/spans';
 
 export interface Node {
@@ -34,8 +34,6 @@ export function treeOf(spans: Span[]): Tree {
   for (const sent of spans) {
     // One that came without an id, or with one that means nothing, is told apart by its place in the store.
     const span = sent.span_id ? sent : { ...sent, span_id: `#${sent.sequence}` };
-    // A span that came twice is one span.
-    if (byId.has(span.span_id)) continue;
     const start = Number(BigInt(span.time_unix_nano) - begun);
     byId.set(span.span_id, { span, start, end: start + Math.max(0, span.duration_nano), depth: 0, parent: null, children: [], below: 0, failure: null });
   }

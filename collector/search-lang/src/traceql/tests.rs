@@ -1,0 +1,105 @@
+use super::*;
+use basics::Timestamp;
+use model::{Comparison, Present, Signal};
+
+fn ours(query: &str) -> Filter {
+    crate::parse(query, Present { signal: Signal::Spans, ..Present::from(Timestamp(0)) }).unwrap()
+}
+
+/// The selector is the filter that our own query makes.
+#[track_caller]
+fn check(selector: &str, query: &str) {
+    assert_eq!(parse(selector).unwrap().filter, TraceFilter::Spans(ours(query)), "{selector}");
+}
+
+#[track_caller]
+fn check_refused(query: &str, place: &str, part: &str) {
+    let mistake = parse(query).unwrap_err();
+    assert_eq!(&query[mistake.span.clone()], place, "{mistake}");
+    assert!(mistake.message.contains(part), "{mistake}");
+}
+
+#[test]
+fn selectors_are_the_filters_of_our_own_search() {
+    check("{}", "");
+    check("{ true } with (most_recent=true) // newest", "");
+    check(r#"{resource.service.name="cart"&&name=`GET /a`}"#, r#"service=cart name="GET /a""#);
+    check(
+        "{ status = error || kind = server && span:duration >= 1.5s }",
+        "status=error OR (kind=server duration>=1.5s)",
+    );
+    check("{ !(span.http.status_code < 500) && -1.5 < .x }", "NOT http.status_code<500 x>-1.5");
+    check("{ status != error && kind = unspecified }", "NOT status=error NOT kind:*");
+    check(r#"{ span."my \"key\"".b = "a\\b" }"#, r#""my \"key\".b"="a\\b""#);
+    check("{ .a != 1 } | { .b = nil } | { resource.c/d != nil }", "a:* NOT a=1 NOT b:* c/d:*");
+    check(r#"{ .url =~ "a\\.b|c\d" }"#, r"url:/^(?:a\.b|c\d)$/");
+    check(r#"{ .url !~ "a" }"#, "url:* NOT url:/^(?:a)$/");
+    check(r#"{ .service.name =~ "a\\.b|c" }"#, r"service:/^(?:a\.b|c)$/ OR service in (a.b, c)");
+    check("{ .cached && nestedSetParent<0 }", "cached=true NOT parent_span_id:*");
+    check(
+        r#"{ span:id = "AB" && event:name = "x" && event.k = 1 }"#,
+        "span_id=00000000000000ab events.name=x events.attributes.k=1",
+    );
+}
+
+#[test]
+fn conditions_on_whole_traces_stand_beside_those_on_one_span() {
+    let filter = |query| parse(query).unwrap().filter;
+    let (spans, root) = (|query| TraceFilter::Spans(ours(query)), TraceFilter::Root(ours("service=a")));
+    let both = TraceFilter::And(vec![spans("a=1"), spans("b=2")]);
+    assert_eq!(filter("{.a=1} && {.b=2} || ({})"), TraceFilter::Or(vec![both, spans("")]));
+    assert_eq!(
+        filter(r#"{ .a=1 && rootServiceName="a" && .b=2 && trace:duration>1us }"#),
+        TraceFilter::And(vec![spans("a=1 b=2"), root, TraceFilter::Duration(Comparison::Greater, 1_000)])
+    );
+}
+
+#[test]
+fn compared_and_selected_attributes_are_listed_once() {
+    let query = parse("{ span.a = 1 || .a = 2 } | select(resource.service.name, span:status, event.b)").unwrap();
+    assert_eq!(
+        query.attributes.iter().map(|attribute| &*attribute.key).collect::<Vec<_>>(),
+        ["a", "service.name", "status", "b"]
+    );
+}
+
+#[test]
+fn what_is_not_understood_leads_to_our_own_search() {
+    for (query, place) in [
+        ("{} >> {}", ">>"),
+        ("{} ~ {}", "~"),
+        ("{} | count() > 2", "count"),
+        ("{} | rate() by (name)", "rate"),
+        ("{ .a + 1 > 2 }", "+"),
+        ("{ .a = .b }", ".b"),
+        ("{ span:childCount > 1 }", "span:childCount"),
+        (r#"{ !(rootName = "a" && .b) }"#, "!"),
+    ] {
+        check_refused(query, place, "outrigger traces");
+    }
+}
+
+#[test]
+fn a_mistake_has_its_place() {
+    check_refused("{ .a = }", "}", "an attribute or a value is expected");
+    check_refused("{ .a = 1", "{ .a = 1", "ends where `}` is expected");
+    check_refused(r#"{ .a = "b }"#, r#""b }"#, "not closed");
+    check_refused(r#"{ .a =~ "a)|(b" }"#, r#""a)|(b""#, "invalid regular expression");
+    check_refused("{ status = server }", "server", "unset, ok, error");
+    check_refused(r#"{ duration > "1s" }"#, r#""1s""#, "100ms");
+}
+
+#[test]
+fn hostile_queries_are_refused() {
+    let message = |query: String| parse(&query).unwrap_err().message;
+    assert!(message("(".repeat(9_000)).contains("nested"));
+    assert!(message(format!("{{{}", "!".repeat(9_000))).contains("nested"));
+    assert!(message("{}|".repeat(2_000)).contains("conditions"));
+    assert!(message(" ".repeat(20_000)).contains("bytes"));
+    assert!(message(r#"{.a=~"\\w{999}{999}"}"#.into()).contains("too large"));
+}
+
+#[test]
+fn no_seed_or_neighbour_breaks_the_parser() {
+    testkit::fuzz_corpus::replay("traceql", testkit::fuzz_corpus::Effort::default(), crate::fuzz::traceql);
+}

@@ -1,0 +1,109 @@
+//! Splits TraceQL into signs, words and texts.
+
+use crate::error::SearchLangError;
+use std::ops::Range;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Token<'t> {
+    /// An operator or a bracket.
+    Sign(&'static str),
+    /// An attribute, a keyword, a number or a duration, as written.
+    Word(&'t str),
+    /// What is in quotes, with its escapes resolved.
+    Text(String),
+}
+
+/// A longer sign comes before those that it begins with.
+const SIGNS: [&str; 37] = [
+    "!>>", "!<<", "&>>", "&<<", "&&", "||", "=~", "!~", "!=", ">=", "<=", ">>", "<<", "!>", "!<", "&>", "&<", "&~",
+    "=", "<", ">", "~", "!", "|", "&", "{", "}", "(", ")", ",", "+", "-", "*", "/", "%", "^", "'",
+];
+/// The words that are values.
+const KEYWORDS: [&str; 12] = [
+    "true",
+    "false",
+    "nil",
+    "ok",
+    "error",
+    "unset",
+    "unspecified",
+    "internal",
+    "server",
+    "client",
+    "producer",
+    "consumer",
+];
+
+impl Token<'_> {
+    pub(super) fn is_value(&self) -> bool {
+        match self {
+            Token::Sign(_) => false,
+            Token::Word(word) => KEYWORDS.contains(word) || is_numeric(word),
+            Token::Text(_) => true,
+        }
+    }
+}
+
+fn is_numeric(text: &str) -> bool {
+    text.strip_prefix('-').unwrap_or(text).starts_with(|first: char| first.is_ascii_digit())
+}
+
+pub(super) fn tokens(text: &str) -> Result<Vec<(Token<'_>, Range<usize>)>, SearchLangError> {
+    let (mut tokens, mut rest) = (Vec::new(), text.trim_start());
+    while !rest.is_empty() {
+        let start = text.len() - rest.len();
+        let unclosed = || SearchLangError::new(start..text.len(), "a quote or a comment is not closed");
+        let (token, behind) = if rest.starts_with("//") {
+            (None, rest.split_once('\n').map_or("", |(_, behind)| behind))
+        } else if rest.starts_with("/*") {
+            (None, rest.split_once("*/").ok_or_else(unclosed)?.1)
+        } else if let Some(raw) = rest.strip_prefix('`') {
+            raw.split_once('`').map(|(raw, behind)| (Some(Token::Text(raw.into())), behind)).ok_or_else(unclosed)?
+        } else if rest.starts_with('"') {
+            quoted(rest).map(|(text, behind)| (Some(Token::Text(text)), behind)).ok_or_else(unclosed)?
+        } else if let Some(sign) = SIGNS.into_iter().find(|sign| rest.starts_with(sign) && !is_numeric(rest)) {
+            (Some(Token::Sign(sign)), &rest[sign.len()..])
+        } else {
+            let (word, behind) = rest.split_at(rest.len() - behind_word(rest).ok_or_else(unclosed)?.len());
+            (Some(Token::Word(word)), behind)
+        };
+        tokens.extend(token.map(|token| (token, start..text.len() - behind.len())));
+        rest = behind.trim_start();
+    }
+    Ok(tokens)
+}
+
+/// A word may have pieces in quotes: `span."my key"`.
+fn behind_word(mut rest: &str) -> Option<&str> {
+    loop {
+        rest = rest.trim_start_matches(|next: char| !next.is_whitespace() && !"{}()=~!<>&|^,\"".contains(next));
+        if !rest.starts_with('"') {
+            return Some(rest);
+        }
+        rest = quoted(rest)?.1;
+    }
+}
+
+/// Reads a text that begins with a double quote, and returns what follows it. An unknown escape keeps its backslash, as
+/// regular expressions need it.
+pub(super) fn quoted(text: &str) -> Option<(String, &str)> {
+    let (mut read, mut characters) = (String::new(), text.strip_prefix('"')?.chars());
+    loop {
+        match characters.next()? {
+            '"' => return Some((read, characters.as_str())),
+            '\\' => match characters.next()? {
+                'n' => read.push('\n'),
+                'r' => read.push('\r'),
+                't' => read.push('\t'),
+                plain @ ('"' | '\\') => read.push(plain),
+                'u' => {
+                    let (digits, behind) = characters.as_str().split_at_checked(4)?;
+                    read.push(char::from_u32(u32::from_str_radix(digits, 16).ok()?)?);
+                    characters = behind.chars();
+                }
+                other => read.extend(['\\', other]),
+            },
+            other => read.push(other),
+        }
+    }
+}

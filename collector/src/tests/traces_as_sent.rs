@@ -1,0 +1,149 @@
+//! Copies, shared ids, wrong clocks, long jobs and messages: the native API, the journey and Jaeger's APIs agree.
+
+use super::harness::{Harness, JSON, post};
+use basics::Clock;
+use serde_json::{Value, json};
+use service::SystemClock;
+
+pub(super) const SERVER: u8 = 2;
+pub(super) const CLIENT: u8 = 3;
+
+/// Sends spans whose times are milliseconds after `base`, a whole second ten minutes ago.
+pub(super) struct Sender {
+    pub(super) collector: Harness,
+    pub(super) base_seconds: i64,
+}
+
+pub(super) fn trace_id(number: u32) -> String {
+    format!("{number:032x}")
+}
+
+impl Sender {
+    pub(super) fn start() -> Sender {
+        Sender { collector: Harness::start(), base_seconds: SystemClock::new().now().0 / 1_000_000_000 - 600 }
+    }
+
+    /// A span in OTLP's JSON, named after its service; parent 0 is none.
+    pub(super) fn span(
+        &self,
+        service: &str,
+        kind: u8,
+        (trace, id, parent): (u32, u8, u8),
+        start: i64,
+        millis: i64,
+    ) -> Value {
+        let time = |millis: i64| ((self.base_seconds * 1_000 + millis) * 1_000_000).to_string();
+        json!({
+            "service": service, "name": service, "kind": kind, "traceId": trace_id(trace), "spanId": format!("{id:016x}"),
+            "parentSpanId": if parent == 0 { String::new() } else { format!("{parent:016x}") },
+            "startTimeUnixNano": time(start), "endTimeUnixNano": time(start + millis),
+        })
+    }
+
+    pub(super) async fn send(&self, spans: &[Value]) {
+        let of_service = |span: &Value| {
+            let resource = [("service.name", &span["service"]), ("region", &json!("eu"))];
+            let resource = resource.map(|(key, value)| json!({ "key": key, "value": { "stringValue": value } }));
+            json!({ "resource": { "attributes": resource }, "scopeSpans": [{ "spans": [span] }] })
+        };
+        let body = json!({ "resourceSpans": spans.iter().map(of_service).collect::<Value>() }).to_string();
+        assert_eq!(self.collector.otlp(post("/v1/traces", &[("content-type", JSON)], body)).await.status, 200);
+        self.collector.wait_for_spans().await;
+    }
+
+    pub(super) async fn get(&self, target: &str) -> Value {
+        let (status, answer) = self.collector.get(target).await;
+        assert_eq!(status, 200, "{target}: {answer}");
+        answer
+    }
+
+    /// Checks with the spans in memory, then in parts.
+    pub(super) async fn check(&self, check: impl AsyncFn()) {
+        check().await;
+        self.collector.seal_spans();
+        check().await;
+    }
+}
+
+/// A member of each item of a list.
+pub(super) fn each(list: &Value, pointer: &str) -> Value {
+    list.as_array().unwrap().iter().map(|item| item.pointer(pointer).cloned().unwrap_or_default()).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_api_shows_copies_once_and_a_shared_id_as_two_spans() {
+    let sender = Sender::start();
+    let (call, answer) = (sender.span("shop", CLIENT, (1, 1, 0), 0, 90), sender.span("pay", SERVER, (1, 1, 0), 5, 80));
+    sender.send(&[call, answer.clone()]).await;
+    sender.send(&[answer, sender.span("pay", CLIENT, (1, 2, 1), 10, 20)]).await;
+    let id = trace_id(1);
+    let check = async || {
+        let native = sender.get(&format!("/api/v1/traces/{id}")).await;
+        let ids = each(&native["spans"], "/span_id");
+        assert_eq!(each(&native["spans"], "/parent_span_id"), json!([null, ids[0], ids[1]]));
+        assert!(ids[0] != ids[1] && native["spans"][1]["attributes"]["outrigger.sent_span_id"] == ids[0], "{native}");
+        assert_eq!(sender.get("/api/v1/traces/search").await["traces"][0]["spans"], 3);
+        assert_eq!(each(&sender.get(&format!("/api/traces/{id}")).await["data"][0]["spans"], "/spanID"), ids);
+        let journey = sender.get(&format!("/api/v1/traces/{id}/journey")).await;
+        let steps = &journey["traces"][0]["steps"];
+        assert_eq!(
+            ["/name", "/depth", "/times"].map(|key| each(steps, key)),
+            [json!(["shop", "pay"]), json!([0, 1]), json!([1, 1])]
+        );
+        assert_eq!(each(&sender.get("/tempo/api/search").await["traces"][0]["spanSets"][0]["spans"], "/spanID"), ids);
+    };
+    sender.check(check).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_api_names_a_wrong_clock_and_keeps_the_times() {
+    const WARNING: &str = "the clock of stock is 5 s behind";
+    let sender = Sender::start();
+    let spans = [sender.span("stock", SERVER, (1, 2, 1), -4_980, 160), sender.span("shop", SERVER, (1, 1, 0), 0, 200)];
+    sender.send(&spans).await;
+    let id = trace_id(1);
+    let check = async || {
+        let native = sender.get(&format!("/api/v1/traces/{id}")).await;
+        let skews = json!([{ "service": "stock", "offset_nano": -5_000_000_000i64, "message": WARNING }]);
+        assert_eq!(each(&native["spans"], "/time_unix_nano"), each(&json!(spans), "/startTimeUnixNano"));
+        let (listed, journey) =
+            (sender.get("/api/v1/traces/search").await, sender.get(&format!("/api/v1/traces/{id}/journey")).await);
+        for trace in [&native["trace"], &listed["traces"][0], &journey["traces"][0]] {
+            assert_eq!((&trace["clock_skews"], &trace["duration_nano"]), (&skews, &json!(200_000_000)));
+        }
+        assert_eq!(each(&journey["traces"][0]["steps"], "/share"), json!([0.2, 0.8]));
+        let jaeger = &sender.get(&format!("/api/traces/{id}")).await["data"][0];
+        assert_eq!(
+            (&jaeger["warnings"], each(&jaeger["spans"], "/warnings")),
+            (&json!([WARNING]), json!([null, [WARNING]]))
+        );
+        for path in ["/api/v3/traces", "/tempo/api/traces"] {
+            assert!(sender.get(&format!("{path}/{id}")).await.to_string().contains(WARNING), "{path}");
+        }
+    };
+    sender.check(check).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_long_job_that_just_ended_is_found_and_its_message_is_a_dependency() {
+    let sender = Sender::start();
+    let (mut send, mut job) =
+        (sender.span("order", 4, (1, 1, 0), -7_201_000, 5), sender.span("bill", 5, (2, 1, 0), -7_200_000, 7_200_000));
+    send["attributes"] = json!([{ "key": "messaging.system", "value": { "stringValue": "kafka" } }]);
+    job["links"] = json!([{ "traceId": trace_id(1), "spanId": send["spanId"] }]);
+    job["traceState"] = json!("ot=th:c");
+    sender.send(&[send, job]).await;
+    let (found, since) = (json!([trace_id(2)]), sender.base_seconds - 300);
+    let check = async || {
+        assert_eq!(each(&sender.get("/api/v1/traces/search?since=1h").await["traces"], "/trace_id"), found);
+        assert_eq!(each(&sender.get(&format!("/api/traces?start={since}000000")).await["data"], "/traceID"), found);
+        assert_eq!(each(&sender.get(&format!("/tempo/api/search?start={since}")).await["traces"], "/traceID"), found);
+        assert_eq!(
+            each(&sender.get("/api/v1/services/bill/operations?since=1h").await["operations"], "/requests"),
+            json!([4])
+        );
+        let calls = sender.get("/api/dependencies").await;
+        assert_eq!(calls["data"], json!([{ "parent": "order", "child": "bill", "callCount": 4, "source": "" }]));
+    };
+    sender.check(check).await;
+}
