@@ -148,7 +148,7 @@ services:
       timeout: 20s
       start_period: 60s
 
-  # Reads metrics and traces from the collector.
+  # Reads logs, metrics and traces from the collector.
   grafana:
     image: grafana/grafana:13.2.3
     depends_on: [collector]

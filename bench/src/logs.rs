@@ -83,6 +83,13 @@ fn measure_day(run: &mut DayRun<'_>, records: u64) -> io::Result<u64> {
     for figure in FIGURES {
         run.ask(figure.name, &process, || (figure.ask)(&asking, &mut asker));
     }
+    match asking::loki_over_own(&asking, &mut asker) {
+        Ok(ratio) => run.put("q_loki_over_own_p50", format!("{ratio:.2}")),
+        Err(error) => {
+            run.report.line(&format!("q_loki_over_own_p50: {error}"));
+            run.miss(&["q_loki_over_own_p50"]);
+        }
+    }
     run.tell_memory("the questions", &process)?;
     run.compress(&process, &fleet, stored.size, ["logs_bytes_per_record", "logs_bytes_over_zstd19"])?;
     send_live(run, &process, &fleet, &questions, stored.per_second);

@@ -1,7 +1,9 @@
 //! The boards of `dashboards/`, as Grafana would fill them: its types, a real fleet behind a real Prometheus, and where a click
 //! on a panel leads.
 
+use crate::cache::CacheProcess;
 use crate::endings::{PATIENCE, balanced, balanced_spans, stopped_cleanly};
+use crate::queue::QueueProcess;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,6 +18,9 @@ use tests::environment::{real_input_dir, repository, require_program};
 use tests::prometheus::{Prometheus, Series};
 use tests::real_input::{Encoding, Fleet};
 
+/// The variable that names the data source of logs.
+const LOGS: &str = "${logs}";
+
 fn board_files() -> Vec<PathBuf> {
     let files = fs::read_dir(repository().join("dashboards")).unwrap().map(|entry| entry.unwrap().path());
     let mut boards: Vec<PathBuf> = files.filter(|path| path.extension().is_some_and(|end| end == "json")).collect();
@@ -29,6 +34,8 @@ pub(crate) struct Question {
     /// Board and panel.
     pub(crate) place: String,
     pub(crate) expression: String,
+    /// The variable that names its data source.
+    source: String,
     /// True for a table, which shows one moment.
     is_of_now: bool,
     /// Where clicks lead.
@@ -55,6 +62,7 @@ pub(crate) fn questions(path: &Path) -> Vec<Question> {
         questions.push(Question {
             place: format!("{} / variable {}", text(&board["title"]), text(&variable["name"])),
             expression: format!("count by ({label}) ({})", filled(metric)),
+            source: text(&variable["datasource"]["uid"]).to_owned(),
             is_of_now: true,
             links: Vec::new(),
         });
@@ -68,6 +76,7 @@ pub(crate) fn questions(path: &Path) -> Vec<Question> {
         questions.extend(list(&panel["targets"]).into_iter().map(|target| Question {
             place: format!("{} / {}", text(&board["title"]), text(&panel["title"])),
             expression: filled(text(&target["expr"])),
+            source: text(&target.get("datasource").unwrap_or(&panel["datasource"])["uid"]).to_owned(),
             is_of_now: target["instant"] == true,
             links: links.clone(),
         }));
@@ -75,18 +84,22 @@ pub(crate) fn questions(path: &Path) -> Vec<Question> {
     questions
 }
 
-/// The queries that Grafana sends when a user goes from a span to the metrics of its service.
-fn questions_of_spans() -> Vec<Question> {
+/// The queries that Grafana sends when a user goes from a span to the metrics of its service, or to the logs of its trace.
+fn questions_of_spans(trace_id: &str) -> Vec<Question> {
     let sources = fs::read_to_string(repository().join("dashboards/provisioning/datasources/outrigger.yaml")).unwrap();
     let queries = sources.lines().filter_map(|line| line.trim_start().strip_prefix("query: "));
     let question = |query: &str| Question {
         place: "from a span".to_owned(),
-        expression: query.replace("$$__tags", "service=\"cart\""),
+        expression: query
+            .trim_matches('\'')
+            .replace("$$__tags", "service=\"cart\"")
+            .replace("$${__span.traceId}", trace_id),
+        source: if query.starts_with("'{") { LOGS } else { "" }.to_owned(),
         is_of_now: false,
         links: Vec::new(),
     };
     let questions: Vec<Question> = queries.map(question).collect();
-    assert_eq!(questions.len(), 2);
+    assert_eq!(questions.len(), 6, "three for each source of traces");
     questions
 }
 
@@ -233,8 +246,14 @@ fn use_the_rest(process: &OutriggerProcess, queue: SocketAddr) {
     let rejected = post(process.otlp_http, "/v1/logs", "application/json", &late.to_string());
     assert!(rejected.text().contains("rejectedLogRecords"), "{}", rejected.text());
     assert_eq!(post(process.otlp_http, "/v1/logs", "application/json", "{").status, 400);
+    use_queue(queue);
+}
+
+fn use_queue(queue: SocketAddr) {
     for path in ["messages", "subscriptions/billing/pull"] {
-        let answer = post(queue, &format!("/api/v1/queue/topics/orders/{path}"), "application/json", "{}");
+        let mut connection = HttpConnection::connect(queue, NETWORK_DEADLINE).unwrap();
+        let path = format!("/api/v1/queue/topics/orders/{path}");
+        let answer = connection.request("POST", &path, &[("content-type", "application/json")], b"{}").unwrap();
         assert!(answer.status < 300, "{}", answer.text());
     }
 }
@@ -259,7 +278,7 @@ struct Bereft {
 }
 
 impl Bereft {
-    fn start(dir: &Path) -> Bereft {
+    fn start(dir: &Path, more_yaml: &str) -> Bereft {
         let make = ["token", "new", "shop", "--scope", "query,admin,cache"];
         let made = Command::new(binary_path()).args(make).output().unwrap();
         let [token_file, hashes] = ["token", "tokens.yaml"].map(|name| dir.join(name));
@@ -270,7 +289,7 @@ impl Bereft {
             "security: {{ token_file: \"{}\" }}\n\
              queue: {{ http: {{ listen: \"127.0.0.1:0\" }} }}\n\
              cache: {{ resp: {{ listen: \"{resp}\" }}, http: {{ listen: \"{http}\" }}, backend: {{ url: \"redis://127.0.0.1:1\" }}, \
-             namespaces: [{{ name: user, near: true }}], services: [{{ name: shop }}] }}\n",
+             namespaces: [{{ name: user, near: true }}], services: [{{ name: shop }}] }}\n{more_yaml}",
             hashes.display()
         );
         let mut process = OutriggerProcess::start(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir) }).unwrap();
@@ -312,6 +331,16 @@ fn answer(prometheus: &Prometheus, question: &Question) -> Vec<Series> {
             return found;
         }
         assert!(begun.elapsed() < PATIENCE, "{}: no data for {expression}: {found:?}", question.place);
+        std::thread::sleep(Duration::from_millis(200));
+    }
+}
+
+/// Looks until a question about logs finds lines.
+#[track_caller]
+fn finds_lines(process: &OutriggerProcess, question: &Question) {
+    let begun = Instant::now();
+    while crate::loki::panel_lines(process.web, &question.expression).is_empty() {
+        assert!(begun.elapsed() < PATIENCE, "{}: no lines for {}", question.place, question.expression);
         std::thread::sleep(Duration::from_millis(200));
     }
 }
@@ -369,7 +398,7 @@ fn prometheus_counts_each_request_of_the_fleet_and_every_panel_has_data() {
     );
     let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
     let other_dir = tempfile::tempdir().unwrap();
-    let bereft = Bereft::start(other_dir.path());
+    let bereft = Bereft::start(other_dir.path(), "");
     bereft.ask_in_vain();
     let targets = [("collector", process.web), ("cache-proxy", bereft.http)];
     let prometheus = Prometheus::start(dir.path(), &bereft.token_file, &targets);
@@ -428,16 +457,26 @@ fn prometheus_counts_each_request_of_the_fleet_and_every_panel_has_data() {
     for path in board_files() {
         let is_of_fleet = ["services.json", "gateway.json"].iter().any(|name| path.ends_with(name));
         for question in questions(&path) {
+            if question.source == LOGS {
+                finds_lines(&process, &question);
+                continue;
+            }
             let found = answer(&prometheus, &question);
             question.links.iter().for_each(|link| follow(&process, link, &found[0].labels, &question.place));
             if is_of_fleet {
                 answer(&ours[0], &question);
             } else if path.ends_with("collector.json") {
-                answer(&ours[1], &question);
+                answer(&ours[usize::from(question.source != "${fleet}")], &question);
             }
         }
     }
-    for question in questions_of_spans() {
+    let traced =
+        get(process.web, "/api/v1/logs/search?q=trace_id:*&limit=1", NETWORK_DEADLINE).unwrap().json().unwrap();
+    for question in questions_of_spans(traced["records"][0]["trace_id"].as_str().unwrap()) {
+        if question.source == LOGS {
+            finds_lines(&process, &question);
+            continue;
+        }
         answer(&prometheus, &question);
         answer(&ours[0], &question);
     }
@@ -446,4 +485,24 @@ fn prometheus_counts_each_request_of_the_fleet_and_every_panel_has_data() {
     balanced(&process);
     stopped_cleanly(process);
     assert!(bereft.process.terminate(PATIENCE).unwrap().success());
+}
+
+#[test]
+fn the_boards_of_cache_and_queue_are_filled_by_processes_that_report_by_otlp() {
+    let [dir, queue_dir, other_dir] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let collector = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let telemetry =
+        format!("telemetry: {{ otlp: {{ endpoint: \"http://{}\", metrics_interval: 1s }} }}\n", collector.otlp_grpc);
+    let (cache, queue) = (CacheProcess::start(&telemetry), QueueProcess::start_with(queue_dir.path(), &telemetry));
+    let bereft = Bereft::start(other_dir.path(), &telemetry);
+    bereft.ask_in_vain();
+    assert!(use_cache(cache.resp, "").contains("kim"));
+    use_queue(queue.address);
+    let ours = Prometheus::at(collector.web, None);
+    for board in ["cache.json", "queue.json"] {
+        questions(&repository().join("dashboards").join(board))
+            .iter()
+            .for_each(|question| drop(answer(&ours, question)));
+    }
+    assert!(ours.now("min_over_time(outrigger_queue_wal_limit_bytes[4m]) == 0").is_empty(), "a gauge began at 0");
 }

@@ -16,6 +16,7 @@ mod connection;
 mod settings;
 mod stream;
 mod watch;
+mod websocket;
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -34,6 +35,7 @@ pub use accept::Listener;
 pub use body::{Body, BodyError, BoxError, ResponseBody};
 pub use collect::{BodyLimits, CollectError, Pieces, collect, next_data, paid};
 pub use settings::ServerSettings;
+pub use websocket::accept_websocket;
 
 use crate::access_control::AccessControl;
 use crate::connections::{ConnectionSlot, Connections};

@@ -33,8 +33,18 @@ impl Asked {
 
     /// Asks for `target`, and fails when the answer is not whole. `query` is what the question is called when it fails.
     pub(crate) fn ask(&mut self, query: &str, target: &str) -> io::Result<(Duration, Value)> {
+        self.ask_with(query, target, &[])
+    }
+
+    /// Like [`Asked::ask`], with headers.
+    pub(crate) fn ask_with(
+        &mut self,
+        query: &str,
+        target: &str,
+        headers: &[(&str, &str)],
+    ) -> io::Result<(Duration, Value)> {
         let begun = Instant::now();
-        let answer = self.0.request("GET", target, &[], &[])?;
+        let answer = self.0.request("GET", target, headers, &[])?;
         let delay = begun.elapsed();
         if answer.status != 200 {
             return Err(io::Error::other(format!("{query} was answered {}: {}", answer.status, answer.text())));

@@ -5,6 +5,7 @@
 use super::known::{Known, NEWEST, Needle};
 use super::questions::{Question, Questions};
 use crate::day::{Answers, Asked, same};
+use crate::figures::p50;
 use basics::Timestamp;
 use model::TimeRange;
 use serde_json::Value;
@@ -50,6 +51,20 @@ fn newest_of_words(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers
         answers.push(delay, times.len() as u64);
     }
     Ok(answers)
+}
+
+/// The median time of a search for a word through Loki's API, over that through our own. Each is asked first in turn.
+pub(super) fn loki_over_own(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<f64> {
+    let (mut own, mut loki) = (Vec::new(), Vec::new());
+    for (number, question) in asking.questions.words.iter().enumerate() {
+        for is_loki in [number % 2 == 0, number % 2 == 1] {
+            match is_loki {
+                true => loki.push(asker.loki_search(&question.query, NEWEST)?),
+                false => own.push(asker.search(&question.query, NEWEST)?.0),
+            }
+        }
+    }
+    Ok(p50(&loki).as_secs_f64() / p50(&own).as_secs_f64())
 }
 
 fn needles(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
@@ -167,6 +182,18 @@ impl Asker {
             times.push(time.ok_or_else(|| io::Error::other(format!("a record has no time: {record}")))?);
         }
         Ok((delay, times))
+    }
+
+    /// Searches as Grafana does, and fails unless `limit` lines come that all have the word.
+    fn loki_search(&mut self, word: &str, limit: usize) -> io::Result<Duration> {
+        let (query, TimeRange { start, end }) = (format!("{{service_name=~\".+\"}} |= `{word}`"), self.range);
+        let parameters = format!("start={}&end={}&limit={limit}&query={}", start.0, end.0, percent_encoded(&query));
+        let headers = [("x-loki-response-encoding-flags", "categorize-labels")];
+        let (delay, page) = self.asked.ask_with(&query, &format!("/loki/api/v1/query_range?{parameters}"), &headers)?;
+        let streams = page["data"]["result"].as_array().into_iter().flatten();
+        let lines = streams.flat_map(|stream| stream["values"].as_array().into_iter().flatten());
+        let found = lines.filter(|line| line[1].as_str().is_some_and(|line| line.contains(word))).count();
+        same(&query, &found, &limit).map(|()| delay)
     }
 
     /// Asks for a histogram.

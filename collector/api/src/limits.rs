@@ -203,4 +203,4 @@ pub(crate) const ADVICE_SERVICES_MAX: usize = 20;
 pub(crate) const ADVICE_RECORDS_LEAST: u64 = 20;
 
 /// A search that found nothing looks for advice this long, and then goes without.
-pub(crate) const ADVICE_TIME: Duration = Duration::from_millis(300);
+pub(crate) const ADVICE_TIME: Duration = Duration::from_secs(1);

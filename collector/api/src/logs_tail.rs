@@ -9,6 +9,8 @@
 //! - a waiting client holds no snapshot, text or thread; its polls take turns with the queries of all tenants;
 //! - a stream ends when the process stops or its token no longer permits it, with an event that says so.
 //!
+//! Loki's tail is the same stream with other messages; see [`Subject`].
+//!
 //! Start at [`by_get`]; one step of a stream is [`Follower::next`].
 
 use crate::error::ApiError;
@@ -17,6 +19,7 @@ use crate::limits::{
     TAIL_BACKLOG_RECORDS, TAIL_CHUNK_BYTES, TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX, TAIL_INTERVAL,
     TAIL_QUIET_MAX, TAIL_RECORDS, TAIL_ROUND_MAX,
 };
+use crate::loki::LokiTail;
 use crate::params::{Params, given, parse_filter, snapshot_of};
 use crate::query_pool::Asker;
 use crate::question::{QUESTION_ERRORS, hold_regexes};
@@ -36,7 +39,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::openapi::{Example, Operation};
 use service::{Scope, Shutdown};
-use signals::RecordStore;
+use signals::Snapshot;
 use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -55,7 +58,7 @@ impl Tails {
     }
 
     /// Admits a client, or says why not.
-    fn admit(&self, tenant: &TenantName) -> Result<Slot, ApiError> {
+    pub(crate) fn admit(&self, tenant: &TenantName) -> Result<Slot, ApiError> {
         if self.stop.is_requested() {
             return Err(ApiError::new(ErrorClass::Unavailable, "the collector is stopping; try again soon"));
         }
@@ -136,18 +139,7 @@ async fn by_get(
         hold_regexes(&guard.for_series(), regex_bytes).map(|()| (filter, regex_bytes))
     };
     let (filter, regex_bytes) = state.pool.run(state.pool.asker(access.tenant()), read).await?;
-    let follower = Follower {
-        state,
-        access,
-        slot,
-        filter: Arc::new(filter),
-        regex_bytes,
-        start,
-        after: None,
-        quiet: Duration::ZERO,
-        has_ended: false,
-    };
-    let body = Body::new(TailBody { step: Some(Box::pin(follower.next())) });
+    let body = follow(state, access, slot, Subject::Events(Arc::new(filter), start), regex_bytes);
     let headers = [
         (header::CONTENT_TYPE, EVENT_STREAM),
         (header::CACHE_CONTROL, "no-store"),
@@ -157,20 +149,35 @@ async fn by_get(
     Ok((headers, body).into_response())
 }
 
+/// Starts a client's stream. Each frame of the body is a whole message, or whole events.
+pub(crate) fn follow(state: ApiState, access: Access, slot: Slot, subject: Subject, regex_bytes: usize) -> Body {
+    let (after, quiet) = (None, Duration::ZERO);
+    let follower =
+        Follower { state, access, slot, subject, regex_bytes, after, quiet, has_begun: false, has_ended: false };
+    Body::new(TailBody { step: Some(Box::pin(follower.next())) })
+}
+
+/// What a client follows, and in which protocol.
+#[derive(Clone)]
+pub(crate) enum Subject {
+    /// The matches of a filter, as server-sent events.
+    Events(Arc<Filter>, Start),
+    /// A LogQL query, as the messages of Loki's WebSocket, which has its own pings and its own end.
+    Loki(Arc<LokiTail>),
+}
+
 fn sequence(name: &'static str, text: &str) -> Result<u64, ApiError> {
     text.parse().map_err(|_| ApiError::parameter(name, format!("{name} is the sequence of a record")))
 }
 
 /// Where a stream begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Start {
+pub(crate) enum Start {
     /// After the newest record stored when the stream begins.
     Now,
     /// With the first record that is stored.
     First,
     Behind(u64),
-    /// It has begun.
-    Past,
 }
 
 /// One client's stream.
@@ -178,10 +185,10 @@ struct Follower {
     state: ApiState,
     access: Access,
     slot: Slot,
-    filter: Arc<Filter>,
+    subject: Subject,
     /// Reserved during each poll.
     regex_bytes: usize,
-    start: Start,
+    has_begun: bool,
     after: Option<u64>,
     /// How long nothing was sent.
     quiet: Duration,
@@ -189,11 +196,12 @@ struct Follower {
 }
 
 /// The result of a poll.
-enum TailPoll {
+pub(crate) enum TailPoll {
     /// Records from before a restart are being replayed.
     Replaying,
     Begun {
         after: Option<u64>,
+        text: Option<Bytes>,
     },
     Arrived {
         text: Option<Bytes>,
@@ -213,21 +221,21 @@ impl Follower {
                 return None;
             }
             if stop.is_requested() {
-                return Some(self.ended("stopping"));
+                return self.ended("stopping");
             }
             let look = self.look().await;
             // Checked after the poll, which may have waited for other queries.
             if !self.access.may_still(Scope::Query) {
                 self.access.tell_revoked("live tail");
-                return Some(self.ended("revoked"));
+                return self.ended("revoked");
             }
             match look {
                 TailPoll::Replaying => {}
-                TailPoll::Begun { after } => {
-                    self.after = after;
-                    self.start = Start::Past;
-                    let shown = after.map(|after| after.to_string());
-                    return Some((self, event(after, &Event::Begin { after: shown }).into()));
+                TailPoll::Begun { after, text } => {
+                    (self.after, self.has_begun) = (after, true);
+                    if let Some(text) = text {
+                        return Some((self, text));
+                    }
                 }
                 TailPoll::Arrived { text, next, has_more } => {
                     self.after = next;
@@ -240,7 +248,7 @@ impl Follower {
                     }
                 }
             }
-            if self.quiet >= TAIL_QUIET_MAX {
+            if self.quiet >= TAIL_QUIET_MAX && matches!(self.subject, Subject::Events(..)) {
                 self.quiet = Duration::ZERO;
                 // A comment with the stream's position, so a client that reconnects resumes from there.
                 let id = self.after.map(|after| format!("id: {after}\n")).unwrap_or_default();
@@ -254,59 +262,51 @@ impl Follower {
         }
     }
 
-    fn ended(mut self, reason: &'static str) -> (Follower, Bytes) {
+    fn ended(mut self, reason: &'static str) -> Option<(Follower, Bytes)> {
         self.has_ended = true;
         let text = event(self.after, &Event::End { reason });
-        (self, text.into())
+        matches!(self.subject, Subject::Events(..)).then(|| (self, text.into()))
     }
 
     async fn look(&self) -> TailPoll {
         let tenant = self.state.ingest.tenants().find(&self.slot.tenant);
-        let (store, start, after) = (self.state.store.clone(), self.start, self.after);
+        let (store, has_begun, after) = (self.state.store.clone(), self.has_begun, self.after);
         let pool = &self.state.pool;
-        let (filter, memory) = (self.filter.clone(), pool.text_memory(&self.slot.tenant));
+        let (subject, memory) = (self.subject.clone(), pool.text_memory(&self.slot.tenant));
         let regex_bytes = self.regex_bytes;
         let work = move |guard: &QueryGuard| {
             let regexes = guard.for_series();
-            hold_regexes(&regexes, regex_bytes).map(|()| look(&store, tenant, start, after, &filter, memory, guard))
+            hold_regexes(&regexes, regex_bytes)?;
+            let snapshot = snapshot_of(&store, tenant);
+            match subject {
+                _ if snapshot.is_replaying() || store.is_replaying() => Ok(TailPoll::Replaying),
+                Subject::Events(_, start) if !has_begun => Ok(begun(&snapshot, start)),
+                Subject::Events(filter, _) => {
+                    let (filter, records_max, backlog_max) = ((*filter).clone(), TAIL_RECORDS, TAIL_BACKLOG_RECORDS);
+                    let request = TailRequest { filter, after, records_max, backlog_max };
+                    Ok(arrived(query::tail(&snapshot, &request, guard)?, memory))
+                }
+                Subject::Loki(tail) if !has_begun => Ok(tail.begin(snapshot, &memory, guard)),
+                Subject::Loki(tail) => tail.arrived(&snapshot, after, &memory, guard),
+            }
         };
         let asker = Asker { within: TAIL_ROUND_MAX, ..pool.asker(&self.slot.tenant) };
-        // If there is no turn now, the next poll covers these records.
+        // If there is no turn now, or the poll fails, the next poll covers these records.
         let nothing = |_| TailPoll::Arrived { text: None, next: self.after, has_more: false };
         pool.run(asker, work).await.unwrap_or_else(nothing)
     }
 }
 
-fn look(
-    store: &RecordStore,
-    tenant: Option<basics::TenantId>,
-    start: Start,
-    after: Option<u64>,
-    filter: &Filter,
-    memory: MemoryBudget,
-    guard: &QueryGuard,
-) -> TailPoll {
-    let snapshot = snapshot_of(store, tenant);
-    if snapshot.is_replaying() || store.is_replaying() {
-        return TailPoll::Replaying;
-    }
-    let newest = newest_sequence(&snapshot);
-    match start {
-        Start::Now => return TailPoll::Begun { after: newest },
-        Start::First => return TailPoll::Begun { after: None },
+fn begun(snapshot: &Snapshot, start: Start) -> TailPoll {
+    let newest = newest_sequence(snapshot);
+    let after = match start {
+        Start::Now => newest,
+        Start::First => None,
         // The client cannot have seen an unstored sequence: it meant another store, or this one has lost all its data.
-        Start::Behind(after) => {
-            return TailPoll::Begun { after: newest.map(|newest| after.min(newest)).or(Some(after)) };
-        }
-        Start::Past => {}
-    }
-    let request =
-        TailRequest { filter: filter.clone(), after, records_max: TAIL_RECORDS, backlog_max: TAIL_BACKLOG_RECORDS };
-    match query::tail(&snapshot, &request, guard) {
-        Ok(answer) => arrived(answer, memory),
-        // The client has gone, or the filter failed this time: the stream keeps its position.
-        Err(_) => TailPoll::Arrived { text: None, next: after, has_more: false },
-    }
+        Start::Behind(after) => Some(newest.map_or(after, |newest| after.min(newest))),
+    };
+    let text = event(after, &Event::Begin { after: after.map(|after| after.to_string()) });
+    TailPoll::Begun { after, text: Some(text.into()) }
 }
 
 /// Writes what arrived as events, as much as one chunk takes.

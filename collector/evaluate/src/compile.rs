@@ -134,7 +134,8 @@ fn condition(filter: &Filter) -> Result<Node, QueryError> {
 fn text(target: &TextTarget, test: TextTest) -> Node {
     match target {
         TextTarget::Anywhere => Node::Condition(Condition::Anywhere(Box::new(test))),
-        TextTarget::Field(Field::Time) => Node::Nothing,
+        TextTarget::Field(Field::Time) | TextTarget::Printed(Field::Time) => Node::Nothing,
+        TextTarget::Printed(field) => Node::Condition(Condition::Text(field.clone(), Box::new(test.in_text_form()))),
         TextTarget::Field(field) => Node::Condition(Condition::Text(field.clone(), Box::new(test))),
     }
 }

@@ -35,6 +35,8 @@ pub(crate) struct TextTest {
     index: Option<IndexTest>,
     number: Option<Number>,
     in_bools: [bool; 2],
+    /// Arrays, maps and bytes are searched in their text form.
+    is_of_text_form: bool,
     memo: Memo,
 }
 
@@ -91,7 +93,12 @@ impl TextTest {
 
     fn new(matcher: TextMatcher, prefilter: Prefilter, index: Option<IndexTest>, number: Option<Number>) -> TextTest {
         let in_bools = [matcher.is_match("false"), matcher.is_match("true")];
-        TextTest { in_bools, matcher, prefilter, index, number, memo: Memo::default() }
+        TextTest { in_bools, matcher, prefilter, index, number, is_of_text_form: false, memo: Memo::default() }
+    }
+
+    /// The same search for [`model::TextTarget::Printed`].
+    pub(crate) fn in_text_form(self) -> TextTest {
+        TextTest { is_of_text_form: true, ..self }
     }
 
     pub(crate) fn prefilter(&self) -> &Prefilter {
@@ -142,10 +149,14 @@ impl ValueTest for TextTest {
     }
 
     fn bytes(&self, text_form: &str) -> bool {
-        base64_of(text_form).is_some_and(|printed| self.matcher.is_match(printed))
+        let printed = if self.is_of_text_form { Some(text_form) } else { base64_of(text_form) };
+        printed.is_some_and(|printed| self.matcher.is_match(printed))
     }
 
     fn structured(&self, text_form: &str) -> bool {
+        if self.is_of_text_form {
+            return self.matcher.is_match(text_form);
+        }
         any_string(text_form, |text| self.matcher.is_match(text))
     }
 

@@ -258,7 +258,7 @@ fn asked(filter: &Filter) -> Option<Asked> {
 }
 
 /// The field that a condition is about.
-fn field_of(filter: &Filter) -> Option<&Field> {
+pub fn field_of(filter: &Filter) -> Option<&Field> {
     match filter {
         Filter::Text { target: TextTarget::Field(field), .. }
         | Filter::Exact { target: TextTarget::Field(field), .. }
@@ -425,7 +425,7 @@ fn note_words(
             strings_of(&record.body, &mut texts);
             record.attributes.iter().for_each(|(_, value)| strings_of(value, &mut texts));
         }
-        TextTarget::Field(field) => {
+        TextTarget::Field(field) | TextTarget::Printed(field) => {
             if let Some(value) = query::engine::first_value(record, field, guard)? {
                 strings_of(&value, &mut texts);
             }

@@ -115,6 +115,9 @@ pub enum TextTarget {
     Anywhere,
     /// One field.
     Field(Field),
+    /// One field as the single text that [`Value::plain_text`](crate::Value::plain_text) prints: an array or map is
+    /// searched with its keys and punctuation, not string by string.
+    Printed(Field),
 }
 
 /// A field that a query can name.

@@ -11,7 +11,7 @@ mod tokens;
 
 mod calls;
 mod operators;
-mod pattern;
+pub(crate) mod pattern;
 mod selectors;
 mod times;
 

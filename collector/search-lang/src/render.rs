@@ -84,6 +84,7 @@ fn joined(parts: &[Filter], signal: Signal, between: &str, empty: &str) -> Optio
 fn place(target: &TextTarget, signal: Signal, is_sayable: impl Fn(&Field) -> bool) -> Option<String> {
     match target {
         TextTarget::Anywhere => Some(String::new()),
+        TextTarget::Printed(_) => None,
         TextTarget::Field(field) => is_sayable(field).then(|| format!("{}:", name_of(field, signal))),
     }
 }

@@ -4,6 +4,7 @@
 import type { AnnotationQuery, Dashboard, DataQuery, DataSourceRef, FieldConfig, GridPos, Panel, RowPanel, VariableModel } from '@grafana/schema';
 import type { Options as BarGaugeOptions } from '@grafana/schema/dist/esm/raw/composable/bargauge/panelcfg/x/BarGaugePanelCfg_types.gen';
 import type { Options as HeatmapOptions, FieldConfig as HeatmapField } from '@grafana/schema/dist/esm/raw/composable/heatmap/panelcfg/x/HeatmapPanelCfg_types.gen';
+import type { Options as LogsOptions } from '@grafana/schema/dist/esm/raw/composable/logs/panelcfg/x/LogsPanelCfg_types.gen';
 import type { Options as NodeGraphOptions } from '@grafana/schema/dist/esm/raw/composable/nodegraph/panelcfg/x/NodeGraphPanelCfg_types.gen';
 import type { Options as StatOptions } from '@grafana/schema/dist/esm/raw/composable/stat/panelcfg/x/StatPanelCfg_types.gen';
 import type { Options as TableOptions, FieldConfig as TableField } from '@grafana/schema/dist/esm/raw/composable/table/panelcfg/x/TablePanelCfg_types.gen';
@@ -13,8 +14,10 @@ import type { Options as TimeSeriesOptions, FieldConfig as TimeSeriesField } fro
 /** A type as JSON writes it: the members of an enum are their values. */
 type Json<T> = unknown extends T ? T : T extends string ? `${T}` : T extends object ? { [Key in keyof T]: Json<T[Key]> } : T;
 
-/** A question to Prometheus. Its types are no part of the schema package. */
+/** A question to Prometheus or Loki. Its types are no part of the schema package. */
 interface Query extends Omit<DataQuery, 'datasource' | 'queryType' | 'key'> {
+  /** In a panel whose data source is `-- Mixed --`. */
+  datasource?: DataSourceRef;
   expr: string;
   legendFormat?: string;
   format?: 'time_series' | 'table' | 'heatmap';
@@ -72,6 +75,7 @@ type AnyPanel =
   | PanelOf<'heatmap', HeatmapOptions, HeatmapField>
   | PanelOf<'bargauge', BarGaugeOptions>
   | PanelOf<'nodeGraph', NodeGraphOptions>
+  | PanelOf<'logs', LogsOptions>
   | TextPanel
   | (Omit<RowPanel, 'panels'> & { panels: never[] });
 

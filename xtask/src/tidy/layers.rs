@@ -47,6 +47,7 @@ pub(super) const CRATES: &[Placement] = &[
     placed("wire", 2, Owner::Collector),
     placed("search-lang", 2, Owner::Collector),
     placed("promql", 2, Owner::Collector),
+    placed("logql", 2, Owner::Collector),
     placed("cache-engine", 2, Owner::CacheProxy),
     placed("queue-engine", 2, Owner::QueueBridge),
     placed("signals", 3, Owner::Collector),
@@ -89,6 +90,7 @@ const ABSENCES: &[Absence] = &[
             "wire",
             "search-lang",
             "promql",
+            "logql",
             "signals",
             "metric-store",
             "fleet-metrics",
@@ -117,6 +119,7 @@ const ABSENCES: &[Absence] = &[
             "wire",
             "search-lang",
             "promql",
+            "logql",
             "cache-engine",
             "queue-engine",
             "signals",
@@ -136,7 +139,7 @@ const ABSENCES: &[Absence] = &[
     ),
 ];
 const STORES: &[&str] = &["parts", "signals", "metric-store", "fleet-metrics"];
-const LANGUAGES: &[&str] = &["search-lang", "promql"];
+const LANGUAGES: &[&str] = &["search-lang", "promql", "logql"];
 
 /// Crates that wait on a network, open sockets, or bring time or chance of their own.
 const ASYNCHRONOUS: &[&str] = &[

@@ -19,6 +19,7 @@ use tracing::Instrument;
 
 use super::body::{Body, BoxError, ResponseBody};
 use super::watch::Watch;
+use super::websocket::Handover;
 use super::{ConnectionInfo, Server};
 use crate::access_control::AccessControl;
 use crate::caller::Proof;
@@ -34,6 +35,7 @@ pub(crate) struct Answerer<A> {
     pub(crate) access_control: Arc<AccessControl>,
     pub(crate) watch: Arc<Watch>,
     pub(crate) info: ConnectionInfo,
+    pub(crate) websocket: Handover,
     pub(crate) app: A,
 }
 
@@ -91,15 +93,19 @@ where
         let span = request_span::begin(&parts, &caller);
         parts.extensions.insert(caller);
         let body = Body::paced(incoming, self.server.settings.pace(), Arc::clone(&self.watch));
+        let upgrade = parts.extensions.remove::<hyper::upgrade::OnUpgrade>();
         let asked = parts.clone();
         let work = run_app(self.app, Request::from_parts(parts, body), is_own);
-        let response = match work.instrument(span.clone()).await {
+        let mut response = match work.instrument(span.clone()).await {
             Some(response) => response.map(|body| body.map_err(Into::into).boxed_unsync()),
             None => {
                 self.server.counts.panics.fetch_add(1, Ordering::Relaxed);
                 self.access_control.refuse(&Refusal::Internal, &asked)
             }
         };
+        if let Some(upgrade) = upgrade {
+            self.websocket.note(upgrade, &mut response);
+        }
         request_span::end(&span, &asked.method, response.status());
         response
     }

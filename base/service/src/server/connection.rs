@@ -21,6 +21,7 @@ use super::answer::Answerer;
 use super::body::{Body, BoxError};
 use super::stream::WatchedStream;
 use super::watch::{Verdict, Watch, verdict};
+use super::websocket::Handover;
 use super::{ConnectionInfo, Server, ServerSettings};
 use crate::access_control::AccessControl;
 use crate::clock::random_u64;
@@ -78,23 +79,31 @@ where
         let watch = Arc::new(Watch::new(slot.notes(), self.access_control.wants_credentials()));
         let stream = WatchedStream::new(stream, Arc::clone(&watch));
         let settings = &self.server.settings;
+        let websocket = Handover::default();
         let answerer = Answerer {
             server: Arc::clone(&self.server),
             access_control: self.access_control,
             watch: Arc::clone(&watch),
             info,
+            websocket: websocket.clone(),
             app: self.app,
         };
         let service =
             hyper::service::service_fn(move |request: Request<hyper::body::Incoming>| answerer.answer(request));
         let builder = http_builder(settings);
-        let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
+        let mut connection = pin!(builder.serve_connection_with_upgrades(TokioIo::new(stream), service));
 
         let age_max = settings.age_max + jitter(settings.age_max);
         let mut next_look = Instant::now() + settings.tick();
         let retired = loop {
             tokio::select! {
-                _closed_by_peer = connection.as_mut() => return,
+                // HTTP ends when the peer closes, and also when a WebSocket begins.
+                () = async { drop(connection.as_mut().await) } => {
+                    if let Some(serving) = websocket.take(settings) {
+                        self.server.keep_websocket(serving, &watch, slot, &self.shutdown).await;
+                    }
+                    return;
+                }
                 () = self.shutdown.requested() => break None,
                 () = slot.evicted() => {
                     if watch.has_spoken_and_rests() {
@@ -128,6 +137,20 @@ where
 }
 
 impl Server {
+    /// Serves a WebSocket as one long request: until it ends, is evicted, or the process has drained.
+    async fn keep_websocket(&self, serving: impl Future, watch: &Watch, slot: &ConnectionSlot, shutdown: &Shutdown) {
+        watch.note_request();
+        let drained = async {
+            shutdown.requested().await;
+            tokio::time::sleep(self.settings.drain).await;
+        };
+        tokio::select! {
+            _ended = serving => {}
+            () = slot.evicted() => {}
+            () = drained => {}
+        }
+    }
+
     /// Continues until running requests have ended; an idle connection only has to close gracefully. Process shutdown
     /// allows less time than retiring a connection does.
     async fn take_leave(

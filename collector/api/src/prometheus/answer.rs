@@ -18,7 +18,7 @@ const PIECE_BYTES: usize = 32 * 1024;
 /// The envelope of every successful answer.
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
-pub(super) struct Success<T> {
+pub(crate) struct Success<T> {
     /// Always `success`.
     status: &'static str,
     data: T,
@@ -29,11 +29,11 @@ pub(super) struct Success<T> {
 }
 
 impl<T> Success<T> {
-    pub(super) fn of(data: T) -> Success<T> {
+    pub(crate) fn of(data: T) -> Success<T> {
         Success { status: "success", data, warnings: Vec::new(), infos: Vec::new() }
     }
 
-    pub(super) fn warning(self, warnings: Vec<String>) -> Success<T> {
+    pub(crate) fn warning(self, warnings: Vec<String>) -> Success<T> {
         Success { warnings, ..self }
     }
 }
@@ -42,7 +42,7 @@ impl<T> Success<T> {
 #[derive(JsonSchema)]
 #[serde(tag = "resultType", content = "result", rename_all = "lowercase")]
 #[expect(dead_code, reason = "describes what `write` streams")]
-pub(super) enum QueryResult {
+pub(crate) enum QueryResult {
     Scalar(Sample),
     String(Sample),
     Vector(Vec<InstantSeries>),
@@ -55,7 +55,7 @@ type HistogramSample = (f64, HistogramValue);
 /// A series with either `value` or `histogram`.
 #[derive(JsonSchema)]
 #[expect(dead_code, reason = "describes what `write` streams")]
-pub(super) struct InstantSeries {
+pub(crate) struct InstantSeries {
     metric: Labels<'static>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Sample")]
@@ -68,7 +68,7 @@ pub(super) struct InstantSeries {
 /// A series with `values`, `histograms`, or both.
 #[derive(JsonSchema)]
 #[expect(dead_code, reason = "describes what `write` streams")]
-pub(super) struct RangeSeries {
+pub(crate) struct RangeSeries {
     metric: Labels<'static>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     values: Vec<Sample>,
@@ -79,7 +79,7 @@ pub(super) struct RangeSeries {
 /// A native histogram.
 #[derive(JsonSchema)]
 #[expect(dead_code, reason = "describes what `write` streams")]
-pub(super) struct HistogramValue {
+pub(crate) struct HistogramValue {
     count: String,
     sum: String,
     /// The buckets that are not empty, in ascending order: which bounds are included (0 the upper, 1 the lower, 3 both),
@@ -89,7 +89,7 @@ pub(super) struct HistogramValue {
 }
 
 /// Writes the answer to a query, piece by piece.
-pub(super) fn write(answer: &promql::Answer, mut text: AnswerText<'_>) -> Result<Answer, ApiError> {
+pub(crate) fn write(answer: &promql::Answer, mut text: AnswerText<'_>) -> Result<Answer, ApiError> {
     write_pieces(answer, &mut |line| {
         let written = text.piece(|text| text.write_all(line.as_bytes()));
         line.clear();

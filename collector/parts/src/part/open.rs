@@ -143,6 +143,16 @@ impl Part {
         self.contents()?.key_place(key)
     }
 
+    /// Passes the keys of its records' own attributes to `each`. False when they were too many to be listed, so that
+    /// some are missing.
+    pub fn for_each_key(&self, each: &mut dyn FnMut(&str)) -> Result<bool, PartError> {
+        let contents = self.contents()?;
+        contents.typed.iter().for_each(|typed| each(&typed.key));
+        let others = contents.other_keys()?;
+        others.iter().flat_map(OtherKeys::iter).for_each(each);
+        Ok(others.is_some())
+    }
+
     /// The attributes that have columns.
     pub(crate) fn typed_keys(&self) -> Result<Arc<[TypedKey]>, PartError> {
         Ok(self.contents()?.typed.clone())
@@ -473,13 +483,7 @@ impl Contents {
         if let Some(known) = self.key_places.lock().unwrap_or_else(PoisonError::into_inner).get(key) {
             return Ok(*known);
         }
-        let other_keys = self.other_keys.get(&self.cache(), || {
-            let Some(bytes) = self.told(self.index.section(Section::OtherKeys, 0))? else { return Ok((None, 0)) };
-            let malformed = || PartError::malformed(self.index.path(), "its keys without a column cannot be read");
-            let keys = self.told(OtherKeys::decode(&bytes).ok_or_else(malformed))?;
-            let bytes = keys.memory_bytes();
-            Ok((Some(keys), bytes))
-        })?;
+        let other_keys = self.other_keys()?;
         let is_elsewhere = other_keys.as_ref().as_ref().is_none_or(|keys| keys.may_name(key));
         let has_it = |stream: &Arc<Stream>| stream.attribute(key).is_some() || !stream.values_at(key).is_empty();
         let mut columns =
@@ -496,6 +500,17 @@ impl Contents {
         }
         known.insert(key.into(), place);
         Ok(place)
+    }
+
+    /// The keys without a column; `None` when they were too many to be listed.
+    fn other_keys(&self) -> Result<Arc<Option<OtherKeys>>, PartError> {
+        self.other_keys.get(&self.cache(), || {
+            let Some(bytes) = self.told(self.index.section(Section::OtherKeys, 0))? else { return Ok((None, 0)) };
+            let malformed = || PartError::malformed(self.index.path(), "its keys without a column cannot be read");
+            let keys = self.told(OtherKeys::decode(&bytes).ok_or_else(malformed))?;
+            let bytes = keys.memory_bytes();
+            Ok((Some(keys), bytes))
+        })
     }
 
     /// Its memory, without the cached sections of its index.

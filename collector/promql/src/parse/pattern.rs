@@ -122,11 +122,20 @@ pub(crate) fn literal(pattern: &str) -> Option<&str> {
     is_plain.then_some(pattern)
 }
 
-fn rewrite(pattern: &str, groups: Groups) -> Result<String, String> {
+/// Rewrites an expression of RE2 for the crate `regex`, without anchoring it. The error is a message for the user.
+pub fn from_re2(pattern: &str) -> Result<String, String> {
+    unanchored(pattern, Groups::Capture)
+}
+
+fn unanchored(pattern: &str, groups: Groups) -> Result<String, String> {
     let mut writer = Writer { rest: pattern.chars().peekable(), out: String::with_capacity(pattern.len() + 8), groups };
     let written = writer.rewrite();
     written.map_err(|problem| format!("{problem} in regular expression `{}`", shortened(pattern)))?;
-    let rewritten = format!("^(?s:{})$", writer.out);
+    Ok(writer.out)
+}
+
+fn rewrite(pattern: &str, groups: Groups) -> Result<String, String> {
+    let rewritten = format!("^(?s:{})$", unanchored(pattern, groups)?);
     if regex_cost(&rewritten) > REGEX_COST_MAX {
         return Err(format!("regular expression `{}` has too many large classes", shortened(pattern)));
     }

@@ -143,7 +143,7 @@ impl Reads {
             | Filter::Wildcard { target, .. }
             | Filter::Regex { target, .. } => match target {
                 TextTarget::Anywhere => self.has_anywhere = true,
-                TextTarget::Field(field) => self.fields.push(field.clone()),
+                TextTarget::Field(field) | TextTarget::Printed(field) => self.fields.push(field.clone()),
             },
             Filter::Equals { field, .. }
             | Filter::OneOf { field, .. }

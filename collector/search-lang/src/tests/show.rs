@@ -34,7 +34,7 @@ fn joined(parts: &[Filter], between: &str) -> String {
 fn place(target: &TextTarget) -> String {
     match target {
         TextTarget::Anywhere => String::new(),
-        TextTarget::Field(field) => format!("{} has ", name(field)),
+        TextTarget::Field(field) | TextTarget::Printed(field) => format!("{} has ", name(field)),
     }
 }
 

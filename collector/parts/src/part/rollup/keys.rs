@@ -49,6 +49,11 @@ impl OtherKeys {
         self.keys.contains_key(key) || path::halves(key).any(|(first, _)| self.keys.get(first) == Some(&true))
     }
 
+    /// The keys, in order.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &str> {
+        self.keys.keys().map(|key| &**key)
+    }
+
     /// What they take in memory, roughly.
     pub(crate) fn memory_bytes(&self) -> u64 {
         self.keys.keys().map(|key| key.len() + KEY_BYTES).sum::<usize>() as u64

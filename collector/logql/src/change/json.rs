@@ -1,0 +1,86 @@
+//! `| json` and `| json label="path"`.
+//!
+//! Without arguments each string, number and bool becomes a label, named by its path with underscores. Arrays are left out.
+
+use crate::entry::Entry;
+use crate::tokens::string;
+use model::json::{self, elements, members, unescaped};
+use model::limits::{BODY_PATH_NAMES_MAX, STRUCTURED_BODY_BYTES_MAX};
+use std::borrow::Cow;
+
+pub(super) fn extract(line: &str, chosen: &[(Box<str>, Vec<Box<str>>)], entry: &mut Entry<'_>) {
+    if line.len() > STRUCTURED_BODY_BYTES_MAX || members(line, &mut |_, _| {}).is_none() {
+        return entry.fail("JSONParserErr", "the line is not a JSON object of at most 256 KiB");
+    }
+    if chosen.is_empty() {
+        flatten(line, &mut String::new(), entry);
+    }
+    for (name, path) in chosen {
+        if let Some(value) = path.iter().try_fold(line, |value, key| inside(value, key)) {
+            entry.extract(name, &text_of(value));
+        }
+    }
+}
+
+/// Recurses as deep as a valid object is nested, which its reader limits.
+fn flatten(object: &str, name: &mut String, entry: &mut Entry<'_>) {
+    let before = name.len();
+    members(object, &mut |key, value| {
+        name.truncate(before);
+        name.push_str(&unescaped(key));
+        // Charged even if it makes no label: a long prefix is copied for each key below it.
+        if !entry.take_room(name.len()) {
+            return;
+        }
+        if value.starts_with('{') {
+            name.push('_');
+            flatten(value, name, entry);
+        } else if !value.starts_with('[') {
+            entry.extract(name, &text_of(value));
+        }
+    });
+}
+
+/// A member of an object, or an element of an array by its index.
+fn inside<'t>(value: &'t str, wanted: &str) -> Option<&'t str> {
+    let mut found = None;
+    if value.starts_with('[') {
+        let (wanted, mut index) = (wanted.parse::<usize>().ok()?, 0);
+        elements(value, &mut |element| {
+            found = found.or((index == wanted).then_some(element));
+            index += 1;
+        })?;
+    } else {
+        members(value, &mut |key, member| found = found.or((unescaped(key) == wanted).then_some(member)))?;
+    }
+    found
+}
+
+fn text_of(value: &str) -> Cow<'_, str> {
+    json::string(value).map_or(if value == "null" { "" } else { value }.into(), unescaped)
+}
+
+/// The keys and indexes of a path such as `request.headers["User-Agent"]` or `servers[0]`.
+pub(crate) fn json_path(text: &str) -> Result<Vec<Box<str>>, String> {
+    let wrong = || format!("expected a path of at most {BODY_PATH_NAMES_MAX} names, such as a.b[0] or a[\"b c\"]");
+    let (mut path, mut rest) = (Vec::new(), text.trim());
+    while !rest.is_empty() || path.is_empty() {
+        let (key, behind) = match rest.strip_prefix('[') {
+            Some(quoted) if quoted.starts_with('"') => {
+                let (key, length) = string(quoted)?;
+                (key, quoted[length..].strip_prefix(']').ok_or_else(wrong)?)
+            }
+            Some(index) => index.split_once(']').map(|(key, behind)| (key.to_owned(), behind)).ok_or_else(wrong)?,
+            None => {
+                let (key, behind) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
+                (key.to_owned(), behind)
+            }
+        };
+        if key.is_empty() || path.len() == BODY_PATH_NAMES_MAX {
+            return Err(wrong());
+        }
+        path.push(key.into());
+        rest = behind.strip_prefix('.').unwrap_or(behind);
+    }
+    Ok(path)
+}

@@ -1,0 +1,50 @@
+//! `| logfmt` and `| logfmt label="key"`.
+//!
+//! Pairs are taken from any line, and other words are passed over. [`model::logfmt`] cannot do that: it decides whether
+//! a whole line is logfmt, and stops at the first word that is not.
+
+use crate::entry::Entry;
+use model::logfmt::push_unescaped;
+
+pub(super) fn extract(line: &str, chosen: &[(Box<str>, Box<str>)], entry: &mut Entry<'_>) {
+    let is_space = |next: char| next <= ' ';
+    let mut rest = line;
+    let mut value = String::new();
+    while !rest.is_empty() {
+        let (key, behind) = rest.split_at(rest.find(|next| is_space(next) || next == '=').unwrap_or(rest.len()));
+        value.clear();
+        rest = match behind.strip_prefix('=') {
+            Some(quoted) if quoted.starts_with('"') => {
+                let Some(length) = quoted_length(&quoted[1..]) else { return };
+                push_unescaped(&quoted[1..=length], &mut value);
+                &quoted[length + 2..]
+            }
+            Some(plain) => {
+                let (plain, behind) = plain.split_at(plain.find(is_space).unwrap_or(plain.len()));
+                value.push_str(plain);
+                behind
+            }
+            None => behind,
+        }
+        .trim_start_matches(is_space);
+        if value.is_empty() || key.is_empty() || key.contains('"') {
+            continue;
+        }
+        if chosen.is_empty() {
+            entry.extract(key, &value);
+        }
+        for (name, _) in chosen.iter().filter(|(_, wanted)| **wanted == *key) {
+            entry.extract(name, &value);
+        }
+    }
+}
+
+/// The length up to the closing quote.
+fn quoted_length(text: &str) -> Option<usize> {
+    let mut is_escaped = false;
+    text.bytes().position(|byte| {
+        let is_end = byte == b'"' && !is_escaped;
+        is_escaped = byte == b'\\' && !is_escaped;
+        is_end
+    })
+}

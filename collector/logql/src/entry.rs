@@ -1,0 +1,133 @@
+//! A record as Loki shows it: a line, and labels whose values are texts.
+//!
+//! The service, the level and the attributes of the resource are the labels of the stream. All else is structured metadata.
+//! A label with an empty value is the same as none.
+
+use crate::labels::{DETECTED_LEVEL, LEVEL, SERVICE_NAME, TAKEN_SUFFIX, UNKNOWN_LEVEL, label_name, sanitized};
+use crate::limits::{LABEL_BYTES, MADE_BYTES_MAX};
+use model::{Level, Record, Stream, UNNAMED_SERVICE, Value};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+/// The label that names what went wrong in a stage.
+pub(crate) const ERROR: &str = "__error__";
+
+/// Where a label comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LabelKind {
+    /// From the stream.
+    Stream,
+    /// From the record: structured metadata.
+    Metadata,
+    /// From a stage of the query.
+    Parsed,
+}
+
+/// A line and its labels.
+#[derive(Debug, Clone)]
+pub struct Entry<'r> {
+    /// The body, unless a stage has replaced it.
+    pub line: Cow<'r, str>,
+    /// The value that `unwrap` has read.
+    pub sample: Option<f64>,
+    pub(crate) labels: BTreeMap<Cow<'r, str>, (Cow<'r, str>, LabelKind)>,
+    /// How much the stages may still add.
+    pub(crate) room: usize,
+}
+
+/// The labels of the stream that a record with this level belongs to. A name may come twice; the first counts.
+pub fn stream_labels(stream: &Stream, level: Option<Level>) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_, str>)> {
+    let own = [(SERVICE_NAME, stream.service().unwrap_or(UNNAMED_SERVICE)), (LEVEL, level.map_or("", Level::name))];
+    let resource = stream.resource.iter().filter(|(key, _)| **key != *"service.name");
+    let own = own.into_iter().map(|(name, value)| (name.into(), value.into()));
+    own.chain(resource.map(|(key, value)| (label_name(key), text_of(value))))
+}
+
+fn text_of(value: &Value) -> Cow<'_, str> {
+    if let Value::Str(text) = value {
+        return Cow::Borrowed(text);
+    }
+    let mut text = String::new();
+    value.plain_text(&mut text);
+    text.into()
+}
+
+impl<'r> Entry<'r> {
+    /// The entry of a record, before any stage.
+    pub fn of(record: &'r Record) -> Entry<'r> {
+        let level = record.severity.level();
+        let own: [(&str, Cow<'r, str>); 6] = [
+            (DETECTED_LEVEL, level.map_or(UNKNOWN_LEVEL, Level::name).into()),
+            ("trace_id", record.trace_id.map(|id| id.to_string()).unwrap_or_default().into()),
+            ("span_id", record.span_id.map(|id| id.to_string()).unwrap_or_default().into()),
+            ("event_name", Cow::Borrowed(&record.event_name)),
+            ("scope_name", Cow::Borrowed(&record.stream.scope_name)),
+            ("severity_text", Cow::Borrowed(&record.severity_text)),
+        ];
+        let own = own.into_iter().filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.into(), value));
+        let attributes = record.attributes.iter().chain(&record.stream.scope);
+        let attributes = attributes.filter(|(key, _)| **key != *"service.name");
+        let mut labels = BTreeMap::new();
+        // The first of a name wins, in the order in which filters look an attribute up.
+        for (name, value) in own.chain(attributes.map(|(key, value)| (label_name(key), text_of(value)))) {
+            labels.entry(name).or_insert((value, LabelKind::Metadata));
+        }
+        for (name, value) in stream_labels(&record.stream, level) {
+            labels.entry(name).or_insert((value, LabelKind::Stream));
+        }
+        labels.retain(|_, (value, _)| !value.is_empty());
+        Entry { line: text_of(&record.body), sample: None, labels, room: MADE_BYTES_MAX }
+    }
+
+    /// The value of a label; empty if there is none.
+    pub fn label(&self, name: &str) -> &str {
+        self.labels.get(name).map_or("", |(value, _)| value)
+    }
+
+    /// All labels, by name.
+    pub fn labels(&self) -> impl Iterator<Item = (&str, &str, LabelKind)> {
+        self.labels.iter().map(|(name, (value, kind))| (&**name, &**value, *kind))
+    }
+
+    /// The size of its line and labels, for counting work and memory.
+    pub fn bytes(&self) -> usize {
+        self.line.len() + self.labels().map(|(name, value, _)| LABEL_BYTES + name.len() + value.len()).sum::<usize>()
+    }
+
+    /// Adds what a parser has found. If the record has a label of that name, the name gets a suffix. Of two parsed
+    /// labels the first stays.
+    pub(crate) fn extract(&mut self, key: &str, value: &str) {
+        let mut name = sanitized(key).into_owned();
+        if self.labels.get(&*name).is_some_and(|(_, kind)| *kind != LabelKind::Parsed) {
+            name.push_str(TAKEN_SUFFIX);
+        }
+        if !self.labels.contains_key(&*name) {
+            self.set(name, value);
+        }
+    }
+
+    /// Sets or replaces a label.
+    pub(crate) fn set(&mut self, name: String, value: &str) {
+        if value.is_empty() {
+            self.labels.remove(&*name);
+        } else if self.take_room(LABEL_BYTES + name.len() + value.len()) {
+            self.labels.insert(name.into(), (value.to_owned().into(), LabelKind::Parsed));
+        }
+    }
+
+    /// Counts bytes that a stage makes. Without room for them it marks the entry, and returns false.
+    pub(crate) fn take_room(&mut self, bytes: usize) -> bool {
+        let room = self.room.checked_sub(bytes);
+        self.room = room.unwrap_or(0);
+        if room.is_none() {
+            self.fail("TooLargeErr", "the stages made more labels and text than one line may have");
+        }
+        room.is_some()
+    }
+
+    /// Marks the entry as one on which a stage failed.
+    pub(crate) fn fail(&mut self, kind: &'static str, details: &'static str) {
+        self.labels.insert(ERROR.into(), (kind.into(), LabelKind::Parsed));
+        self.labels.insert("__error_details__".into(), (details.into(), LabelKind::Parsed));
+    }
+}

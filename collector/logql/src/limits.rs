@@ -1,0 +1,25 @@
+//! Ceilings of a query. Beyond any of them the query is refused, unless another outcome is stated.
+
+/// Longest query in bytes, as in the search language.
+pub const TEXT_BYTES_MAX: usize = 16 * 1024;
+/// Deepest nesting of parentheses in a log query. Parsing and evaluating a condition recurse this deep.
+pub const DEPTH_MAX: usize = 32;
+/// Most stages of a log query, and most items in the list of one stage.
+pub const ITEMS_MAX: usize = 64;
+/// Most range aggregations in a query: each is a scan.
+pub const RANGES_MAX: usize = 16;
+/// Most regular expressions and line filters in all log queries of one text.
+pub const REGEXES_MAX: usize = 2 * model::limits::REGEXES_MAX;
+/// Most memory of those together. They are compiled before the caller can reserve it.
+pub(crate) const REGEXES_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// The program of most regular expressions fits into this. A larger one is charged at the highest size allowed.
+pub(crate) const REGEX_USUAL_BYTES: usize = 32 * 1024;
+/// The assumed size of a regular expression's cache while it reads texts.
+pub(crate) const REGEX_CACHE_BYTES: usize = 256 * 1024;
+const _: () = assert!(REGEXES_MAX * (REGEX_CACHE_BYTES + 2 * REGEX_USUAL_BYTES) < REGEXES_BYTES_MAX);
+/// Most attribute keys that may share the name of one label.
+pub const KEYS_PER_LABEL_MAX: usize = 64;
+/// The labels and lines that stages make for one entry. Beyond it nothing is added, and the entry gets `__error__`.
+pub const MADE_BYTES_MAX: usize = 1024 * 1024;
+/// The memory of a label beside its name and value.
+pub(crate) const LABEL_BYTES: usize = 96;

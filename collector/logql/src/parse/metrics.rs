@@ -1,0 +1,216 @@
+//! Metric queries: range aggregations are read here, and everything around them is PromQL.
+//!
+//! LogQL has the aggregations, operators and vector matching of PromQL, so those tokens are copied and left to its parser.
+//! Only the names are checked: PromQL's own functions and selectors mean nothing here.
+
+use super::Parser;
+use crate::change::{Action, Change};
+use crate::error::{LogqlError, unsupported};
+use crate::limits::RANGES_MAX;
+use crate::query::{Condition, Grouping, LogQuery, MetricQuery, RangeFunction, RangeQuery, Stage, Test};
+use crate::tokens::Kind;
+use model::{Amount, AmountKind, NAME_LABEL};
+use std::time::Duration;
+
+/// The functions and keywords that mean the same in PromQL.
+const SHARED_WORDS: [&str; 17] = [
+    "sum",
+    "avg",
+    "min",
+    "max",
+    "count",
+    "stddev",
+    "stdvar",
+    "topk",
+    "bottomk",
+    "sort",
+    "sort_desc",
+    "label_replace",
+    "vector",
+    "and",
+    "or",
+    "unless",
+    "bool",
+];
+/// The keywords that a list of labels may follow.
+const BEFORE_LABELS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left", "group_right"];
+const SHARED_SYMBOLS: [&str; 15] = ["(", ")", ",", "+", "-", "*", "/", "%", "^", "==", "!=", ">", ">=", "<", "<="];
+
+/// Counts lines, and is PromQL's `absent` of that count.
+const ABSENT: &str = "absent_over_time";
+
+/// Each range aggregation: what it computes over lines, and what over unwrapped values.
+const RANGE_FUNCTIONS: [(&str, Option<RangeFunction>, Option<RangeFunction>); 9] = [
+    (ABSENT, Some(RangeFunction::Count), Some(RangeFunction::Count)),
+    ("count_over_time", Some(RangeFunction::Count), None),
+    ("rate", Some(RangeFunction::Rate), Some(RangeFunction::SumRate)),
+    ("bytes_over_time", Some(RangeFunction::Bytes), None),
+    ("bytes_rate", Some(RangeFunction::BytesRate), None),
+    ("sum_over_time", None, Some(RangeFunction::Sum)),
+    ("avg_over_time", None, Some(RangeFunction::Average)),
+    ("min_over_time", None, Some(RangeFunction::Min)),
+    ("max_over_time", None, Some(RangeFunction::Max)),
+];
+
+impl Parser<'_> {
+    pub(super) fn metric_query(&mut self) -> Result<MetricQuery, LogqlError> {
+        let mut query = MetricQuery { promql: String::new(), ranges: Vec::new() };
+        // The index of the token after `sum` or `sum by (…)`, and that grouping.
+        let mut sum: Option<(usize, Option<Grouping>)> = None;
+        if self.peek().kind == Kind::End {
+            return Err(self.expected("a selector such as {service_name=\"cart\"}"));
+        }
+        while self.peek().kind != Kind::End {
+            let (token, first) = (self.peek().clone(), self.at);
+            let padding = token.offset.saturating_sub(query.promql.len());
+            query.promql.extend(std::iter::repeat_n(' ', padding));
+            let word = token.written.to_ascii_lowercase();
+            if let Some((_, of_lines, of_values)) = RANGE_FUNCTIONS.iter().find(|(name, ..)| *name == word) {
+                if query.ranges.len() == RANGES_MAX {
+                    return Err(self.mistake(format!("a query has at most {RANGES_MAX} range aggregations")));
+                }
+                let mut range = self.range_query(*of_lines, *of_values)?;
+                if let Some((_, before)) = sum.take().filter(|(at, _)| at + 1 == first) {
+                    self.group_as_sum(&mut range, before)?;
+                }
+                let metric = format!("_{}", query.ranges.len());
+                if word == ABSENT {
+                    range.grouping = Grouping::By(Vec::new());
+                    query.promql.push_str(&format!("absent({metric}{{{}}})", equalities(&range.logs)));
+                } else {
+                    query.promql.push_str(&metric);
+                }
+                query.promql.push(' ');
+                query.ranges.push(range);
+            } else if BEFORE_LABELS.contains(&&*word) && self.ahead(1).is("(") {
+                self.at += 1;
+                let labels = self.labels()?;
+                let names: Vec<String> = labels.iter().map(|name| quoted(name)).collect();
+                query.promql.push_str(&format!("{word}({})", names.join(",")));
+                if let Some((at, grouping)) = sum.as_mut().filter(|(at, _)| *at == first) {
+                    (*at, *grouping) = (self.at, Some(grouping_of(&word, labels)));
+                }
+            } else {
+                self.check_shared(&word)?;
+                self.at += 1;
+                query.promql.push_str(if token.kind == Kind::Name { &word } else { token.written });
+                if word == "sum" {
+                    sum = Some((self.at, None));
+                }
+            }
+        }
+        Ok(query)
+    }
+
+    fn check_shared(&self, word: &str) -> Result<(), LogqlError> {
+        match self.peek().kind {
+            Kind::Text(_) | Kind::Number => Ok(()),
+            Kind::Symbol if SHARED_SYMBOLS.contains(&word) => Ok(()),
+            Kind::Name if SHARED_WORDS.contains(&word) || BEFORE_LABELS.contains(&word) => Ok(()),
+            Kind::Name if self.ahead(1).is("(") => {
+                let example = "service=cart | stats p95(took), count_distinct(user) by 1m";
+                Err(self.mistake(unsupported(&format!("the function `{word}`"), example)))
+            }
+            Kind::Name if self.at == 0 => Err(self.mistake(
+                "a query begins with a selector, such as {service_name=\"cart\"} |= \"timeout\"; Outrigger's own search \
+                 language is answered by `outrigger logs` and /api/v1/logs/search",
+            )),
+            Kind::Name | Kind::Symbol | Kind::Flag | Kind::End => {
+                Err(self.expected("a number, an operator, or an aggregation such as count_over_time({…}[5m])"))
+            }
+        }
+    }
+
+    /// If the range aggregation just read is all that its `sum` holds, it only needs the labels that the sum keeps.
+    fn group_as_sum(&mut self, range: &mut RangeQuery, before: Option<Grouping>) -> Result<(), LogqlError> {
+        let is_additive = !matches!(range.function, RangeFunction::Average | RangeFunction::Min | RangeFunction::Max);
+        let end = self.at;
+        if is_additive && self.take(")") {
+            range.grouping = before.or(self.grouping()?).unwrap_or(Grouping::By(Vec::new()));
+        }
+        self.at = end;
+        Ok(())
+    }
+
+    fn range_query(
+        &mut self,
+        of_lines: Option<RangeFunction>,
+        of_values: Option<RangeFunction>,
+    ) -> Result<RangeQuery, LogqlError> {
+        let name = self.peek().clone();
+        self.at += 1;
+        self.expect("(")?;
+        let mut logs = self.log_query()?;
+        self.expect("[")?;
+        let range = Duration::from_nanos(self.duration()?.unsigned_abs());
+        if range.is_zero() {
+            return Err(self.mistake("a range must be longer than 0"));
+        }
+        self.expect("]")?;
+        let offset_nanos = match self.take("offset") {
+            true if self.take("-") => -self.duration()?,
+            true => self.duration()?,
+            false => 0,
+        };
+        self.stages(&mut logs)?;
+        self.expect(")")?;
+        let is_unwrapped = logs.stages.iter().any(|stage| matches!(stage, Stage::Change(Change(Action::Unwrap(..)))));
+        let refuse = |problem: &str| LogqlError::at(self.text, name.offset, format!("{} {problem}", name.written));
+        let function = match is_unwrapped {
+            true => of_values.ok_or_else(|| refuse("does not take unwrap"))?,
+            false => of_lines.ok_or_else(|| refuse("needs a label to unwrap, such as | unwrap took"))?,
+        };
+        let may_group = matches!(function, RangeFunction::Average | RangeFunction::Min | RangeFunction::Max);
+        if !may_group && (self.peek().is("by") || self.peek().is("without")) {
+            return Err(refuse("takes no grouping; put it inside sum by (…) (…)"));
+        }
+        let grouping = self.grouping()?.unwrap_or(Grouping::Without(Vec::new()));
+        Ok(RangeQuery { logs, function, range, offset_nanos, grouping })
+    }
+
+    fn grouping(&mut self) -> Result<Option<Grouping>, LogqlError> {
+        let word = self.peek().written.to_ascii_lowercase();
+        if !self.take("by") && !self.take("without") {
+            return Ok(None);
+        }
+        Ok(Some(grouping_of(&word, self.labels()?)))
+    }
+
+    /// Labels in parentheses, or none.
+    fn labels(&mut self) -> Result<Vec<Box<str>>, LogqlError> {
+        self.expect("(")?;
+        if self.take(")") { Ok(Vec::new()) } else { self.nested(|parser| parser.list(Self::label)) }
+    }
+
+    /// In nanoseconds, and not negative.
+    fn duration(&mut self) -> Result<i64, LogqlError> {
+        let amount = Amount::parse(self.peek().written).filter(|amount| amount.kind == AmountKind::Duration);
+        #[expect(clippy::cast_possible_truncation, reason = "the cast saturates at 292 years")]
+        let nanos = amount.map(|amount| amount.quantity as i64);
+        let nanos = nanos.ok_or_else(|| self.expected("a duration such as 5m"))?;
+        self.at += 1;
+        Ok(nanos)
+    }
+}
+
+/// The matchers of a selector that name one value, as PromQL. `absent` makes labels of them.
+fn equalities(logs: &LogQuery) -> String {
+    let Some(Stage::Filter(Condition::And(matchers))) = logs.stages.first() else { return String::new() };
+    let equalities = matchers.iter().filter_map(|matcher| match matcher {
+        Condition::Label(name, Test::OneOf(values)) if values.len() == 1 && **name != *NAME_LABEL => {
+            let value = values[0].replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
+            Some(format!("{}=\"{value}\"", quoted(name)))
+        }
+        _ => None,
+    });
+    equalities.collect::<Vec<_>>().join(",")
+}
+
+/// The name of a label as PromQL needs it.
+fn quoted(name: &str) -> String {
+    if name.is_ascii() { name.to_owned() } else { format!("\"{name}\"") }
+}
+
+fn grouping_of(keyword: &str, labels: Vec<Box<str>>) -> Grouping {
+    if keyword == "by" { Grouping::By(labels) } else { Grouping::Without(labels) }
+}

@@ -1,0 +1,127 @@
+//! Splits a query into names, strings, numbers and symbols.
+
+use crate::error::LogqlError;
+use std::str::Chars;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Name,
+    /// A string, with its escapes resolved.
+    Text(String),
+    /// With its unit, if it has one.
+    Number,
+    /// `--strict`.
+    Flag,
+    Symbol,
+    End,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Token<'t> {
+    pub(crate) kind: Kind,
+    pub(crate) written: &'t str,
+    pub(crate) offset: usize,
+}
+
+impl Token<'_> {
+    /// True for this symbol, or for this keyword in any case.
+    pub(crate) fn is(&self, word: &str) -> bool {
+        self.written.eq_ignore_ascii_case(word)
+    }
+}
+
+/// Longer ones first.
+const SYMBOLS: [&str; 27] = [
+    "|=", "|~", "|>", "!=", "!~", "!>", "=~", "==", ">=", "<=", "|", "=", ">", "<", "{", "}", "(", ")", "[", "]", ",",
+    "+", "-", "*", "/", "%", "^",
+];
+
+/// The tokens of a text; the last is [`Kind::End`].
+pub(crate) fn tokens(text: &str) -> Result<Vec<Token<'_>>, LogqlError> {
+    let mut tokens = Vec::new();
+    let mut rest = text.trim_start();
+    while let Some(first) = rest.chars().next() {
+        let offset = text.len() - rest.len();
+        if first == '#' {
+            rest = rest.split_once('\n').map_or("", |(_, behind)| behind.trim_start());
+            continue;
+        }
+        let (kind, length) = first_token(rest, first).map_err(|message| LogqlError::at(text, offset, message))?;
+        tokens.push(Token { kind, written: &rest[..length], offset });
+        rest = rest[length..].trim_start();
+    }
+    tokens.push(Token { kind: Kind::End, written: "", offset: text.len() });
+    Ok(tokens)
+}
+
+fn first_token(rest: &str, first: char) -> Result<(Kind, usize), String> {
+    let run = |is_inside: fn(char) -> bool| rest.find(|next| !is_inside(next)).unwrap_or(rest.len());
+    let word = || run(|next| next.is_alphanumeric() || matches!(next, '_' | '.'));
+    Ok(match first {
+        '"' | '`' => {
+            let (text, length) = string(rest)?;
+            (Kind::Text(text), length)
+        }
+        '0'..='9' | '.' => {
+            let (digits, behind) = rest.split_at(word());
+            let exponent = behind.strip_prefix(['+', '-']).filter(|_| digits.ends_with(['e', 'E']));
+            let more = exponent.map_or(0, |exponent| 1 + exponent.bytes().take_while(u8::is_ascii_digit).count());
+            (Kind::Number, digits.len() + more)
+        }
+        _ if first.is_alphabetic() || first == '_' => (Kind::Name, word()),
+        _ if rest.starts_with("--strict") || rest.starts_with("--keep-empty") => {
+            (Kind::Flag, run(|next| next.is_ascii_alphabetic() || next == '-'))
+        }
+        '$' => return Err("a variable of Grafana was not replaced by its value".to_owned()),
+        _ => match SYMBOLS.iter().find(|symbol| rest.starts_with(**symbol)) {
+            Some(symbol) => (Kind::Symbol, symbol.len()),
+            None => return Err(format!("unexpected character {first:?}")),
+        },
+    })
+}
+
+/// Reads the string that `rest` begins with, in quotes with the escapes of Go or raw in backquotes. Returns its value and
+/// its length as written.
+pub(crate) fn string(rest: &str) -> Result<(String, usize), String> {
+    const OPEN: &str = "this string is not closed";
+    let mut characters = rest.chars();
+    let quote = characters.next().ok_or(OPEN)?;
+    let mut bytes = Vec::new();
+    loop {
+        match characters.next().ok_or(OPEN)? {
+            next if next == quote => break,
+            '\\' if quote == '"' => escape(&mut characters, &mut bytes)
+                .ok_or("this string has an invalid escape; write a backslash as \\\\, or use backquotes")?,
+            next => bytes.extend(next.encode_utf8(&mut [0; 4]).bytes()),
+        }
+    }
+    let text = String::from_utf8(bytes).map_err(|_| "the escapes of this string are not UTF-8")?;
+    Ok((text, rest.len() - characters.as_str().len()))
+}
+
+fn escape(characters: &mut Chars<'_>, bytes: &mut Vec<u8>) -> Option<()> {
+    let kind = characters.next()?;
+    let mut number = |first: u32, digits: usize, radix: u32| {
+        (0..digits).try_fold(first, |sum, _| Some(sum * radix + characters.next()?.to_digit(radix)?))
+    };
+    let byte = match kind {
+        'a' => 7,
+        'b' => 8,
+        't' => 9,
+        'n' => 10,
+        'v' => 11,
+        'f' => 12,
+        'r' => 13,
+        '\\' | '"' | '\'' => u32::from(kind),
+        'x' => number(0, 2, 16)?,
+        '0'..='7' => number(kind.to_digit(8)?, 2, 8)?,
+        'u' | 'U' => {
+            let character = char::from_u32(number(0, if kind == 'u' { 4 } else { 8 }, 16)?)?;
+            bytes.extend(character.encode_utf8(&mut [0; 4]).bytes());
+            return Some(());
+        }
+        _ => return None,
+    };
+    bytes.push(u8::try_from(byte).ok()?);
+    Some(())
+}

@@ -1,0 +1,78 @@
+//! Finds the attribute keys that the labels of a query stand for.
+//!
+//! A part lists its keys and its streams, so no record is read. The exception is a part with too many keys to list.
+
+use crate::scan::{Accumulator, Held, Matches, Scan};
+use evaluate::{QueryGuard, Stop};
+use logql::Keys;
+use model::{Stream, TimeRange};
+use parts::Batch;
+use signals::{RecordColumns, Snapshot};
+use std::sync::Arc;
+
+/// The cost of comparing one key with the labels.
+const WORK_PER_KEY: usize = 32;
+
+/// Returns the keys of these labels among the records of a range.
+pub fn label_keys<'n>(
+    snapshot: &Snapshot,
+    labels: impl IntoIterator<Item = &'n str>,
+    range: TimeRange,
+    guard: &QueryGuard,
+) -> Result<Keys, Stop> {
+    let mut found = FoundKeys(Keys::of(labels));
+    if found.0.is_complete() {
+        return Ok(found.0);
+    }
+    let is_asked = |times: TimeRange| !range.intersect(times).is_empty();
+    for batch in snapshot.batches().iter().filter(|batch| is_asked(batch.time_range())) {
+        found.note_streams(batch.streams(), guard)?;
+        found.note_rows(batch, 0..batch.len(), guard)?;
+    }
+    let mut unlisted = Vec::new();
+    for part in snapshot.parts().iter().filter(|part| is_asked(part.time_range())) {
+        // The query's own scan reports a part that cannot be opened.
+        found.note_streams(&part.part().streams().unwrap_or_default(), guard)?;
+        if !part.part().for_each_key(&mut |key| found.0.note(key)).unwrap_or(false) {
+            unlisted.push(part.clone());
+        }
+        guard.look()?;
+    }
+    Scan::unfiltered(&snapshot.restricted_to(&[], &unlisted), range).newest_first(&mut found, guard).result()?;
+    Ok(found.0)
+}
+
+struct FoundKeys(Keys);
+
+impl FoundKeys {
+    fn note_streams(&mut self, streams: &[Arc<Stream>], guard: &QueryGuard) -> Result<(), Stop> {
+        for (key, _) in streams.iter().flat_map(|stream| stream.resource.iter().chain(&stream.scope)) {
+            guard.spend(WORK_PER_KEY)?;
+            self.0.note(key);
+        }
+        Ok(())
+    }
+
+    fn note_rows(&mut self, batch: &Batch, rows: impl Iterator<Item = usize>, guard: &QueryGuard) -> Result<(), Stop> {
+        batch.typed_column_keys().for_each(|key| self.0.note(key));
+        let rest = batch.rest();
+        if rest.is_empty() {
+            return guard.spend(WORK_PER_KEY);
+        }
+        for entry in rows.flat_map(|row| rest.entries(row)) {
+            guard.spend(WORK_PER_KEY)?;
+            self.0.note(rest.key(entry));
+        }
+        Ok(())
+    }
+}
+
+impl Accumulator for FoundKeys {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.batch().rest();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        self.note_rows(matches.columns().batch(), matches.rows(), guard)
+    }
+}

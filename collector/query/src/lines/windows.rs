@@ -1,0 +1,113 @@
+//! The windows of a range aggregation, which may overlap or leave gaps.
+//!
+//! The starts and ends of all windows divide time into cells: the records of a cell are in the same windows. A record is
+//! counted once, in its cell, and each window then adds up its cells.
+
+use basics::Timestamp;
+use logql::RangeFunction;
+use model::TimeRange;
+use std::time::Duration;
+
+/// Windows of equal length, a step apart. A window excludes its start and includes its end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Windows {
+    /// The end of the first.
+    pub first_end: Timestamp,
+    /// From the end of one to the end of the next.
+    pub step: Duration,
+    /// How many there are.
+    pub count: u32,
+    /// The length of each.
+    pub length: Duration,
+}
+
+/// The first and the last window that hold a time.
+pub(super) type Cell = (u32, u32);
+
+impl Windows {
+    /// One window that holds exactly a range.
+    pub fn of(range: TimeRange) -> Windows {
+        let length = range.end.since(range.start);
+        Windows { first_end: Timestamp(range.end.0.saturating_sub(1)), step: length, count: 1, length }
+    }
+
+    /// From the first moment of the first window to the last moment of the last.
+    pub fn range(&self) -> TimeRange {
+        let after_first = self.first_end.saturating_add(Duration::from_nanos(1));
+        let end = after_first.saturating_add(self.step.saturating_mul(self.count.saturating_sub(1)));
+        TimeRange { start: after_first.saturating_sub(self.length), end }
+    }
+
+    /// `None` for a time that is in no window.
+    pub(super) fn cell(&self, time: i64) -> Option<Cell> {
+        let nanos = |duration: Duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);
+        let (step, length, distance) = (nanos(self.step).max(1), nanos(self.length), time.abs_diff(self.first_end.0));
+        let (first, reach) = match time > self.first_end.0 {
+            true => (distance.div_ceil(step), distance.saturating_add(length)),
+            false => (0, length.saturating_sub(distance)),
+        };
+        let last = u32::try_from(reach.checked_sub(1)? / step).unwrap_or(u32::MAX).min(self.count.checked_sub(1)?);
+        Some((u32::try_from(first).ok().filter(|first| *first <= last)?, last))
+    }
+}
+
+/// What is known of some values.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Figure {
+    count: f64,
+    sum: f64,
+    min: f64,
+    max: f64,
+}
+
+impl Figure {
+    pub(super) const EMPTY: Figure = Figure { count: 0.0, sum: 0.0, min: f64::NAN, max: f64::NAN };
+
+    pub(super) fn of(value: f64) -> Figure {
+        Figure { count: 1.0, sum: value, min: value, max: value }
+    }
+
+    pub(super) fn and(self, other: Figure) -> Figure {
+        let (count, sum) = (self.count + other.count, self.sum + other.sum);
+        Figure { count, sum, min: self.min.min(other.min), max: self.max.max(other.max) }
+    }
+
+    /// The values are numbers of lines, bytes or unwrapped values, as the function needs them.
+    pub(super) fn value(self, function: RangeFunction, length: Duration) -> f64 {
+        match function {
+            RangeFunction::Count | RangeFunction::Bytes | RangeFunction::Sum => self.sum,
+            RangeFunction::Rate | RangeFunction::BytesRate | RangeFunction::SumRate => self.sum / length.as_secs_f64(),
+            RangeFunction::Average => self.sum / self.count,
+            RangeFunction::Min => self.min,
+            RangeFunction::Max => self.max,
+        }
+    }
+}
+
+/// Passes each window that holds a cell to `each`, in order, with the figure of all its cells.
+///
+/// The cells of the current window are a queue of two stacks, so the work is linear however much windows overlap.
+pub(super) fn slide<E>(
+    cells: &mut [(Cell, Figure)],
+    mut each: impl FnMut(u32, Figure) -> Result<(), E>,
+) -> Result<(), E> {
+    cells.sort_unstable_by_key(|(cell, _)| *cell);
+    // Each cell of `front..middle` holds the figure of itself and the rest of that range; `newer` is that of `middle..back`.
+    let (mut front, mut middle, mut back, mut newer, mut window) = (0, 0, 0, Figure::EMPTY, 0);
+    while let Some(((first, _), _)) = cells.get(front) {
+        window = window.max(*first);
+        while let Some((_, figure)) = cells.get(back).filter(|((first, _), _)| *first <= window) {
+            (newer, back) = (newer.and(*figure), back + 1);
+        }
+        if front >= middle {
+            for index in (front + 1..back).rev() {
+                cells[index - 1].1 = cells[index - 1].1.and(cells[index].1);
+            }
+            (middle, newer) = (back, Figure::EMPTY);
+        }
+        each(window, cells[front].1.and(newer))?;
+        front += cells[front..back].iter().take_while(|((_, last), _)| *last <= window).count();
+        window += 1;
+    }
+    Ok(())
+}

@@ -1,0 +1,4 @@
+//! LogQL and a line: a plan whose stages stay within their memory, or a mistake.
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|input: &[u8]| logql::fuzz::logql(input));
