@@ -200,7 +200,8 @@ fn real_envoys_with_the_names_of_istio_are_a_layer_of_their_services() {
         ("traces_proxy_retries_total", "3"),
         ("traces_proxy_refusals_total", "11"),
     ] {
-        let path = query(&format!("sum({series})"));
+        // The spans of the calm time count before the graph's ten minutes.
+        let path = query(&format!("sum({series}) - (sum({series} offset 10m) or vector(0))"));
         let look = || {
             Ok(testkit::http_client::get(web, &path, NETWORK_DEADLINE)?.json().unwrap()["data"]["result"][0]["value"]
                 [1]

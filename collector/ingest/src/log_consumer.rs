@@ -42,12 +42,14 @@ impl LogConsumer {
     /// True when the store should seal now because of the log space that its unsealed entries keep in use. Call it regularly.
     ///
     /// That is the case when they keep a quarter of the log's budget, and when a few of them have kept many sealed entries of
-    /// other signals on disk for a while.
+    /// other signals on disk for a while. Counts that were replayed are sealed at once.
     pub fn is_holding_back(&self) -> bool {
         let (wal, now) = (&self.log.wal, self.log.clock.monotonic());
         let mut positions = self.log.positions();
         let own = &mut positions.signals[index_of(self.signal)];
         let Some(oldest) = own.oldest_unsealed() else { return false };
+        // Otherwise a process that keeps crashing would count an ever longer log at each start.
+        let has_replayed_counts = own.oldest_counted().is_some_and(|oldest| oldest < self.log.replay.end);
         let (pinned_bytes, unsealed_bytes) = (wal.bytes_from(Position(oldest)), own.unsealed_bytes());
         let all_unsealed_bytes: u64 = positions.signals.iter().map(|signal| signal.unsealed_bytes()).sum();
         // The oldest segment is shared with older entries, so up to one segment is pinned whatever is sealed.
@@ -59,6 +61,6 @@ impl LogConsumer {
         // Below two segments a seal would be due again at once.
         let is_large = pinned_bytes >= (wal.stats().limit_bytes / SEAL_SHARE_OF_LOG).max(2 * wal.segment_bytes());
         let is_slow_to_replay = self.signal == Telemetry::Metrics && unsealed_bytes >= UNSEALED_METRICS_BYTES_MAX;
-        is_pinning || is_large || is_slow_to_replay
+        is_pinning || is_large || is_slow_to_replay || has_replayed_counts
     }
 }

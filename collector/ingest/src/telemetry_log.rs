@@ -95,10 +95,14 @@ impl SignalPositions {
         (self.appended > self.sealed).then(|| self.entries.first_from(self.sealed).unwrap_or(self.sealed))
     }
 
-    /// The oldest entry whose records or counts do.
+    /// The oldest entry whose counts do.
+    pub(crate) fn oldest_counted(&self) -> Option<u64> {
+        (self.counted.end > self.sealed).then(|| self.counted.start.max(self.sealed))
+    }
+
+    /// The older of the two.
     pub(crate) fn oldest_unsealed(&self) -> Option<u64> {
-        let counted = (self.counted.end > self.sealed).then(|| self.counted.start.max(self.sealed));
-        self.oldest_own().into_iter().chain(counted).min()
+        self.oldest_own().into_iter().chain(self.oldest_counted()).min()
     }
 
     /// The disk space of the entries that are not sealed.

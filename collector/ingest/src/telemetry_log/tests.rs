@@ -285,6 +285,22 @@ fn counts_keep_the_log_until_the_metrics_are_sealed_and_make_them_seal_early() {
 }
 
 #[test]
+fn counts_of_sealed_records_are_replayed_and_then_sealed_at_once() {
+    let disk = FaultyDisk::new(7);
+    let mut pipeline = Pipeline::open(&disk, MIB).unwrap().counting();
+    pipeline.deliver(Logs, 1).unwrap();
+    pipeline.seal(Logs).unwrap();
+    drop(pipeline);
+    disk.start_again();
+    let pipeline = Pipeline::open(&disk, MIB).unwrap().counting();
+    assert_eq!(pipeline.store_writer.replay().unwrap().records, 0);
+    assert!(pipeline.is_holding_back(Metrics));
+    pipeline.seal(Metrics).unwrap();
+    assert!(pipeline.log.kept().is_empty() && !pipeline.is_holding_back(Metrics));
+    assert_eq!(pipeline.counted().map(|total| total.to_string()), ["1", "0"]);
+}
+
+#[test]
 fn stores_with_similar_loads_do_not_make_each_other_seal_before_a_quarter_of_the_log_is_used() {
     let mut pipeline = Pipeline::new(2 * MIB);
     for number in 0..100 {
