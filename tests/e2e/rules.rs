@@ -128,6 +128,15 @@ fn an_alert_reaches_alertmanager_and_a_webhook_and_so_does_its_end() {
     assert_eq!(ask("/api/v1/alerts")["alerts"][0]["state"], "firing");
     let rule = &ask("/api/v1/rules?type=alert")["groups"][0]["rules"][0];
     assert_eq!((&rule["name"], &rule["state"], &rule["health"]), (&json!("QueueLong"), &json!("firing"), &json!("ok")));
+    for (filter, count) in [
+        ("rule_group[]=other&rule_group[]=shop", 2),
+        ("rule_group[]=other", 0),
+        ("file[]=other.yml", 0),
+        ("match[]=%7Bseverity%3D~%22pa.*%22%7D", 1),
+    ] {
+        let groups = ask(&format!("/api/v1/rules?{filter}"))["groups"].take();
+        assert_eq!(groups[0]["rules"].as_array().map_or(0, Vec::len), count, "{filter}: {groups}");
+    }
     let recorded = ask(&format!("/api/v1/query?query={}", percent_encoded("job:queue:max{job=\"shop\"}")));
     assert_eq!(recorded["result"][0]["value"][1], "17", "{recorded}");
 
@@ -373,4 +382,26 @@ groups:
         assert!(text.contains(expected), "{text}");
     }
     assert!(process.terminate(PATIENCE).unwrap().success());
+}
+
+#[test]
+fn the_alerts_of_a_folder_that_cannot_be_listed_go_on() {
+    let dir = tempfile::tempdir().unwrap();
+    let (hook, received) = webhook(0);
+    let folder = dir.path().join("rules");
+    fs::create_dir(&folder).unwrap();
+    fs::write(folder.join("a.yml"), "groups: [{ name: g, rules: [{ alert: Always, expr: vector(1) }] }]").unwrap();
+    let rules = json!({ "files": [folder.join("*.yml")], "webhooks": [format!("http://{hook}")] });
+    let plan = ProcessPlan { collector_yaml: format!("  rules: {rules}\n"), ..ProcessPlan::in_dir(dir.path()) };
+    let first_status = || {
+        let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+        let status = received.recv_timeout(PATIENCE).unwrap()["status"].take();
+        assert!(process.terminate(PATIENCE).unwrap().success());
+        status
+    };
+    assert_eq!(first_status(), "firing");
+    // Permissions do not stop root, but a link to itself does.
+    fs::remove_dir_all(&folder).unwrap();
+    std::os::unix::fs::symlink(&folder, &folder).unwrap();
+    assert_eq!(first_status(), "firing");
 }

@@ -15,8 +15,8 @@ mod answers;
 use crate::alert::{AlertState, millis};
 use crate::file::RuleFile;
 use crate::group::{Asker, Group, History, with};
+use crate::limits::{BACKTEST_ALERTS_BYTES_MAX, BACKTEST_SUMMARY_CHARS_MAX, BACKTEST_WINDOW_STEPS_MAX};
 use crate::limits::{BACKTEST_ALERTS_MAX, BACKTEST_CHUNK_STEPS, BACKTEST_QUERIES_MAX, BACKTEST_STEPS_MAX};
-use crate::limits::{BACKTEST_SUMMARY_CHARS_MAX, BACKTEST_WINDOW_STEPS_MAX};
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
 use crate::search::{SearchRequest, Table};
 use crate::template::Expander;
@@ -76,6 +76,8 @@ pub struct RuleOutcome {
     pub evaluations: u64,
     /// The first alerts, by the time at which they became pending.
     pub alerts: Vec<PastAlert>,
+    /// About the memory of that list.
+    pub alerts_bytes: usize,
     /// How many alerts fired, listed or not.
     pub fired: usize,
     /// How many were pending and did not fire.
@@ -193,7 +195,7 @@ impl Run<'_> {
     fn follow(&mut self, series: &[Series], steps: Steps, watch: &dyn QuestionWatch) -> Result<(), String> {
         let are_labels_fixed = self.rule.labels.iter().all(|(_, template)| template.is_fixed());
         let (mut read, mut present, mut before) = (vec![0; series.len()], Vec::new(), Vec::new());
-        let mut is_steady = false;
+        let (mut is_steady, mut held) = (false, 0);
         for time_ms in times_of(steps) {
             watch.worked(1 + series.len()).map_err(|error| error.to_string())?;
             self.outcome.evaluations += 1;
@@ -213,8 +215,13 @@ impl Run<'_> {
                 let histogram = samples.histograms.get(at).cloned().flatten();
                 Point { labels: labels.clone(), time_ms, value: samples.values[at], histogram }
             };
-            watch.worked(0).map_err(|error| error.to_string())?;
-            let evaluated = self.evaluate(&present.iter().map(point).collect::<Vec<_>>(), time_ms);
+            let mut hold = |bytes: isize| {
+                held += bytes;
+                watch.holds(bytes).and_then(|()| watch.worked(0)).map_err(|error| error.to_string())
+            };
+            let evaluated = self.evaluate(&present.iter().map(point).collect::<Vec<_>>(), time_ms, &mut hold)?;
+            let kept: isize = self.history.alerts.keys().map(alert_bytes).sum();
+            watch.holds(kept - std::mem::replace(&mut held, kept)).map_err(|error| error.to_string())?;
             let mut alerts = self.history.alerts.values();
             is_steady = evaluated.is_ok() && alerts.all(|alert| alert.fired_ms.is_some() && alert.missing_ms.is_none());
             self.outcome.error = self.outcome.error.take().or(evaluated.err());
@@ -223,14 +230,24 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn evaluate(&mut self, points: &[Point], asked_ms: i64) -> Result<(), String> {
-        self.group.check_limit(points.len())?;
+    /// The outer error is that of `hold`, and ends the run. After the inner one the alerts stay as they were.
+    fn evaluate(
+        &mut self,
+        points: &[Point],
+        asked_ms: i64,
+        hold: &mut dyn FnMut(isize) -> Result<(), String>,
+    ) -> Result<Result<(), String>, String> {
+        if let Err(error) = self.group.check_limit(points.len()) {
+            return Ok(Err(error));
+        }
         let (name, now_ms) = (&*self.alert.name, asked_ms + millis(self.group.offset));
         let mut expander = Expander::new(self.archive, &self.group.external, asked_ms);
         let mut seen = BTreeMap::new();
         for point in points {
-            if seen.insert(with(point, &self.rule.labels, ("alertname", name), &mut expander), point).is_some() {
-                return Err(format!("two series become one alert: {:?}", point.labels));
+            let labels = with(point, &self.rule.labels, ("alertname", name), &mut expander);
+            hold(alert_bytes(&labels))?;
+            if seen.insert(labels, point).is_some() {
+                return Ok(Err(format!("two series become one alert: {:?}", point.labels)));
             }
         }
         let values = seen.iter().map(|(labels, point)| (labels.clone(), (crate::group::number_of(point), Vec::new())));
@@ -245,6 +262,7 @@ impl Run<'_> {
             if self.open.get(labels).is_some_and(|past| past.fired_ms == alert.fired_ms) {
                 continue;
             }
+            hold(0)?;
             let count = if alert.state == AlertState::Firing { self.outcome.fired } else { self.outcome.only_pending };
             let shown = template.zip(seen.get(labels)).filter(|_| count < BACKTEST_ALERTS_MAX);
             let summary =
@@ -259,7 +277,7 @@ impl Run<'_> {
             };
             self.open.insert(labels.clone(), past);
         }
-        Ok(())
+        Ok(Ok(()))
     }
 
     fn finish(mut self) -> RuleOutcome {
@@ -273,8 +291,18 @@ impl RuleOutcome {
     fn add(&mut self, past: PastAlert) {
         let count = if past.fired_ms.is_some() { &mut self.fired } else { &mut self.only_pending };
         *count += 1;
-        self.alerts.extend((*count <= BACKTEST_ALERTS_MAX).then_some(past));
+        let bytes = self.alerts_bytes + alert_bytes(&past.labels).unsigned_abs();
+        if *count <= BACKTEST_ALERTS_MAX && bytes <= BACKTEST_ALERTS_BYTES_MAX {
+            self.alerts_bytes = bytes;
+            self.alerts.push(past);
+        }
     }
+}
+
+/// About the memory of an alert with these labels, with its summary.
+fn alert_bytes(labels: &LabelSet) -> isize {
+    let bytes: usize = labels.iter().map(|(name, value)| 128 + name.len() + value.len()).sum();
+    isize::try_from(1_024 + 2 * bytes).unwrap_or(isize::MAX)
 }
 
 fn times_of(Steps { first_ms, last_ms, step_ms }: Steps) -> impl Iterator<Item = i64> {

@@ -1,8 +1,8 @@
 //! Rules that are evaluated one after the other.
 
 use crate::alert::{Alert, AlertState, TOLD_AGAIN_MS, millis};
-use crate::limits::{REST_FACTOR, SLOW_SEARCH};
-use crate::link;
+use crate::limits::{LINK_SEARCH_MAX, REST_FACTOR, SLOW_SEARCH};
+use crate::link::Links;
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
 use crate::search::{Arrivals, Records, Search, SearchRequest};
 use crate::template::{Expander, External, Template};
@@ -71,7 +71,7 @@ pub(crate) struct RuleState {
     error: Option<String>,
     /// Why a template failed in the last evaluation.
     template_error: Option<String>,
-    /// Its search was slow and failed, and is not tried again before this time of [`Asker::monotonic`].
+    /// Its search was slow, and is not evaluated again before this time of [`Asker::monotonic`].
     rests_until: Duration,
 }
 
@@ -158,6 +158,9 @@ impl Group {
         let (mut evaluated, before) = (Evaluated::default(), self.digest());
         let (mut rules, is_receiver_behind) = (std::mem::take(&mut self.rules), asker.is_receiver_behind());
         for state in &mut rules {
+            if state.error.is_none() && state.is_resting(asker) {
+                continue;
+            }
             let late_after = state.note_arrivals(self, now_ms, asker);
             let points = match &state.rule.query {
                 _ if self.is_removed => Ok(Vec::new()),
@@ -209,10 +212,11 @@ impl Group {
         let names: BTreeSet<String> = due.map(|alert| alert.labels.get("alertname").to_owned()).collect();
         let mut told = Vec::new();
         for state in self.rules.iter_mut().filter(|state| names.contains(state.rule.name())) {
+            let links = state.rule.query.as_ref().ok().map(Links::of);
             for alert in state.history.alerts.values_mut() {
                 if alert.state == AlertState::Firing || alert.is_due(now_ms) {
                     alert.told_ms = Some(now_ms);
-                    let link = state.rule.query.as_ref().ok().and_then(|query| link::path_of(query, alert, now_ms));
+                    let link = links.as_ref().map(|links| links.path(alert, now_ms));
                     told.push(Alert { link, ..alert.clone() });
                 }
             }
@@ -363,6 +367,10 @@ impl RuleState {
         self.history.arrivals.note(now_ms, newest, search.window, group.interval)
     }
 
+    fn is_resting(&self, asker: &dyn Asker) -> bool {
+        !self.rests_until.is_zero() && asker.monotonic() < self.rests_until
+    }
+
     fn search(
         &mut self,
         search: &Search,
@@ -371,7 +379,7 @@ impl RuleState {
         asker: &dyn Asker,
     ) -> Result<Vec<Point>, String> {
         let (Some(records), begun) = (asker.records(), asker.monotonic()) else { return Ok(Vec::new()) };
-        if let Some(error) = self.error.as_ref().filter(|_| begun < self.rests_until) {
+        if let Some(error) = self.error.as_ref().filter(|_| self.is_resting(asker)) {
             return Err(error.clone());
         }
         let table = records.search(&SearchRequest { late_after, ..search.request(time_ms)? });
@@ -386,6 +394,9 @@ impl RuleState {
     /// Finds how far back the links of new alerts must reach to show records that arrived late.
     fn date_new_alerts(&mut self, late_after: Option<u64>, now_ms: i64, asked_ms: i64, asker: &dyn Asker) {
         let (Some(search), Some(records)) = (self.rule.search(), asker.records()) else { return };
+        if self.rests_until > asker.monotonic() + LINK_SEARCH_MAX * REST_FACTOR {
+            return;
+        }
         let mut new = self.history.alerts.values_mut().filter(|alert| alert.active_ms == now_ms).peekable();
         let Some(Ok(request)) = new.peek().map(|_| search.request(asked_ms)) else { return };
         let oldest_ms = Search::oldest_ms(SearchRequest { late_after, ..request }, records);

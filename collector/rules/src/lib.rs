@@ -22,6 +22,8 @@ mod rule_set;
 mod template;
 
 mod backtest;
+#[doc(hidden)]
+pub mod fuzz;
 mod limits;
 mod unit_test;
 

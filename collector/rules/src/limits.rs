@@ -38,13 +38,17 @@ pub(crate) const TEST_EVALUATIONS_MAX: i64 = 1_000_000;
 pub const SEARCH_ROWS_MAX: usize = 10_000;
 /// Bytes of a label that a search yields. The rest is cut off, and rows that become equal are merged.
 pub const SEARCH_LABEL_BYTES_MAX: usize = 1_024;
+/// A link is not narrowed to a group with a longer value, because no chat would take it.
+pub(crate) const LINK_VALUE_BYTES_MAX: usize = 200;
 /// Longest window of a search rule.
 pub(crate) const WINDOW_MAX: Duration = Duration::from_secs(31 * 86_400);
 /// Arrivals are remembered in about this many pieces per window. A late record may stop counting one piece early.
 pub(crate) const ARRIVAL_PIECES: i64 = 64;
-/// A search that failed after more than this time is not tried again for [`REST_FACTOR`] times as long as it took.
+/// A search that took more than this time is not evaluated again for [`REST_FACTOR`] times as long as it took.
 pub(crate) const SLOW_SEARCH: Duration = Duration::from_secs(1);
 pub(crate) const REST_FACTOR: u32 = 6;
+/// A search that took longer is not repeated to find the oldest record of a new alert. Its link may miss late records.
+pub(crate) const LINK_SEARCH_MAX: Duration = Duration::from_secs(5);
 
 /// Evaluations of one rule in a backtest: 30 days at one a minute fit. For more, the step is raised.
 pub(crate) const BACKTEST_STEPS_MAX: i64 = 50_000;
@@ -58,5 +62,7 @@ pub(crate) const BACKTEST_CHUNK_STEPS: i64 = 2_880;
 pub(crate) const BACKTEST_DEPTH_MAX: usize = 16;
 /// Listed alerts of one rule that fired, and as many that were only pending. Further ones are counted.
 pub(crate) const BACKTEST_ALERTS_MAX: usize = 500;
+/// The memory of the listed alerts of one rule. Further ones are counted.
+pub(crate) const BACKTEST_ALERTS_BYTES_MAX: usize = 8 << 20;
 /// Characters of a listed alert's summary. The rest is cut off.
 pub(crate) const BACKTEST_SUMMARY_CHARS_MAX: usize = 300;

@@ -2,6 +2,7 @@
 
 use crate::alert::{Alert, AlertState, millis};
 use crate::rule::RuleQuery;
+use crate::search::Search;
 use crate::template::url_query;
 use basics::Timestamp;
 use model::Signal;
@@ -10,22 +11,51 @@ use model::Signal;
 const CHART_LEAD_MS: i64 = 30 * 60_000;
 /// A link goes on this long after the end of its alert, or after the notification about one that still fires.
 const TRAIL_MS: i64 = 5 * 60_000;
+/// Proxies refuse longer addresses.
+const QUERY_BYTES_MAX: usize = 7_000;
 
-/// The path and query of the chart or the records behind an alert.
-pub(crate) fn path_of(query: &RuleQuery, alert: &Alert, now_ms: i64) -> Option<String> {
-    let (page, text, lead_ms) = match query {
-        RuleQuery::Metrics(query) => ("metrics", query.text().trim().to_owned(), CHART_LEAD_MS),
-        RuleQuery::Records(search) => {
-            let page = match search.signal {
-                Signal::Logs => "logs",
-                Signal::Spans => "traces",
-            };
-            (page, search.records_of(&alert.labels, alert.active_ms)?, millis(search.window))
+/// What the links of a rule's alerts share.
+pub(crate) struct Links<'a> {
+    page: &'static str,
+    /// The parts of the page's query.
+    query: Vec<String>,
+    search: Option<&'a Search>,
+    lead_ms: i64,
+}
+
+impl Links<'_> {
+    pub(crate) fn of(query: &RuleQuery) -> Links<'_> {
+        match query {
+            RuleQuery::Metrics(query) => Links {
+                page: "metrics",
+                query: vec![query.text().trim().to_owned()],
+                search: None,
+                lead_ms: CHART_LEAD_MS,
+            },
+            RuleQuery::Records(search) => {
+                let page = match search.signal {
+                    Signal::Logs => "logs",
+                    Signal::Spans => "traces",
+                };
+                Links { page, query: search.conditions(), search: Some(search), lead_ms: millis(search.window) }
+            }
         }
-    };
-    let last_ms = if let AlertState::Resolved { at_ms } = alert.state { at_ms } else { now_ms };
-    let [start, end] = [alert.earliest_ms.min(alert.active_ms.saturating_sub(lead_ms)), last_ms + TRAIL_MS].map(minute);
-    Some(format!("/ui/{page}?q={}&start={start}&end={end}", url_query(&text).ok()?))
+    }
+
+    /// The path and query of the chart or the records behind an alert. A query that no address can hold is left out.
+    pub(crate) fn path(&self, alert: &Alert, now_ms: i64) -> String {
+        let of_group = self.search.iter().flat_map(|search| search.conditions_of_group(&alert.labels));
+        let query = url_query(&self.query.iter().cloned().chain(of_group).collect::<Vec<_>>().join(" "));
+        let query = query.ok().filter(|query| query.len() <= QUERY_BYTES_MAX).unwrap_or_default();
+        let first_ms = alert.earliest_ms.min(alert.active_ms.saturating_sub(self.lead_ms));
+        let last_ms = if let AlertState::Resolved { at_ms } = alert.state { at_ms } else { now_ms };
+        format!(
+            "/ui/{}?q={query}&start={}&end={}",
+            self.page,
+            minute(first_ms),
+            minute(last_ms.saturating_add(TRAIL_MS))
+        )
+    }
 }
 
 fn minute(time_ms: i64) -> Timestamp {

@@ -12,10 +12,10 @@
 
 mod arrivals;
 
-use crate::limits::SEARCH_ROWS_MAX;
+use crate::limits::{LINK_VALUE_BYTES_MAX, SEARCH_ROWS_MAX};
 use basics::Timestamp;
 use model::{Comparison, Field, Filter, GroupColumn, LabelSet, Pipe, Present, Signal, StatColumn, StatFunction};
-use model::{SortKey, StatGroup, TimeRange, TimeStep, Zone};
+use model::{Literal, SortKey, StatGroup, TimeRange, TimeStep, Zone};
 use promql::Point;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -231,24 +231,34 @@ impl Search {
         Some(Timestamp::parse_rfc3339(&table.rows.first()?.first()?.text)?.0.div_euclid(1_000_000))
     }
 
-    /// A search without pipes for the records behind the alert with these labels.
-    pub(crate) fn records_of(&self, labels: &LabelSet, time_ms: i64) -> Option<String> {
-        let SearchRequest { filter, pipes, .. } = self.request(time_ms).ok()?;
+    /// The tests that it puts to stored records, without those of their time: a link has a range of its own.
+    pub(crate) fn conditions(&self) -> Vec<String> {
+        let Ok(SearchRequest { filter, pipes, .. }) = self.request(0) else { return Vec::new() };
         let mut parts = if let Filter::And(parts) = filter { parts } else { vec![filter] };
-        parts.extend(
-            pipes.iter().map_while(|pipe| if let Pipe::Where(test) = pipe { Some(test.clone()) } else { None }),
-        );
-        for (column, role) in self.columns.iter() {
-            let (Role::Label(Some(field)), Some(value)) = (role, labels.value(&label_name(column))) else { continue };
-            // A long value makes a link that no chat takes, and may have been cut.
-            if value.len() <= 200 {
-                parts.push(Filter::Equals { field: field.clone(), value: (**value).into() });
-            }
-        }
-        parts.retain(|part| *part != Filter::All);
-        let rendered = parts.iter().filter_map(|part| search_lang::render(part, self.signal).zip(Some(part)));
-        let texts = rendered.map(|(text, part)| if matches!(part, Filter::Or(_)) { format!("({text})") } else { text });
-        Some(texts.collect::<Vec<_>>().join(" "))
+        parts.extend(pipes.into_iter().map_while(|pipe| if let Pipe::Where(test) = pipe { Some(test) } else { None }));
+        parts.retain(|part| *part != Filter::All && !has_time(part));
+        let text_of = |part: &Filter| {
+            let text = search_lang::render(part, self.signal)?;
+            Some(if matches!(part, Filter::Or(_)) { format!("({text})") } else { text })
+        };
+        parts.iter().filter_map(text_of).collect()
+    }
+
+    /// The tests for the records of the group with these labels.
+    pub(crate) fn conditions_of_group(&self, labels: &LabelSet) -> impl Iterator<Item = String> {
+        self.columns.iter().filter_map(|(column, role)| {
+            let Role::Label(Some(field)) = role else { return None };
+            let value = labels.value(&label_name(column)).filter(|value| value.len() <= LINK_VALUE_BYTES_MAX)?;
+            search_lang::render(&Filter::Equals { field: field.clone(), value: (**value).into() }, self.signal)
+        })
+    }
+}
+
+fn has_time(filter: &Filter) -> bool {
+    match filter {
+        Filter::And(parts) | Filter::Or(parts) => parts.iter().any(has_time),
+        Filter::Not(inner) => has_time(inner),
+        other => matches!(other, Filter::Compare { literal: Literal::Time(_), .. }),
     }
 }
 

@@ -112,3 +112,6 @@ impl ChatConfig {
 pub(super) fn is_webhook_address(url: &str) -> bool {
     url.parse::<http::Uri>().is_ok() && super::bridges::is_address(url.split('?').next().unwrap_or(url))
 }
+
+#[cfg(test)]
+mod tests;

@@ -84,14 +84,17 @@ impl RulesConfig {
                 check.refuse(&[&format!("{KEY}.files[{index}]")], reason, "a rule file in the Prometheus format");
             }
         }
-        for (list, urls) in [("alertmanagers", &self.alertmanagers), ("webhooks", &self.webhooks)] {
-            for (index, url) in urls.iter().enumerate() {
-                if !(if list == "webhooks" { is_webhook_address(url) } else { super::bridges::is_address(url) }) {
-                    let key = format!("{KEY}.{list}[{index}]");
-                    let allowed = "http://host:port or https://host:port, without a user";
-                    check.refuse(&[&key], format!("{url:?} is not a valid address"), allowed);
-                }
-            }
+        let allowed = "http://host:port or https://host:port, without a user";
+        for (index, url) in self.alertmanagers.iter().enumerate().filter(|(_, url)| !super::bridges::is_address(url)) {
+            check.refuse(
+                &[&format!("{KEY}.alertmanagers[{index}]")],
+                format!("{url:?} is not a valid address"),
+                allowed,
+            );
+        }
+        // The address of a webhook is a secret, even with a mistake in it.
+        for (index, _) in self.webhooks.iter().enumerate().filter(|(_, url)| !is_webhook_address(url)) {
+            check.refuse(&[&format!("{KEY}.webhooks[{index}]")], "this is not a valid address", allowed);
         }
         for (index, chat) in self.chats.iter().enumerate() {
             for (name, message, allowed) in chat.settings().err().unwrap_or_default() {

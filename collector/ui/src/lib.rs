@@ -61,7 +61,9 @@ pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<Response
 fn lead_to_chart(parameters: &str) -> Response<ResponseBody> {
     let query = parameters.split('&').find_map(|parameter| parameter.strip_prefix("g0.expr=")).unwrap_or_default();
     let mut response = lead_to_page();
-    response.headers_mut().extend(format!("{BASE}metrics?q={query}").parse().ok().map(|chart| (LOCATION, chart)));
+    if let Ok(chart) = format!("{BASE}metrics?q={query}").parse() {
+        response.headers_mut().insert(LOCATION, chart);
+    }
     response
 }
 

@@ -81,6 +81,7 @@ fn webhook() -> Webhook {
                 (true, false) if body.contains("crash") || (body.contains("early") && number < 2) => {
                     "500 Internal Server Error"
                 }
+                (true, false) if body.contains("eager") && number == 0 => "429 Too Many Requests\r\nretry-after: 2",
                 (true, false) => "200 OK",
             };
             let answer = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
@@ -181,4 +182,14 @@ fn an_alert_that_failed_just_before_the_end_of_an_outage_is_not_taken_for_refuse
     let hook = webhook();
     tell(vec![hook.url.clone()], vec![news(&["early", "late"])]).join().unwrap();
     assert_eq!([hook.next(), hook.next()], [["late"], ["early"]]);
+}
+
+#[test]
+fn a_receiver_is_left_alone_for_as_long_as_it_asks() {
+    service::tls::install_crypto_provider();
+    let hook = webhook();
+    let begun = Instant::now();
+    tell(vec![hook.url.clone()], vec![news(&["eager"])]).join().unwrap();
+    assert_eq!(hook.next(), ["eager"]);
+    assert!(begun.elapsed() >= Duration::from_secs(2), "the pause without Retry-After is one second");
 }

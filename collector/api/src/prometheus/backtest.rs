@@ -9,12 +9,12 @@ use crate::error::ApiError;
 use crate::json::{Labels, Range, Time, labels_of};
 use crate::limits::{BACKTEST_BODY_BYTES_MAX, BACKTEST_BYTES_PER_BYTE, BACKTEST_PAGE_ALERTS, BACKTEST_PAGE_TIME};
 use crate::params::{is_json, parse_range};
-use crate::question::{QUESTION_ERRORS, Question, hold_regexes};
+use crate::question::{QUESTION_ERRORS, Question};
 use crate::routes::{Access, ApiState, Routes};
 use crate::rule_search::StoredRecords;
 use axum::extract::{Request, State};
 use basics::ErrorClass;
-use model::TimeRange;
+use model::{QuestionWatch, TimeRange};
 use promql::{Engine, PromqlError, Query, Settings};
 use rules::{Archive, Asker, Backtest, PastAlert, Records, RuleFile, RuleOutcome, SearchRequest, Table};
 use schemars::JsonSchema;
@@ -114,6 +114,10 @@ async fn check(State(state): State<ApiState>, access: Access, request: Request) 
 }
 
 fn answer(question: &Question<'_>, params: RulesCheckParams) -> Result<Answer, ApiError> {
+    if question.state.ingest.is_replaying() {
+        let message = "data from before a restart is still being read back; try again shortly";
+        return Err(ApiError::new(ErrorClass::Overloaded, message));
+    }
     let present = question.state.present(None)?;
     let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
     let range = range.intersect(TimeRange { start: basics::Timestamp(0), end: present.now });
@@ -124,9 +128,11 @@ fn answer(question: &Question<'_>, params: RulesCheckParams) -> Result<Answer, A
     let interval = duration("interval", params.interval.as_deref())?.unwrap_or(Duration::from_secs(60));
     let step_min = duration("step", params.step.as_deref())?.unwrap_or_default();
     let memory = question.guard.for_series();
+    let too_little = |_| ApiError::new(ErrorClass::Overloaded, "the memory of queries is too small; check fewer rules");
+    let hold = |bytes: usize| memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(too_little);
     let mut files = Vec::new();
     for file in &params.files {
-        hold_regexes(&memory, file.text.len() * BACKTEST_BYTES_PER_BYTE)?;
+        hold(file.text.len() * BACKTEST_BYTES_PER_BYTE)?;
         files.push(RuleFile::parse_under(&file.name, &file.text, interval, &memory));
     }
 
@@ -141,6 +147,7 @@ fn answer(question: &Question<'_>, params: RulesCheckParams) -> Result<Answer, A
         if outcome.error.is_some() && !outcomes.is_empty() && question.guard.look().is_err() {
             break;
         }
+        hold(outcome.alerts_bytes)?;
         alerts += outcome.alerts.len();
         outcomes.push(outcome);
         if question.took() > BACKTEST_PAGE_TIME || alerts > BACKTEST_PAGE_ALERTS {
@@ -202,9 +209,6 @@ struct Stored<'a> {
 impl Stored<'_> {
     /// Like live rules, it knows metrics only by their stored names.
     fn lend<T>(&self, work: impl FnOnce(Engine<'_>) -> T) -> Result<T, String> {
-        if self.state.metrics_ingest.as_ref().is_some_and(|ingest| ingest.is_replaying()) {
-            return Err("data from before a restart is still being read back; try again shortly".to_owned());
-        }
         let (limits, settings) = ((self.records.guard)().for_series(), Settings::default());
         let done = with_series(self.state, self.records.tenant, |named| {
             Ok(work(Engine { source: &named.series, watch: &limits, workers: &limits, settings: &settings }))

@@ -37,8 +37,9 @@ fn every_question_that_needs_a_credential_may_be_answered_with_401() {
             // A query text may be too long wherever there is one.
             let has_query =
                 ["/logs/", "/spans/", "/traces/search", "/v1/services"].iter().any(|part| path.contains(part));
-            let has_body =
-                has_query || (method == "post" && ["/api/v1/views", "/api/v1/metrics/delete"].contains(&path.as_str()));
+            let has_body = has_query
+                || (method == "post"
+                    && ["/api/v1/views", "/api/v1/metrics/delete", "/api/v1/rules/check"].contains(&path.as_str()));
             assert_eq!(responses.contains_key("413"), has_body, "{method} {path}");
         }
     }

@@ -113,7 +113,7 @@ impl Collector {
 #[test]
 fn each_row_is_an_alert_with_its_groups_as_labels_and_its_first_figure_as_value() {
     let summary = r#"'{{ $labels.order_type }}/{{ index $labels "order.type" }}: {{ $value }}'"#;
-    let search = "'level>=error service:cart | stats count() as n, max(took) by order.type | where n > 10'";
+    let search = "'level>=error service:cart time>=-1h | stats count() as n, max(took) by order.type | where n > 10'";
     let mut collector = Collector::with(&format!("search: {search}, annotations: {{ summary: {summary} }}"));
     let answer = table("order.type,n,max(took)\ngift,12,3\n404,11,3\n404,20,3\nnone,0,3");
     collector.store.answer.replace(Some(Ok(answer)));
@@ -122,7 +122,7 @@ fn each_row_is_an_alert_with_its_groups_as_labels_and_its_first_figure_as_value(
     assert_eq!(summaries, ["404/404: 31", "gift/gift: 12"]);
     assert_eq!(format!("{:?}", told[1].labels), r#"{"alertname": "Errors", "order_type": "gift"}"#);
     let link = told[1].url("https://o.example");
-    assert!(link.starts_with("https://o.example/ui/logs?q=level%3E%3Derror+service"), "{link}");
+    assert!(link.starts_with("https://o.example/ui/logs?q=level%3E%3Derror+service%3Acart+order"), "{link}");
     assert!(link.ends_with("+order.type%3Dgift&start=1970-01-01T01:35:00Z&end=1970-01-01T01:45:00Z"), "{link}");
 }
 
@@ -205,15 +205,18 @@ fn a_search_that_fails_or_has_too_many_rows_resolves_nothing() {
 
 #[test]
 fn a_slow_search_leaves_most_of_the_time_to_other_rules() {
-    let mut collector = Collector::with("search: error");
-    collector.store.answer.replace(Some(Err("deadline".to_owned())));
-    collector.store.takes.set(Duration::from_secs(10));
-    for second in 0..=60 {
-        collector.told(second);
-        collector.store.clock.set(collector.store.clock.get() + Duration::from_secs(1));
+    for answer in [Err("deadline".to_owned()), Ok(table("count\n1"))] {
+        let mut collector = Collector::with("search: error");
+        collector.store.answer.replace(Some(answer.clone()));
+        collector.store.takes.set(Duration::from_secs(10));
+        for round in 0..70 {
+            collector.told(round);
+            collector.store.clock.set(collector.store.clock.get() + Duration::from_secs(1));
+        }
+        let rule = collector.rules.views().remove(0).rules.remove(0);
+        assert_eq!((collector.store.searches.get(), rule.alerts.len()), (2, usize::from(answer.is_ok())));
+        assert_eq!(rule.error, answer.err());
     }
-    assert_eq!(collector.store.searches.get(), 2);
-    assert_eq!(collector.rules.views()[0].rules[0].error.as_deref(), Some("deadline"));
 }
 
 #[test]

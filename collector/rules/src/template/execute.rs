@@ -54,6 +54,17 @@ pub(super) fn run(program: &Program, data: &Value, expander: &mut Expander<'_>) 
     }
 }
 
+/// Whether a text may stand in JSON without quotes: it is a number or a separator, or the template wrote it as JSON.
+fn is_json_already(pipeline: &Pipeline, text: &str) -> bool {
+    let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || b"-.".contains(&byte));
+    match pipeline.commands.last().map(|command| (&command.head.term, &command.head.fields[..])) {
+        Some((Term::Function(name), [])) if matches!(&**name, "toJson" | "printf" | "tmpl") => true,
+        Some((Term::Constant(_), _)) => true,
+        Some((Term::Variable(_), [])) if matches!(text.trim(), "" | ",") => true,
+        _ => is_number && text.parse::<f64>().is_ok(),
+    }
+}
+
 impl<'p> Machine<'p, '_> {
     fn step(&mut self) -> Result<(), String> {
         self.steps += 1;
@@ -104,6 +115,9 @@ impl<'p> Machine<'p, '_> {
                 Value::Nil => printf::push(&mut self.out, "<no value>")?,
                 value if self.is_in_string == Some(true) => {
                     notification::push_escaped(&mut self.out, &printf::print(&[value])?)?;
+                }
+                Value::Text(text) if self.is_in_string.is_some() && !is_json_already(pipeline, &text) => {
+                    notification::push_json(&mut self.out, &Value::Text(text), 0)?;
                 }
                 value => printf::push_value(&mut self.out, &value)?,
             },

@@ -58,7 +58,7 @@ fn the_end_of_a_range_is_named_to_who_calls_it_otherwise() {
         let tip = format!("  tip: the end of a range is --end: {command} --start -2h --end -1h");
         check(&format!("{command} --until -5m"), &["error: unexpected argument '--until' found", &tip]);
     }
-    assert!(!told("outrigger check --until 5m").concat().contains("--end"));
+    assert!(!told("outrigger data check --until 5m").concat().contains("--end"));
 }
 
 #[test]

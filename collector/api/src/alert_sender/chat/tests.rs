@@ -87,11 +87,12 @@ fn a_template_has_the_data_of_alertmanager_and_cannot_be_broken_by_a_label() {
     let text = r#"{ "title": "\"{{ .Status }}\" {{ .GroupLabels.alertname }} {{ len .Alerts.Firing }}/{{ len .Alerts.Resolved }}",
         "text": "{{ range .Alerts }}{{ .Labels.job }} at {{ .StartsAt.Format "15:04" }}{{ end }}",
         "names": "{{ .CommonLabels.Names | join "," }}", "labels": {{ toJson .CommonLabels }},
-        "pair": "{{ range .GroupLabels.SortedPairs }}{{ .Name }}={{ .Value }}{{ end }}", "safe": "{{ stripMarkup "`a`" }}" }"#;
+        "pair": "{{ range .GroupLabels.SortedPairs }}{{ .Name }}={{ .Value }}{{ end }}", "safe": "{{ stripMarkup "`a`" }}",
+        "bare": [{{ .CommonLabels.job }}, {{ "12" | toLower }}] }"#;
     let body: Value = serde_json::from_str(&templated(text).of(&[alert(HOSTILE)], URL).unwrap()).unwrap();
     let expected = json!({
         "title": "\"firing\" Down 1/0", "text": format!("{HOSTILE} at 00:01"), "names": "alertname,job",
-        "labels": { "alertname": "Down", "job": HOSTILE }, "pair": "alertname=Down", "safe": "'a'",
+        "labels": { "alertname": "Down", "job": HOSTILE }, "pair": "alertname=Down", "safe": "'a'", "bare": [HOSTILE, 12],
     });
     assert_eq!(body, expected);
     assert!(templated("{ {{ .Status }} }").of(&[alert("cart")], URL).unwrap_err().contains("does not make JSON"));

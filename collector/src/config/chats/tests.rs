@@ -1,0 +1,24 @@
+use super::*;
+use serde_json::{Value, json};
+
+fn mistakes(config: Value) -> Vec<ChatMistake> {
+    serde_json::from_value::<ChatConfig>(config).unwrap().settings().err().unwrap_or_default()
+}
+
+#[test]
+fn each_mistake_of_a_chat_names_its_key_and_not_its_address() {
+    let url = "https://chat.example/hooks/SECRET?key=SECRET";
+    for (config, keys) in [
+        (json!({ "url": url, "format": "google_chat" }), vec![]),
+        (json!({ "url": url, "template": "{{ .Status }}", "content_type": "text/plain" }), vec![]),
+        (json!({}), vec!["url", "format"]),
+        (json!({ "url": "chat.example/SECRET", "format": "slack" }), vec!["url"]),
+        (json!({ "url_file": "/no/such/file", "format": "telegram" }), vec!["url_file", "chat_id"]),
+        (json!({ "url": url, "format": "slack", "template": "x" }), vec!["format"]),
+        (json!({ "url": url, "template": "{{ nothing }}" }), vec!["template"]),
+    ] {
+        let found = mistakes(config.clone());
+        assert_eq!(found.iter().map(|(key, ..)| *key).collect::<Vec<_>>(), keys, "{config}");
+        assert!(!format!("{found:?}").contains("SECRET"), "{found:?}");
+    }
+}
