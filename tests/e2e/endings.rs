@@ -53,6 +53,8 @@ pub(crate) fn all_spans(process: &mut OutriggerProcess) -> Vec<Value> {
 /// Checks that the collector kept its word about `history`, requests of spans, and that its ledger counts what is there.
 #[track_caller]
 pub(crate) fn spans_kept_whole(process: &mut OutriggerProcess, history: &[SentRequest]) -> Kept {
+    // A span is acknowledged before the store writer has made it searchable.
+    balanced_spans(process);
     let found = all_spans(process);
     let kept = check_kept(history, &found);
     assert!(kept.is_whole(), "{kept}\n{}", process.printed());

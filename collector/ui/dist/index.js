@@ -1,1 +1,1 @@
-import{Pt as e,Qt as t,St as n,_n as r,ct as i,wt as a}from"./shared.js";n(),e(),a(),r(t(i,{}),document.body);
+import{$t as e,Ct as t,Ft as n,Tt as r,lt as i,vn as a}from"./shared.js";t(),n(),r(),a(e(i,{}),document.body);

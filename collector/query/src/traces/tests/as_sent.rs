@@ -184,3 +184,26 @@ fn a_span_is_in_each_range_that_it_overlaps() {
         assert_eq!((spans.records.len(), spans.scanned, spans.work.groups_opened), (2, 2, 2 * u64::from(is_sealed)));
     }
 }
+
+proptest::proptest! {
+    #![proptest_config(testkit::random_cases::cases(64))]
+
+    /// Few ids and times, so that spans collide and name each other in circles.
+    #[test]
+    fn any_spans_get_ids_of_their_own_and_the_same_summary_in_a_list(
+        sent in proptest::collection::vec((0..3usize, 0..6u32, 1..4u8, 0..4u8, 0..4i64, 0..4usize), 1..12),
+    ) {
+        let one = |(service, kind, id, parent, start, length): (usize, u32, u8, u8, i64, usize)| {
+            let mut record = at(["a", "b", "c"][service], SpanKind::from_number(kind), (id, parent), start * 900, 0);
+            record.span.as_mut().unwrap().duration_nanos = [i64::MIN, 0, 700 * MILLI, i64::MAX][length];
+            record
+        };
+        let snapshot = snapshot_of(&[sent.into_iter().map(one).collect()]);
+        let listed = traces(&snapshot, &request("", TracesOrder::Newest, 1), &patient_guard()).unwrap().traces.remove(0);
+        let whole = trace(&snapshot, listed.trace_id, 100, &patient_guard()).unwrap();
+        let ids: std::collections::HashSet<_> = whole.records.iter().map(|record| record.span_id).collect();
+        let of_whole = TraceSummary::of(listed.trace_id, &whole.records).unwrap();
+        proptest::prop_assert_eq!((ids.len(), ids.len() as u64), (whole.records.len(), listed.spans));
+        proptest::prop_assert_eq!((of_whole.start, of_whole.end, whole.clock_skews), (listed.start, listed.end, listed.clock_skews));
+    }
+}

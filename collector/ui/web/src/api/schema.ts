@@ -1106,6 +1106,58 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/ingest/advice": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * What senders leave out or get wrong, and what to change
+         * @description Log records and spans are checked within the range; metrics as they are now.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The end of the range, exclusive; open when absent. */
+                    end?: string;
+                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    since?: string;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: string;
+                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    tz?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description For the caller's tenant; at most 20 services for each problem. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["AdviceList"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/ingest/refused": {
         parameters: {
             query?: never;
@@ -1223,7 +1275,76 @@ export interface paths {
             };
         };
         put?: never;
-        post?: never;
+        /**
+         * Prometheus: the values of a label
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
         delete?: never;
         options?: never;
         head?: never;
@@ -3176,6 +3297,16 @@ export interface paths {
                 query?: {
                     /** @description `alert` or `record`. */
                     type?: string;
+                    /** @description Only rules of this name; may be repeated. */
+                    "rule_name[]"?: string;
+                    /** @description Only groups of this name; may be repeated. */
+                    "rule_group[]"?: string;
+                    /** @description Only groups of this file; may be repeated. */
+                    "file[]"?: string;
+                    /** @description Only rules whose own labels match this selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description `true` leaves out the active alerts. */
+                    exclude_alerts?: string;
                 };
                 header?: never;
                 path?: never;
@@ -3231,6 +3362,76 @@ export interface paths {
         };
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/rules/check": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * When the alerts of rule files would have fired
+         * @description Runs the rules over what is stored. Nothing is sent or stored.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /** @description The end of the range; now when absent. */
+                        end?: string | null;
+                        /** @description Rule files, up to 1 MiB together. */
+                        files?: {
+                            name: string;
+                            text: string;
+                        }[];
+                        /**
+                         * Format: uint
+                         * @description The `next` of the previous answer. Send its range too.
+                         * @default 0
+                         */
+                        first?: number;
+                        /** @description The interval of groups that set none; `1m` when absent. */
+                        interval?: string | null;
+                        /** @description How far back from now, such as `30d`. Excludes `start` and `end`. Without any of the three: one hour. */
+                        since?: string | null;
+                        /** @description The start of the range: RFC 3339, or `-1h`. */
+                        start?: string | null;
+                        /** @description The shortest time between two evaluations, for a faster and coarser answer. */
+                        step?: string | null;
+                    };
+                };
+            };
+            responses: {
+                /** @description The alerts of some or all alerting rules. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["RulesCheck"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
         delete?: never;
         options?: never;
         head?: never;
@@ -4995,6 +5196,1961 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/loki/api/v1/detected_field/{name}/values": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: a field's values in the newest lines */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Most results. */
+                    limit?: string;
+                    /** @description How many of the newest lines are examined; 1,000 when absent. */
+                    line_limit?: string;
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["DetectedValues"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: a field's values in the newest lines
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Most results. */
+                    limit?: string;
+                    /** @description How many of the newest lines are examined; 1,000 when absent. */
+                    line_limit?: string;
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["DetectedValues"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/detected_fields": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: the fields of the newest lines */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Most results. */
+                    limit?: string;
+                    /** @description How many of the newest lines are examined; 1,000 when absent. */
+                    line_limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["DetectedFields"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: the fields of the newest lines
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Most results. */
+                    limit?: string;
+                    /** @description How many of the newest lines are examined; 1,000 when absent. */
+                    line_limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["DetectedFields"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/detected_labels": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: the labels of streams, and how many values each has */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["DetectedLabels"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: the labels of streams, and how many values each has
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["DetectedLabels"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/drilldown-limits": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: the limits that Logs Drilldown asks for */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["DrilldownSettings"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: the limits that Logs Drilldown asks for
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["DrilldownSettings"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/index/stats": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: how much a selector matches */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["LokiStats"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: how much a selector matches
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["LokiStats"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/index/volume": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: bytes by labels */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Most results. */
+                    limit?: string;
+                    /** @description Labels to group by, with commas; those of the selector when absent. */
+                    targetLabels?: string;
+                    /** @description `series`, or `labels` for one result for each label's name. */
+                    aggregateBy?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["LokiVolumes"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: bytes by labels
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Most results. */
+                    limit?: string;
+                    /** @description Labels to group by, with commas; those of the selector when absent. */
+                    targetLabels?: string;
+                    /** @description `series`, or `labels` for one result for each label's name. */
+                    aggregateBy?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["LokiVolumes"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/index/volume_range": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: bytes by labels and time */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Most results. */
+                    limit?: string;
+                    /** @description Labels to group by, with commas; those of the selector when absent. */
+                    targetLabels?: string;
+                    /** @description `series`, or `labels` for one result for each label's name. */
+                    aggregateBy?: string;
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    step?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["LokiVolumes"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: bytes by labels and time
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Most results. */
+                    limit?: string;
+                    /** @description Labels to group by, with commas; those of the selector when absent. */
+                    targetLabels?: string;
+                    /** @description `series`, or `labels` for one result for each label's name. */
+                    aggregateBy?: string;
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    step?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["LokiVolumes"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/label": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: the labels of streams */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: the labels of streams
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/label/{name}/values": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: a label's values */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: a label's values
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/labels": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: the labels of streams */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: the labels of streams
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/patterns": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: patterns */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    step?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["LokiPattern"][];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: patterns
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    step?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["LokiPattern"][];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/query": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: a metric query at one moment */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The LogQL query. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; now when absent. */
+                    time?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["QueryResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: a metric query at one moment
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description The LogQL query. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; now when absent. */
+                    time?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["QueryResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/query_range": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: lines, or a metric over time */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The LogQL query. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    step?: string;
+                    /** @description Most results. */
+                    limit?: string;
+                    /** @description `backward` for the newest lines, which is the default, or `forward` for the oldest. */
+                    direction?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["LokiRangeResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: lines, or a metric over time
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description The LogQL query. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    step?: string;
+                    /** @description Most results. */
+                    limit?: string;
+                    /** @description `backward` for the newest lines, which is the default, or `forward` for the oldest. */
+                    direction?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: components["schemas"]["LokiRangeResult"];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/series": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: the matching streams */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description A selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: {
+                                [key: string]: string;
+                            }[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: the matching streams
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description Like `start`, and exclusive; now when absent. */
+                    end?: string;
+                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    since?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: {
+                                [key: string]: string;
+                            }[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/status/buildinfo": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Loki: the version of this API */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["LokiBuildInfo"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        /**
+         * Loki: the version of this API
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Loki gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["LokiBuildInfo"];
+                    };
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/loki/api/v1/tail": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Loki: lines as they arrive
+         * @description Each message has `streams`, and `dropped_entries` with one entry when lines were left out.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The LogQL query. */
+                    query?: string;
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    start?: string;
+                    /** @description How many stored lines are sent first, the newest since `start`; 100 when absent. */
+                    limit?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The connection is a WebSocket from here on. */
+                101: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                /** @description A parameter or the query is invalid, or not supported. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain; charset=utf-8": string;
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/metrics/fleet": {
         parameters: {
             query?: never;
@@ -5393,7 +7549,76 @@ export interface paths {
             };
         };
         put?: never;
-        post?: never;
+        /**
+         * Prometheus: the values of a label
+         * @description The parameters may also be sent as a form.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description A series selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    start?: string;
+                    /** @description Seconds since 1970, or RFC 3339. */
+                    end?: string;
+                    /** @description Most results; 0 for all. */
+                    limit?: string;
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The answer, as Prometheus gives it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            data: string[];
+                            infos?: string[];
+                            /** @description Always `success`. */
+                            status: string;
+                            warnings?: string[];
+                        };
+                    };
+                };
+                /** @description A parameter is invalid. */
+                400: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                /** @description The query cannot be evaluated. */
+                422: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+                /** @description The query timed out, or the collector is overloaded. */
+                503: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PrometheusError"];
+                    };
+                };
+            };
+        };
         delete?: never;
         options?: never;
         head?: never;
@@ -6075,6 +8300,16 @@ export interface paths {
                 query?: {
                     /** @description `alert` or `record`. */
                     type?: string;
+                    /** @description Only rules of this name; may be repeated. */
+                    "rule_name[]"?: string;
+                    /** @description Only groups of this name; may be repeated. */
+                    "rule_group[]"?: string;
+                    /** @description Only groups of this file; may be repeated. */
+                    "file[]"?: string;
+                    /** @description Only rules whose own labels match this selector; may be repeated. */
+                    "match[]"?: string;
+                    /** @description `true` leaves out the active alerts. */
+                    exclude_alerts?: string;
                 };
                 header?: never;
                 path?: never;
@@ -6358,6 +8593,518 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/tempo/api/echo": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo: tests the connection */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description `echo` */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "text/plain": string;
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tempo/api/metrics/query": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo: refuses TraceQL metrics, and names what to use instead */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tempo/api/metrics/query_range": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo: refuses TraceQL metrics, and names what to use instead */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tempo/api/search": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo: searches traces */
+        get: {
+            parameters: {
+                query?: {
+                    end?: string;
+                    /** @description Maximum number of traces. */
+                    limit?: string;
+                    maxDuration?: string;
+                    /** @description The least duration of the trace, such as `100ms`. */
+                    minDuration?: string;
+                    /** @description A query in TraceQL. */
+                    q?: string;
+                    /** @description Maximum number of spans shown of each trace. */
+                    spss?: string;
+                    /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
+                    start?: string;
+                    /** @description Pairs in logfmt. Some span of the trace must contain each value, in any case. */
+                    tags?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The traces, newest first. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            metrics: components["schemas"]["TempoProgress"];
+                            traces: components["schemas"]["TempoTrace"][];
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tempo/api/search/tag/{tag}/values": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo: the values of an attribute */
+        get: {
+            parameters: {
+                query?: {
+                    end?: string;
+                    /** @description Maximum number of values, or of names in each scope. */
+                    limit?: string;
+                    /** @description One selector of TraceQL that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                    q?: string;
+                    /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
+                    scope?: string;
+                    /** @description In seconds since 1970. Without it, the last 24 hours count. */
+                    start?: string;
+                };
+                header?: never;
+                path: {
+                    tag: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The values. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            metrics: components["schemas"]["TempoProgress"];
+                            tagValues: string[];
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tempo/api/search/tags": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo: the names of attributes */
+        get: {
+            parameters: {
+                query?: {
+                    end?: string;
+                    /** @description Maximum number of values, or of names in each scope. */
+                    limit?: string;
+                    /** @description One selector of TraceQL that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                    q?: string;
+                    /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
+                    scope?: string;
+                    /** @description In seconds since 1970. Without it, the last 24 hours count. */
+                    start?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The names. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            metrics: components["schemas"]["TempoProgress"];
+                            tagNames: string[];
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tempo/api/status/buildinfo": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo: the version whose API is answered */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The version. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            branch: string;
+                            revision: string;
+                            version: string;
+                        };
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tempo/api/traces/{trace_id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo: one trace */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    trace_id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Its spans. As protobuf, when `Accept` asks for it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            /** @description OTLP's `resourceSpans`, with ids in base64. */
+                            batches: unknown[];
+                        };
+                        "application/protobuf": string;
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tempo/api/v2/search/tag/{tag}/values": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo v2: the values of a name of TraceQL */
+        get: {
+            parameters: {
+                query?: {
+                    end?: string;
+                    /** @description Maximum number of values, or of names in each scope. */
+                    limit?: string;
+                    /** @description One selector of TraceQL that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                    q?: string;
+                    /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
+                    scope?: string;
+                    /** @description In seconds since 1970. Without it, the last 24 hours count. */
+                    start?: string;
+                };
+                header?: never;
+                path: {
+                    tag: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The values with their types. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            metrics: components["schemas"]["TempoProgress"];
+                            tagValues: components["schemas"]["TempoValue"][];
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tempo/api/v2/search/tags": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo v2: the names of attributes, by scope */
+        get: {
+            parameters: {
+                query?: {
+                    end?: string;
+                    /** @description Maximum number of values, or of names in each scope. */
+                    limit?: string;
+                    /** @description One selector of TraceQL that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                    q?: string;
+                    /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
+                    scope?: string;
+                    /** @description In seconds since 1970. Without it, the last 24 hours count. */
+                    start?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The names. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            metrics: components["schemas"]["TempoProgress"];
+                            scopes: components["schemas"]["TempoScope"][];
+                        };
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tempo/api/v2/traces/{trace_id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Tempo v2: one trace */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    trace_id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Its spans. As protobuf, when `Accept` asks for it. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            /** @description Why they are missing. */
+                            message?: string | null;
+                            /** @description `PARTIAL` when spans are missing. */
+                            status?: string | null;
+                            /** @description It has OTLP's `resourceSpans`, with ids in base64. */
+                            trace: unknown;
+                        };
+                        "application/protobuf": string;
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
 }
 export type webhooks = Record<string, never>;
 export interface components {
@@ -6414,6 +9161,27 @@ export interface components {
         ActiveAlerts: {
             alerts: components["schemas"]["ActiveAlert"][];
         };
+        /** @description One problem of one sender. */
+        Advice: {
+            /**
+             * Format: uint64
+             * @description How many records, spans or values it concerns; 0 where nothing is counted.
+             */
+            count: number;
+            message: string;
+            /** @description The metric or the example that `message` names; empty for none. */
+            name: string;
+            problem: components["schemas"]["SenderProblem"];
+            /** @description What to change. */
+            remedy: string;
+            /** @description The service, or for metrics the label `job`; empty for none. */
+            service: string;
+        };
+        AdviceList: {
+            advice: components["schemas"]["Advice"][];
+            /** @description Some checks did not finish, and their advice is missing. */
+            cut_short: components["schemas"]["CutShortReason"];
+        };
         AlertReceiver: {
             /**
              * Format: uint64
@@ -6432,7 +9200,7 @@ export interface components {
             kept: number;
             /** @description The newest 100 of them. */
             kept_alerts: components["schemas"]["RefusedAlert"][];
-            /** @description Its number, Alertmanagers first, and its address without the path. */
+            /** @description Its number, counting Alertmanagers, then webhooks, then chats, and its address without the path. */
             receiver: string;
             /** Format: uint64 */
             refused: number;
@@ -6498,6 +9266,60 @@ export interface components {
             kind: "service" | "database" | "cache" | "queue" | "external";
             name: string;
         };
+        CheckedAlert: {
+            /**
+             * Format: date-time
+             * @description `null` if it lasts to the end of the range.
+             */
+            ended_at: string | null;
+            /** Format: date-time */
+            fired_at: string | null;
+            labels: {
+                [key: string]: string;
+            };
+            /** Format: date-time */
+            pending_at: string;
+            summary: string;
+            /** @description When it fired, or else when it became pending; like `summary`. */
+            value: string;
+        };
+        CheckedRule: {
+            alerts: components["schemas"]["CheckedAlert"][];
+            /** @description Why the alerts are incomplete. */
+            error: string | null;
+            /** Format: uint64 */
+            evaluations: number;
+            file: string;
+            /**
+             * Format: uint
+             * @description How many alerts fired. The first 500 are listed.
+             */
+            fired: number;
+            group: string;
+            /** Format: double */
+            interval_seconds: number;
+            name: string;
+            /**
+             * Format: uint
+             * @description How many were pending and did not fire. The first 500 are listed.
+             */
+            only_pending: number;
+            /**
+             * Format: double
+             * @description More than the interval if evaluations were left out.
+             */
+            step_seconds: number;
+        };
+        ClockSkew: {
+            /** @description Such as "the clock of stock is 5 s behind". */
+            message: string;
+            /**
+             * Format: int64
+             * @description An estimate of how far the clock is ahead; negative when it is behind.
+             */
+            offset_nano: number;
+            service: string;
+        };
         /** @description A record and its neighbours. When cut short for `memory` or `deadline`, it has the nearest ones. */
         Context: {
             /** @description The records after it, newest first. */
@@ -6551,6 +9373,49 @@ export interface components {
             oldest: string | null;
             /** Format: double */
             took_ms: number;
+        };
+        DetectedField: {
+            /**
+             * Format: uint
+             * @description The number of different values among the lines examined.
+             */
+            cardinality: number;
+            label: string;
+            /** @description The stages that extract it; null for structured metadata. */
+            parsers: string[] | null;
+            /** @enum {string} */
+            type: "string" | "int" | "float" | "boolean" | "duration" | "bytes";
+        };
+        DetectedFields: {
+            fields: components["schemas"]["DetectedField"][];
+            /** Format: uint */
+            limit: number;
+            warnings?: string[];
+        };
+        DetectedLabel: {
+            /**
+             * Format: uint
+             * @description The number of different values.
+             */
+            cardinality: number;
+            label: string;
+        };
+        DetectedLabels: {
+            detectedLabels: components["schemas"]["DetectedLabel"][];
+            warnings?: string[];
+        };
+        DetectedValues: {
+            /** Format: uint */
+            limit: number;
+            values: string[];
+            warnings?: string[];
+        };
+        /** @description Which pages Logs Drilldown can show, and how much it may ask for. */
+        DrilldownSettings: {
+            /** @description Under the names of Loki's settings. */
+            limits: unknown;
+            pattern_ingester_enabled: boolean;
+            version: string;
         };
         /** @description The body of every answer with a status of 400 or above. */
         Error: {
@@ -7031,6 +9896,8 @@ export interface components {
             work: string;
         };
         JourneyTrace: {
+            /** @description Services whose clock differs from that of the root. The steps are corrected for it. */
+            clock_skews?: components["schemas"]["ClockSkew"][];
             cut_short: components["schemas"]["CutShortReason"];
             /** Format: int64 */
             duration_nano: number;
@@ -7052,6 +9919,81 @@ export interface components {
             tenant: string;
             /** Format: date-time */
             time: string;
+        };
+        LokiBuildInfo: {
+            /** @description Always `outrigger`. */
+            application: string;
+            /** @description The version of Loki whose API this follows. */
+            version: string;
+        };
+        LokiPattern: {
+            pattern: string;
+            /** @description The start of each step that has such lines, in seconds, and their number. */
+            samples: [
+                number,
+                number
+            ][];
+        };
+        /** @description The answer to `query_range`. */
+        LokiRangeResult: components["schemas"]["LokiStreams"] | components["schemas"]["QueryResult"];
+        LokiStats: {
+            /** Format: uint64 */
+            bytes: number;
+            /**
+             * Format: uint64
+             * @description Always 0: records are not stored in chunks.
+             */
+            chunks: number;
+            /** Format: uint64 */
+            entries: number;
+            /** Format: uint */
+            streams: number;
+            warnings?: string[];
+        };
+        LokiStream: {
+            stream: {
+                [key: string]: string;
+            };
+            /** @description The time in nanoseconds and the line. With `categorize-labels` also an object of `structuredMetadata` and `parsed`. */
+            values: unknown[][];
+        };
+        /** @description Lines by their streams. */
+        LokiStreams: {
+            /** @description `categorize-labels`, if the header `X-Loki-Response-Encoding-Flags` asked for it. */
+            encodingFlags?: string[];
+            result: components["schemas"]["LokiStream"][];
+            /** @description Always `streams`. */
+            resultType: string;
+            /** @description Has `summary`, with the time taken and the numbers of lines examined and returned. */
+            stats: unknown;
+        };
+        LokiVolume: {
+            metric: {
+                [key: string]: string;
+            };
+            value: [
+                number,
+                string
+            ];
+        };
+        LokiVolumeOverTime: {
+            metric: {
+                [key: string]: string;
+            };
+            values: [
+                number,
+                string
+            ][];
+        };
+        /** @description Bytes by labels, the largest first. A sample is a time in seconds and a number as text. */
+        LokiVolumes: {
+            result: components["schemas"]["LokiVolume"][];
+            /** @constant */
+            resultType: "vector";
+        } | {
+            result: components["schemas"]["LokiVolumeOverTime"][];
+            /** @constant */
+            resultType: "matrix";
         };
         MetricMetadata: {
             help: string;
@@ -7141,6 +10083,8 @@ export interface components {
         };
         /** @description With `why=true`: why nothing was found. */
         Nothing: {
+            /** @description Problems of senders that may be the reason. */
+            advice: components["schemas"]["Advice"][];
             /** @description The conditions that must all hold, each counted alone in the range. */
             conditions: components["schemas"]["Counted"][];
             cut_short: components["schemas"]["CutShortReason"];
@@ -7615,7 +10559,9 @@ export interface components {
             /** Format: date-time */
             lastEvaluation: string;
             name: string;
+            /** @description Its `expr` or its `search`. */
             query: string;
+            search?: components["schemas"]["RuleSearch"];
         } & ({
             /** @constant */
             type: "recording";
@@ -7663,6 +10609,29 @@ export interface components {
         RuleGroups: {
             groups: components["schemas"]["RuleGroup"][];
         };
+        /** @description Present if the query is a search and not PromQL. */
+        RuleSearch: {
+            /** @enum {string} */
+            signal: "logs" | "spans";
+            /**
+             * Format: double
+             * @description In seconds.
+             */
+            window: number;
+        };
+        RulesCheck: {
+            /**
+             * Format: uint
+             * @description Where to continue; `null` after the last rule.
+             */
+            next: number | null;
+            /** @description Mistakes and warnings in the files. A rule with a mistake is not run. */
+            problems: string[];
+            range: components["schemas"]["Range"];
+            rules: components["schemas"]["CheckedRule"][];
+            /** Format: double */
+            took_ms: number;
+        };
         /** @description Records, newest first. */
         SearchAnswer: {
             cut_short: components["schemas"]["CutShortReason"];
@@ -7689,6 +10658,11 @@ export interface components {
             /** Format: double */
             took_ms: number;
         };
+        /**
+         * @description What is wrong.
+         * @enum {string}
+         */
+        SenderProblem: "no_service" | "no_level" | "no_trace_id" | "not_instrumented" | "not_sampled" | "no_route" | "failures_as_info" | "status_before_failure" | "failed_counts_all" | "two_writers" | "too_many_names" | "series_limit";
         SeriesDeleteAnswer: {
             /**
              * Format: uint
@@ -7915,6 +10889,57 @@ export interface components {
             trace_id?: string;
             trace_state?: string;
         };
+        /** @description An answer is incomplete when its job is not completed. */
+        TempoProgress: {
+            /** Format: uint32 */
+            completedJobs: number;
+            /** Format: uint32 */
+            totalJobs: number;
+        };
+        TempoScope: {
+            name: string;
+            tags: string[];
+        };
+        TempoServiceStats: {
+            /** Format: uint64 */
+            errorCount: number;
+            /** Format: uint64 */
+            spanCount: number;
+        };
+        TempoSpan: {
+            /** @description Those that the query names, as in OTLP's JSON. */
+            attributes: unknown[];
+            durationNanos: string;
+            name: string;
+            spanID: string;
+            startTimeUnixNano: string;
+        };
+        TempoSpanSet: {
+            /** Format: uint64 */
+            matched: number;
+            spans: components["schemas"]["TempoSpan"][];
+        };
+        TempoTrace: {
+            /** Format: uint32 */
+            durationMs: number;
+            /** @description While the root is missing, the first span names the trace. */
+            rootServiceName: string;
+            rootTraceName: string;
+            serviceStats: {
+                [key: string]: components["schemas"]["TempoServiceStats"];
+            };
+            /** @description For older clients. */
+            spanSet: components["schemas"]["TempoSpanSet"];
+            /** @description Always one, with the matches of all selectors. */
+            spanSets: components["schemas"]["TempoSpanSet"][];
+            startTimeUnixNano: string;
+            traceID: string;
+        };
+        TempoValue: {
+            /** @enum {string} */
+            type: "string" | "int" | "float" | "bool" | "keyword";
+            value: string;
+        };
         Trace: {
             cut_short: components["schemas"]["CutShortReason"];
             /** @description The oldest log records are missing. */
@@ -7938,9 +10963,11 @@ export interface components {
             spans: number;
         };
         TraceSummary: {
+            /** @description Services whose clock differs from that of the root. The times of spans are not corrected. */
+            clock_skews?: components["schemas"]["ClockSkew"][];
             /**
              * Format: int64
-             * @description From the start of its first span to the end of its last.
+             * @description From the start of its first span to the end of its last, by the clock of the root.
              */
             duration_nano: number;
             /**
