@@ -193,7 +193,9 @@ fn is_found(target: &TextTarget, record: &Record, sought: &Sought<'_>) -> bool {
         TextTarget::Field(field) => values_of(field, record).iter().any(|value| value_has(value, sought)),
         TextTarget::Printed(field) => values_of(field, record).iter().any(|value| match value {
             Value::Bytes(_) | Value::Array(_) | Value::Map(_) => (sought.test)(&value.to_string()),
-            Value::Empty | Value::Str(_) | Value::Bool(_) | Value::Int(_) | Value::Double(_) => value_has(value, sought),
+            Value::Empty | Value::Str(_) | Value::Bool(_) | Value::Int(_) | Value::Double(_) => {
+                value_has(value, sought)
+            }
         }),
     }
 }

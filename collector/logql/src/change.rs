@@ -32,13 +32,15 @@ pub(crate) enum Action {
     Regexp(Regex),
     Pattern(Pattern),
     LineFormat(Template),
-    /// Each label, its value, and the label that it replaces.
-    LabelFormat(Vec<(Box<str>, Template, Option<Box<str>>)>),
+    LabelFormat(Vec<LabelFormat>),
     Drop(Vec<LabelChoice>),
     Keep(Vec<LabelChoice>),
     Decolorize,
     Unwrap(Box<str>, Conversion),
 }
+
+/// A label, its value, and the label that it replaces.
+pub(crate) type LabelFormat = (Box<str>, Template, Option<Box<str>>);
 
 /// A label of `drop` or `keep`, perhaps with a test of its value and whether that is negated.
 #[derive(Debug, Clone)]

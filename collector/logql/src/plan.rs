@@ -99,7 +99,6 @@ fn filter_of(condition: &Condition, source: &dyn Fn(&str) -> LabelSource) -> Fil
 /// The records with a value that passes and, if the value for records without one passes, those too.
 fn label_filter(source: &LabelSource, test: &Test) -> Filter {
     let (mut any, otherwise, has_value): (Vec<Filter>, _, _) = match source {
-        // Where the test cannot pass, as in `service_name=~".+"`, no column is read.
         LabelSource::Service => {
             (field_filter(&Field::Service, test).into_iter().collect(), UNNAMED_SERVICE, Filter::Exists(Field::Service))
         }
@@ -111,9 +110,12 @@ fn label_filter(source: &LabelSource, test: &Test) -> Filter {
             (levels.map(is).collect(), *otherwise, level_is(Comparison::GreaterOrEqual, Level::Trace))
         }
         LabelSource::Fields(fields) => {
-            let has = |field: &Field| {
-                let is_empty = Filter::Equals { field: field.clone(), value: "".into() };
-                Filter::And(vec![Filter::Exists(field.clone()), not(is_empty)])
+            let has = |field: &Field| match field {
+                // An attribute may exist and print as nothing: an empty string, or a value that was sent empty.
+                Field::Attribute(_) => {
+                    Filter::Regex { target: TextTarget::Printed(field.clone()), regex: "(?s).".into() }
+                }
+                _ => Filter::Exists(field.clone()),
             };
             let any = fields.iter().filter_map(|field| field_filter(field, test)).collect();
             (any, "", Filter::Or(fields.iter().map(has).collect()))

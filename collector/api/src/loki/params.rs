@@ -71,10 +71,15 @@ impl Request {
         Ok(self.params.duration(name)?.map(|millis| Duration::from_millis(millis.unsigned_abs())))
     }
 
+    /// The step that the caller names, or one that suits the range.
+    pub(super) fn wanted_step(&self, range: TimeRange) -> Result<Duration, ApiError> {
+        let usual = Duration::from_secs((range.end.since(range.start).as_secs() / LOKI_STEPS_USUAL).max(1));
+        Ok(self.duration("step")?.unwrap_or(usual))
+    }
+
     /// The step of a range, which it divides into a limited number of points.
     pub(super) fn step(&self, range: TimeRange) -> Result<Duration, ApiError> {
-        let span = range.end.since(range.start);
-        let step = self.duration("step")?.unwrap_or(Duration::from_secs((span.as_secs() / LOKI_STEPS_USUAL).max(1)));
+        let (span, step) = (range.end.since(range.start), self.wanted_step(range)?);
         if span.as_nanos() / step.as_nanos() > u128::from(RANGE_STEPS_MAX.unsigned_abs()) {
             return Err(invalid(format!("a series may have {RANGE_STEPS_MAX} points at most; choose a longer step")));
         }

@@ -33,7 +33,7 @@ pub(super) fn patterns(question: &Question<'_>, request: &Request) -> Result<Ans
         ));
     }
     // A step that is too short is multiplied.
-    let step = request.step(range)?.as_secs().max(1);
+    let step = request.wanted_step(range)?.as_secs().max(1);
     let steps_per_bucket = range.end.since(range.start).as_secs() / step / u64::from(PATTERN_BUCKETS_MAX) + 1;
     let bucket = TimeStep::utc(Duration::from_secs(step * steps_per_bucket));
     let asked = PatternsRequest { filter: plan.filter, range, count: LOKI_PATTERNS_MAX, bucket, now };

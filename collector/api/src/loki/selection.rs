@@ -6,9 +6,12 @@ use crate::question::{Question, hold_regexes};
 use basics::ErrorClass;
 use logql::limits::KEYS_PER_LABEL_MAX;
 use logql::{Grouping, Keys, LogQuery, Plan, Query, RangeFunction};
+use model::limits::REGEXES_MAX;
 use model::{QuestionWatch, TimeRange};
 use query::engine::Stop;
-use query::{CountAnswer, CountRequest, CutShort, LinesRequest, QueryGuard, SearchAnswer, SeriesGuard, Windows};
+use query::{
+    CountAnswer, CountRequest, CutShort, LinesRequest, QueryError, QueryGuard, SearchAnswer, SeriesGuard, Windows,
+};
 use signals::Snapshot;
 
 /// Reads a query. `memory` holds its regular expressions.
@@ -73,7 +76,7 @@ impl<'g> Reader<'g> {
     }
 
     pub(super) fn lines(&mut self, request: &LinesRequest<'_>) -> Result<SearchAnswer, ApiError> {
-        let answer = query::lines(&self.snapshot, request, self.guard)?;
+        let answer = query::lines(&self.snapshot, request, self.guard).map_err(refused)?;
         self.note(answer.cut_short);
         Ok(answer)
     }
@@ -97,7 +100,7 @@ impl<'g> Reader<'g> {
             plan.keep_steps_for_counting(grouping);
         }
         let request = CountRequest { plan: &plan, grouping, keys: &keys, function, windows, range };
-        let answer = query::count_lines(&self.snapshot, &request, self.guard)?;
+        let answer = query::count_lines(&self.snapshot, &request, self.guard).map_err(refused)?;
         self.note(answer.cut_short);
         Ok(answer)
     }
@@ -116,6 +119,17 @@ impl<'g> Reader<'g> {
     pub(super) fn note(&mut self, cut_short: Option<CutShort>) {
         let warning = cut_short.map(|reason| format!("the answer is incomplete: {}", explained(reason)));
         self.warnings.extend(warning.filter(|warning| !self.warnings.contains(warning)));
+    }
+}
+
+/// A test of a label may take several conditions and regular expressions, which only its plan shows.
+fn refused(error: QueryError) -> ApiError {
+    match error {
+        QueryError::FilterTooLarge => invalid(format!(
+            "this query has too many conditions; at most {REGEXES_MAX} may be line filters, regular expressions, or \
+             tests whether a label is empty"
+        )),
+        other => other.into(),
     }
 }
 

@@ -10,6 +10,9 @@ use model::limits::{REGEX_BYTES_MAX, REGEX_COST_MAX, REGEX_PROGRAM_BYTES_MAX};
 use model::{Amount, AmountKind, Comparison, IpRange, Literal};
 use regex::{Regex, RegexBuilder};
 
+/// [`Condition::And`] or [`Condition::Or`].
+type Join = fn(Vec<Condition>) -> Condition;
+
 impl Parser<'_> {
     /// `="x"`, `!="x"`, `=~"x"` or `!~"x"`: the test, and whether it is negated.
     pub(super) fn text_test(&mut self) -> Result<(Test, bool), LogqlError> {
@@ -21,7 +24,7 @@ impl Parser<'_> {
         let is_negated = operator.starts_with('!');
         self.string(|parser, text| match (operator.ends_with('~'), text) {
             (false, _) => Ok((Test::OneOf(vec![text.into()]), is_negated)),
-            // Grafana writes these for "all", and a list for a variable with several values. None needs an expression.
+            // Grafana writes these for "all", and a list for a variable with several values.
             (true, ".+") => Ok((Test::OneOf(vec!["".into()]), !is_negated)),
             (true, ".*") => Ok((Test::OneOf(Vec::new()), !is_negated)),
             (true, _) => match alternatives(text) {
@@ -101,7 +104,7 @@ impl Parser<'_> {
             self.at += 2;
             return Ok(Condition::Label(name, Test::Ip(self.addresses()?)).negated_if(operator == "!="));
         }
-        let (comparisons, join): (&[Comparison], fn(Vec<Condition>) -> Condition) = match operator {
+        let (comparisons, join): (&[Comparison], Join) = match operator {
             "<" => (&[Comparison::Less], Condition::And),
             "<=" => (&[Comparison::LessOrEqual], Condition::And),
             ">" => (&[Comparison::Greater], Condition::And),

@@ -1,7 +1,7 @@
 //! A selector and the stages after it.
 
 use super::Parser;
-use crate::change::{Action, Change, Conversion, LabelChoice, Pattern, Template, json_path};
+use crate::change::{Action, Change, Conversion, LabelChoice, LabelFormat, Pattern, Template, json_path};
 use crate::error::{LogqlError, unsupported};
 use crate::limits::ITEMS_MAX;
 use crate::query::{Condition, LogQuery, Stage};
@@ -108,8 +108,8 @@ impl Parser<'_> {
         })
     }
 
-    /// `new=old` or `new="template"`: the label, its value, and the label that it replaces.
-    fn label_format(&mut self) -> Result<(Box<str>, Template, Option<Box<str>>), LogqlError> {
+    /// `new=old` or `new="template"`.
+    fn label_format(&mut self) -> Result<LabelFormat, LogqlError> {
         let name = self.label()?;
         self.expect("=")?;
         if self.peek().kind == Kind::Name {

@@ -52,7 +52,12 @@ fn samples() -> Vec<Record> {
     numbered(vec![
         with(text("Timeout after 5s"), 17, &cart, vec![("a.b_c", Value::Int(500)), ("took", text("1.5s"))]),
         with(text("timeouts  twice 10.0.0.7"), 9, &cart, vec![("a_b.c", text("200")), ("size", text("2048"))]),
-        with(map, 0, &[("k8s.deployment.name", "mail")], vec![("host.name", text("b")), ("took", text("20ms"))]),
+        with(
+            map,
+            0,
+            &[("k8s.deployment.name", "mail")],
+            vec![("host.name", text("b")), ("took", text("20ms")), ("a.b_c", Value::Empty)],
+        ),
         with(text("cafe\u{301} \x1b[1mx"), 13, &[], vec![("a.b_c", text("")), ("trace.id", text("abc"))]),
     ])
 }
@@ -85,6 +90,7 @@ fn a_condition_finds_the_same_in_memory_in_parts_and_as_a_step() {
         ("| host.name!=`a`", &[2, 3]),
         ("| a_b_c=~`.00`", &[0, 1]),
         ("| a_b_c=``", &[2, 3]),
+        ("| a_b_c!=``", &[0, 1]),
         ("| a_b_c=~`5.*|`", &[0, 2, 3]),
         ("| a_b_c>=500 or took<1s", &[0, 2]),
         ("| a_b_c!=500", &[1]),
