@@ -33,19 +33,25 @@ pub(crate) fn check_past_hour(process: &OutriggerProcess) {
         let services = api(process, &format!("/api/v1/services?start={}&end={end}", end - 720));
         let services = services["services"].as_array().unwrap_or_else(|| panic!("{services}"));
         assert!(services.len() > 3, "{services:?}");
-        for (query, figure, factor) in [(&rate, "requests", 720.0), (&p95, "p95_nano", 1e9)] {
-            let answer = ours.ask(&format!("query?time={end}&query={}", percent_encoded(query)));
-            for row in services.iter().filter(|row| row["requests"].as_u64() > Some(1_000)) {
+        let ask = |query: &str| ours.ask(&format!("query?time={end}&query={}", percent_encoded(query)));
+        // Between fast and slow requests, one span at the edge of the range can move a percentile far.
+        let answers =
+            [rate.clone(), p95.replace("0.95", "0.945"), p95.replace("0.95", "0.955")].map(|query| ask(&query));
+        let busy: Vec<&Value> = services.iter().filter(|row| row["requests"].as_u64() > Some(1_000)).collect();
+        assert!(busy.len() > 1, "{services:?}");
+        for row in busy {
+            let [rate, low, high] = answers.each_ref().map(|answer| {
                 let found =
                     answer["result"].as_array().unwrap().iter().find(|one| one["metric"]["service"] == row["service"]);
-                let found: f64 = found.unwrap_or_else(|| panic!("{row} is not in {answer}"))["value"][1]
+                found.unwrap_or_else(|| panic!("{row} is not in {answer}"))["value"][1]
                     .as_str()
                     .unwrap()
-                    .parse()
-                    .unwrap();
-                let ratio = found * factor / row[figure].as_f64().unwrap();
-                assert!((ratio - 1.0).abs() < 0.05, "{figure} is {ratio} times that of {row}");
-            }
+                    .parse::<f64>()
+                    .unwrap()
+            });
+            let [requests, p95] = ["requests", "p95_nano"].map(|figure| row[figure].as_f64().unwrap());
+            assert!((rate * 720.0 / requests - 1.0).abs() < 0.02, "{rate} a second for {row}");
+            assert!((low * 0.98..high * 1.02).contains(&(p95 / 1e9)), "{low} to {high} for {row}");
         }
     }
 }

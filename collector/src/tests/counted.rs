@@ -1,6 +1,6 @@
 //! Series that are counted from spans and log records, as PromQL sees them: late data stands at its own time.
 //!
-//! The tests move a clock of their own through some hours of the past.
+//! The tests move a clock of their own through some hours of the past, from a quarter to midnight on.
 
 use super::harness::{Harness, Setup};
 use super::prometheus::now_ms;
@@ -11,6 +11,7 @@ use std::ops::Range;
 use testkit::http_client::percent_encoded;
 
 const HOUR: i64 = 3_600;
+const DAY: i64 = 24 * HOUR;
 const CALLS: &str = "traces_spanmetrics_calls_total";
 /// Each gives one more for every request.
 const COUNTERS: [&str; 7] = [
@@ -35,7 +36,7 @@ impl Past {
     fn new() -> Past {
         // Its store writer never starts: that would record totals at the real time.
         let collector = Harness::open_held(Setup::default());
-        Past { collector, begin: now_ms() / 1_000 / HOUR * HOUR - 5 * HOUR, now: 0, requests: 0 }
+        Past { collector, begin: now_ms() / 1_000 / DAY * DAY - DAY - HOUR / 4, now: 0, requests: 0 }
     }
 
     fn fleet(&self) -> &FleetMetrics {
@@ -271,13 +272,13 @@ async fn rare_late_spans_keep_their_series_alive_and_count_once_beside_an_earlie
     past.run(60, Some(0));
     past.run(HOUR + 60, None);
     past.now = 4 * HOUR;
-    past.send([2 * HOUR, 2 * HOUR + 1_500, -3 * 24 * HOUR], 10);
+    past.send([2 * HOUR, 2 * HOUR + 1_500, -3 * DAY], 10);
     past.run(30, None);
     for _ in 0..2 {
         for counter in COUNTERS {
             past.chart(counter, 2 * HOUR..3 * HOUR, 60).await;
             for (range, second, wanted) in
-                [("10m", 2 * HOUR + 1_800, 1.0), ("1h", 3 - 3 * 24 * HOUR + 1_800, 1.0), ("5h", past.now, 62.0)]
+                [("10m", 2 * HOUR + 1_800, 1.0), ("1h", 3 - 3 * DAY + 1_800, 1.0), ("5h", past.now, 62.0)]
             {
                 assert_near(past.at(&format!("increase({counter}[{range}])"), second).await, wanted, 0.2);
             }
