@@ -133,6 +133,10 @@ impl Series {
             }
             restart_ms
         } else {
+            // These have no restarts, but their writers are told apart by what their starts have done.
+            if matches!(kind, MetricKind::UpDownCounter(_) | MetricKind::Summary) {
+                self.starts.judge(before, times.interval(), false);
+            }
             None
         };
         (self.time, self.start) = (times.time, times.start);

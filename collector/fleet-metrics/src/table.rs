@@ -437,8 +437,8 @@ impl Table {
             return;
         }
         let oldest = now.saturating_sub(FORGET_AFTER);
-        let old: Vec<u32> =
-            self.series.iter().filter(|(_, series)| series.seen < oldest).map(|(place, _)| place).collect();
+        let idle = self.series.iter().filter(|(_, series)| series.seen < oldest).map(|(place, _)| place);
+        let old: Vec<u32> = idle.filter(|place| !self.writers.has_others(*place)).collect();
         for place in &old {
             let Some(series) = self.series.remove(*place) else { continue };
             self.bytes = self.bytes.saturating_sub(SERIES_CHARGE_BYTES + series.bytes());

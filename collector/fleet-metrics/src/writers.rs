@@ -53,6 +53,12 @@ impl Writers {
         self.jobs.retain(|_, found| found.seen >= now.saturating_sub(TWO_WRITERS_SHOWN_FOR));
     }
 
+    /// True while further writers are found through this series. Without it, one of them would move there and count its
+    /// total again.
+    pub(crate) fn has_others(&self, first: u32) -> bool {
+        self.others.contains_key(&first)
+    }
+
     pub(crate) fn jobs(&self) -> impl Iterator<Item = &TwoWriters> {
         self.jobs.values()
     }
@@ -184,6 +190,8 @@ fn is_of_another(series: &Series, point: Interval, (has_fallen, has_instance): (
     match series.starts {
         // The successor of an instance may start before that has sent its last point.
         _ if is_recent && has_instance => false,
+        // Without an instance these may be replicas, which send in the order and at the distance of their starts.
+        StartWatch::Moving if moves_along && has_instance => false,
         _ if has_fallen => true,
         // A start that was long ago and moves once was corrected.
         StartWatch::Steady => is_recent,

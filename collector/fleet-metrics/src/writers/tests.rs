@@ -1,6 +1,6 @@
 //! What the history counts when several processes write one series.
 
-use crate::limits::{TWO_WRITERS_SHOWN_FOR, WRITERS_MAX};
+use crate::limits::{FORGET_AFTER, TWO_WRITERS_SHOWN_FOR, WRITERS_MAX};
 use crate::tests::{BEGIN, Fleet, TENANT, exponential, head, histogram, point};
 use model::{MetricKind, PointValue, Temporality};
 use std::time::Duration;
@@ -123,4 +123,36 @@ fn a_job_is_named_while_its_replicas_take_turns_and_not_for_a_deployment() {
     fleet.pass(TWO_WRITERS_SHOWN_FOR);
     fleet.metrics.tend(fleet.now.get());
     assert_eq!(fleet.metrics.two_writers(TENANT), []);
+}
+
+#[test]
+fn an_instance_that_moves_its_start_along_may_restart() {
+    let fleet = Fleet::new().of(("service.instance.id", "shop-1"));
+    count(&fleet, &(HOUR_AGO..).step_by(5_000).zip([5, 6, 7, 1, 2, 3, 4]).collect::<Vec<_>>());
+    assert_eq!(counted(&fleet, "orders_total"), (1, 6.0));
+}
+
+#[test]
+fn a_sum_that_may_fall_keeps_its_series_when_its_start_is_corrected() {
+    let fleet = Fleet::new();
+    let points = [HOUR_AGO, HOUR_AGO, HOUR_AGO + 30_000].map(|start_ms| (start_ms, PointValue::Int(7)));
+    send(&fleet, MetricKind::UpDownCounter(Temporality::Cumulative), points);
+    assert_eq!(counted(&fleet, "orders"), (1, 0.0));
+}
+
+#[test]
+fn a_writer_keeps_its_series_however_long_ago_the_first_one_ended() {
+    let fleet = Fleet::new();
+    count(&fleet, &[(HOUR_AGO, 5_000), (HOUR_AGO, 5_001), (2_000, 3)]);
+    let wait = || {
+        fleet.pass(FORGET_AFTER / 2);
+        fleet.metrics.tend(fleet.now.get());
+    };
+    for total in 4..=7 {
+        wait();
+        count(&fleet, &[(2_000, total)]);
+    }
+    assert_eq!(counted(&fleet, "orders_total"), (2, 8.0));
+    (0..3).for_each(|_| wait());
+    assert_eq!(fleet.metrics.stats().series, 0);
 }
