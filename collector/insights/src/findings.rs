@@ -185,7 +185,7 @@ impl Inquiry<'_> {
         parsed.ok()
     }
 
-    /// The newest records that match.
+    /// The newest records that match and began in the range.
     fn newest(
         &mut self,
         snapshot: &Snapshot,
@@ -194,7 +194,8 @@ impl Inquiry<'_> {
         limit: usize,
     ) -> Result<SearchAnswer, QueryError> {
         let request = SearchRequest { filter, range, limit, before: None, after_sequence: None };
-        let found = search(snapshot, &request, self.guard)?;
+        let mut found = search(snapshot, &request, self.guard)?;
+        found.records.retain(|record| range.contains(record.position.time));
         self.count(found.scanned, found.cut_short, found.work);
         Ok(found)
     }

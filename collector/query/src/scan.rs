@@ -25,7 +25,7 @@ pub(crate) use sources::{Picked, Sources};
 use crate::work::Work;
 use basics::Reservation;
 use evaluate::{CutShort, QueryError, QueryGuard, Question, Stop};
-use model::{Filter, RecordPosition, TimeRange};
+use model::{Filter, RecordPosition, Signal, TimeRange};
 use plan::ReadPlan;
 use signals::Snapshot;
 
@@ -90,7 +90,9 @@ impl Scan {
     /// Compiles the filter and lists the sources. Reads no records yet.
     pub fn new(snapshot: &Snapshot, filter: &Filter, window: Window) -> Result<Scan, QueryError> {
         let question = Question::compile(filter)?;
-        let window = Window { range: window.range.intersect(question.time_range()), ..window };
+        // Log records have no duration, so earlier ones need no test.
+        let range = if snapshot.signal() == Signal::Logs { window.starts() } else { window.range };
+        let window = Window { range: range.intersect(question.time_range()), ..window };
         let sources = Sources::new(snapshot, &window);
         Ok(Scan { filter: filter.clone(), question, window, is_replaying: snapshot.is_replaying(), sources })
     }
