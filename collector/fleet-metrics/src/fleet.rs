@@ -207,6 +207,11 @@ impl FleetMetrics {
 
     /// The metadata that senders gave for their metrics, by name.
     pub fn families(&self, tenant: TenantId) -> Vec<FamilyView> {
+        self.families_named(tenant, &|_| true)
+    }
+
+    /// Like [`FleetMetrics::families`], for some names. The texts of the others are not copied while ingestion waits.
+    pub fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
         let table = self.table(tenant);
         let table = lock(&table);
         let view = |family: &Family| FamilyView {
@@ -215,8 +220,10 @@ impl FleetMetrics {
             unit: family.unit.clone(),
             help: family.help.clone(),
         };
-        let mut families: Vec<FamilyView> = table.families.iter().map(|(_, family)| view(family)).collect();
-        families.extend(table.described.iter().map(|(name, described)| FamilyView {
+        let sent = table.families.iter().map(|(_, family)| family).filter(|family| is_wanted(&family.name));
+        let mut families: Vec<FamilyView> = sent.map(view).collect();
+        let written = table.described.iter().filter(|(name, _)| is_wanted(name));
+        families.extend(written.map(|(name, described)| FamilyView {
             name: name.clone(),
             kind: described.kind.name(),
             unit: described.unit.clone(),

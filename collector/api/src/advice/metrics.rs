@@ -16,7 +16,7 @@ pub(super) fn all(question: &Question<'_>) -> Vec<Advice> {
     let mut advice: Vec<Advice> = series_limit(metrics, tenant).into_iter().chain(overflows(metrics, tenant)).collect();
     let shared = metrics.two_writers(tenant).into_iter().take(ADVICE_SERVICES_MAX);
     advice.extend(shared.map(|found| Problem::TwoWriters.advice(&found.job, 0, &found.metric)));
-    let of_k6 = metrics.families(tenant).into_iter().find(|family| family.name.ends_with(K6_FAILED));
+    let of_k6 = metrics.families_named(tenant, &|name| name.ends_with(K6_FAILED)).into_iter().next();
     advice.extend(of_k6.map(|family| Problem::FailedCountsAll.advice("", 0, &family.name)));
     advice
 }
@@ -32,10 +32,9 @@ pub(crate) fn of_empty_answer(question: &Question<'_>, selectors: &[&[LabelMatch
     let is_counted = names.iter().any(|name| name.starts_with("traces_") || name.starts_with("log_records_"));
     let advice = series_limit(metrics, tenant).into_iter().chain(overflows(metrics, tenant).filter(|_| is_counted));
     let mut notes: Vec<String> = advice.map(|advice| format!("{}; {}", advice.message, advice.remedy)).collect();
-    let families = metrics.families(tenant);
     // Names with dots find their series as they are.
     for name in names.into_iter().filter(|name| !name.contains('.')) {
-        let stored = otlp_names_of(name, &families);
+        let stored = otlp_names_of(name, &metrics.families_named(tenant, &|stored| stored.starts_with(name)));
         if let Some(longer) = stored.first().filter(|_| !stored.iter().any(|stored| stored == name)) {
             notes.push(format!(
                 "did you mean {longer}? A metric sent by OTLP gets its unit and type appended to its name"

@@ -89,6 +89,9 @@ impl<'a> Checker<'a> {
 
     fn check_trace_ids(&mut self) -> Result<(), ApiError> {
         let without = self.all_without(Signal::Logs, "*", "trace_id:*")?;
+        if without.is_empty() {
+            return Ok(());
+        }
         let Some(spans) = self.count(Signal::Spans, "*")? else { return Ok(()) };
         let (traced, untraced) = without.into_iter().partition(|(service, _)| spans.contains_key(service));
         self.note(Problem::NoTraceId, traced);
@@ -97,7 +100,7 @@ impl<'a> Checker<'a> {
     }
 
     fn check_sampling(&mut self) -> Result<(), ApiError> {
-        let silent = lacking(self.count(Signal::Logs, "trace_id:*")?, self.count(Signal::Spans, "*")?);
+        let silent = self.lacking((Signal::Logs, "trace_id:*"), (Signal::Spans, "*"))?;
         self.note(Problem::NotSampled, silent);
         Ok(())
     }
@@ -122,7 +125,18 @@ impl<'a> Checker<'a> {
 
     /// The services of which none of the records that match `all` also matches `wanted`.
     fn all_without(&mut self, signal: Signal, all: &str, wanted: &str) -> Result<Counts, ApiError> {
-        Ok(lacking(self.count(signal, all)?, self.count(signal, &format!("{all} {wanted}"))?))
+        self.lacking((signal, all), (signal, &format!("{all} {wanted}")))
+    }
+
+    /// The named services that have enough records of `all` to judge, and none of `others`.
+    fn lacking(&mut self, all: (Signal, &str), others: (Signal, &str)) -> Result<Counts, ApiError> {
+        let mut found = self.count(all.0, all.1)?.unwrap_or_default();
+        found.retain(|service, count| !service.is_empty() && *count >= ADVICE_RECORDS_LEAST);
+        if !found.is_empty() {
+            let others = self.count(others.0, others.1)?;
+            found.retain(|service, _| others.as_ref().is_some_and(|others| !others.contains_key(service)));
+        }
+        Ok(found)
     }
 
     /// `None` when the count is incomplete: advice from it could be false.
@@ -148,11 +162,4 @@ impl<'a> Checker<'a> {
         };
         Ok((answer.cut_short.is_none() && !answer.has_more).then(|| rows.iter().filter_map(counted).collect()))
     }
-}
-
-/// The named services that have enough records in `all` to judge, and none in `others`.
-fn lacking(all: Option<Counts>, others: Option<Counts>) -> Counts {
-    let Some((mut all, others)) = all.zip(others) else { return Counts::new() };
-    all.retain(|service, count| !service.is_empty() && *count >= ADVICE_RECORDS_LEAST && !others.contains_key(service));
-    all
 }
