@@ -245,7 +245,7 @@ pub fn install_panic_hook(last_words: impl Fn() + Send + Sync + 'static) {
         let thread = std::thread::current();
         let (panic, place, thread) = (message.as_str(), place.as_str(), thread.name().unwrap_or("unnamed"));
         if basics::is_panic_contained() {
-            tracing::warn!(panic, place, thread, "a library panicked on damaged bytes; they are reported as damage");
+            tracing::warn!(panic, place, thread, "a panic was caught; a later message says what it affected");
             return;
         }
         let is_the_end = THREAD_KIND.get() == ThreadKind::Writer;

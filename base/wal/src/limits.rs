@@ -63,7 +63,7 @@ pub const RESERVE_BYTES: u64 = 64 * MIB;
 /// Default pause between two attempts to leave the refusing or read-only state.
 pub const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// How many runs may die while replaying one segment before replays skip that segment.
+/// How many runs may panic while replaying one segment before replays skip that segment.
 pub const REPLAY_ATTEMPTS_MAX: u32 = 3;
 
 /// Segments whose attempts are remembered. One more pushes the oldest out, which is then tried again.

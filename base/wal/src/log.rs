@@ -263,12 +263,11 @@ impl Wal {
         WalReader::new(self.shared.clone(), from, false)
     }
 
-    /// Like [`Wal::reader`], for the replay after a start: records on disk which segment is being replayed. A segment
-    /// during whose replay the process has died several times is skipped from then on and reported as lost, so that one
-    /// poisonous entry cannot keep the process down for ever. Its file stays, and is set aside when it is trimmed.
+    /// Like [`Wal::reader`], for the replay after a start. A panic that drops the reader is counted on disk. A segment whose
+    /// replay has panicked several times is skipped from then on and reported as lost, so that one poisonous entry cannot keep
+    /// the process down for ever. Its file stays, and is set aside when it is trimmed.
     ///
-    /// [`Wal::end_replay`] must follow. Until then, dropping the reader takes its last attempt back, unless a panic
-    /// drops it: a deliberate stop in the middle of a replay is no sign of a poisonous entry.
+    /// A kill or a power cut never counts: it says nothing about the entries. [`Wal::end_replay`] must follow.
     pub fn replay(&self, from: Position) -> WalReader {
         WalReader::new(self.shared.clone(), from, true)
     }

@@ -23,11 +23,11 @@ const FORMAT: StateFormat = StateFormat {
 pub(crate) struct Remembered {
     /// Everything below is forgotten.
     pub(crate) kept_from: u64,
-    /// Segments that are being replayed, or during whose replay the process died.
+    /// Segments whose replay panicked.
     pub(crate) attempts: [Attempts; ATTEMPTS_KEPT_MAX],
 }
 
-/// How often the replay of a segment was begun and not seen to end.
+/// How often the replay of a segment panicked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Attempts {
     /// Id of the segment; 0 for none.
@@ -35,47 +35,27 @@ pub(crate) struct Attempts {
     pub(crate) count: u32,
 }
 
-/// Whether a replay may read a segment, and what must be durable before it goes on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
-    Read(Remembered),
-    PassOver(Remembered),
-}
-
 impl Remembered {
     /// Nothing is trimmed and nothing has gone wrong.
     pub(crate) const NOTHING: Remembered =
         Remembered { kept_from: 1, attempts: [Attempts { segment_id: 0, count: 0 }; ATTEMPTS_KEPT_MAX] };
 
-    /// A replay moves from the segment `behind` to `segment_id`. Completed segments are forgotten; one that was given
-    /// up is remembered, since it would bring the next replay down as well.
-    pub(crate) fn replay_comes_to(mut self, segment_id: u64, behind: Option<u64>) -> Verdict {
-        if is_off(Protection::ReplayGuard) {
-            return Verdict::Read(self);
-        }
-        self.attempts.iter_mut().filter(|kept| Some(kept.segment_id) == behind).for_each(Attempts::forget);
-        // Without a match, use the slot that is free or least recently used.
-        let found = self.attempts.iter().position(|kept| kept.segment_id == segment_id);
-        self.attempts[..=found.unwrap_or(ATTEMPTS_KEPT_MAX - 1)].rotate_right(1);
-        let [latest, ..] = &mut self.attempts;
-        if found.is_none() {
-            *latest = Attempts { segment_id, count: 0 };
-        }
-        if latest.is_given_up() {
-            return Verdict::PassOver(self);
-        }
-        latest.count += 1;
-        Verdict::Read(self)
+    /// The failed attempts at a segment.
+    pub(crate) fn attempts_at(&self, segment_id: u64) -> Option<&Attempts> {
+        self.attempts.iter().find(|kept| kept.segment_id == segment_id)
     }
 
-    /// Takes the last attempt at a segment back: it was broken off, and the process lives.
-    pub(crate) fn take_back(mut self, segment_id: u64) -> Remembered {
-        for kept in self.attempts.iter_mut().filter(|kept| kept.segment_id == segment_id) {
-            kept.count = kept.count.saturating_sub(1);
-            if kept.count == 0 {
-                kept.forget();
-            }
+    /// Counts a panic during the replay of a segment.
+    pub(crate) fn panicked_in(mut self, segment_id: u64) -> Remembered {
+        if is_off(Protection::ReplayGuard) {
+            return self;
         }
+        let count = self.attempts_at(segment_id).map_or(0, |kept| kept.count).saturating_add(1);
+        // Its own slot, else a free one, else the least recently used.
+        let slot_of = |id: u64| self.attempts.iter().position(|kept| kept.segment_id == id);
+        let slot = slot_of(segment_id).or_else(|| slot_of(0)).unwrap_or(ATTEMPTS_KEPT_MAX - 1);
+        self.attempts[..=slot].rotate_right(1);
+        self.attempts[0] = Attempts { segment_id, count };
         self
     }
 
@@ -87,7 +67,7 @@ impl Remembered {
 }
 
 impl Attempts {
-    fn is_given_up(&self) -> bool {
+    pub(crate) fn is_given_up(&self) -> bool {
         self.count >= REPLAY_ATTEMPTS_MAX
     }
 

@@ -50,7 +50,7 @@ pub(crate) enum Protection {
     QuarantineDirSync,
     /// A file whose sync has failed is removed when it is trimmed, not used again.
     SuspectFile,
-    /// A segment during whose replay the process keeps dying is skipped.
+    /// A segment during whose replay the process keeps panicking is skipped.
     ReplayGuard,
 }
 

@@ -8,15 +8,15 @@ use crate::error::WalError;
 use crate::format::{BATCH_HEADER_BYTES, BatchHeader, entry_at};
 use crate::limits::PAGE_BYTES;
 use crate::log::{Segment, SharedLog};
-use crate::position_file::Verdict;
+use crate::position_file::{Attempts, Remembered};
 use crate::protection::{Protection, is_off};
 use crate::scan::{ScanItem, ScanStart, SegmentScan};
 use basics::{OpenMode, carry_on};
 use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
 
 /// One entry as it was appended.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,11 +40,10 @@ pub struct WalReader {
     /// Sequence after the last entry to read.
     end: u64,
     current: Option<Current>,
-    is_guarded: bool,
-    /// The segment whose replay was counted last.
+    /// For a replay: how the earlier ones went.
+    guard: Option<Remembered>,
+    /// The segment that a panic of the replay counts against.
     attempted: Option<u64>,
-    /// That count is durable.
-    is_noted: bool,
 }
 
 /// A segment as far as it is to be read.
@@ -71,6 +70,7 @@ struct Batch {
 
 impl WalReader {
     pub(crate) fn new(shared: Arc<SharedLog>, from: Position, is_guarded: bool) -> WalReader {
+        let guard = is_guarded.then(|| shared.position.lock().unwrap_or_else(PoisonError::into_inner).remembered());
         let state = shared.lock();
         let expected = from.0.max(state.kept_from);
         let mut segments = VecDeque::new();
@@ -85,17 +85,17 @@ impl WalReader {
             end = end.min(segment.first);
         }
         drop(state);
-        WalReader {
-            shared,
-            segments,
-            from: expected,
-            expected,
-            end: log_end,
-            current: None,
-            is_guarded,
-            attempted: None,
-            is_noted: false,
-        }
+        WalReader { shared, segments, from: expected, expected, end: log_end, current: None, guard, attempted: None }
+    }
+
+    /// True when an earlier replay panicked in a segment that this one has yet to begin. A caller that applies entries in batches
+    /// must then apply each before it reads the next, so that another panic counts against the right segment.
+    pub fn follows_panic(&self) -> bool {
+        self.segments.iter().any(|stretch| self.attempts_at(&stretch.segment).is_some())
+    }
+
+    fn attempts_at(&self, segment: &Segment) -> Option<&Attempts> {
+        self.guard.as_ref()?.attempts_at(segment.id)
     }
 
     /// The next entry, or `None` at the end.
@@ -150,9 +150,10 @@ impl WalReader {
         let Some(stretch) = self.segments.front() else { return Ok(()) };
         let segment = stretch.segment.clone();
         let end = stretch.end;
-        if self.is_guarded && self.attempted != Some(segment.id) && self.must_pass_over(&segment) {
+        if self.attempts_at(&segment).is_some_and(Attempts::is_given_up) {
             return self.pass_over(&segment, end);
         }
+        self.attempted = self.guard.map(|_| segment.id);
         let file = match self.shared.disk.open(&segment.path, OpenMode::Read) {
             Ok(file) => file,
             // The file was removed; retrying would not help.
@@ -213,30 +214,13 @@ impl WalReader {
         }
         Err(WalError::Lost { path: path.to_path_buf(), offset, first: Position(first), last: Position(to - 1) })
     }
-
-    /// Counts the attempt at a segment, durably and before it is read. Failing to write the count is no reason to
-    /// withhold what can be read.
-    fn must_pass_over(&mut self, segment: &Segment) -> bool {
-        let mut must = false;
-        let noted = self.shared.remember(|remembered| match remembered.replay_comes_to(segment.id, self.attempted) {
-            Verdict::Read(next) => next,
-            Verdict::PassOver(next) => {
-                must = true;
-                next
-            }
-        });
-        let noted = carry_on(noted, "at worst a start that ends in this segment is not counted, and one more is made");
-        self.attempted = (!must).then_some(segment.id);
-        self.is_noted = noted.is_some();
-        must
-    }
 }
 
 impl Drop for WalReader {
     fn drop(&mut self) {
-        if let Some(segment_id) = self.attempted.filter(|_| self.is_noted && !std::thread::panicking()) {
-            let taken_back = self.shared.remember(|remembered| remembered.take_back(segment_id));
-            carry_on(taken_back, "at worst the next start counts this replay as one that failed");
+        if let Some(segment_id) = self.attempted.filter(|_| std::thread::panicking()) {
+            let noted = self.shared.remember(|remembered| remembered.panicked_in(segment_id));
+            carry_on(noted, "at worst this panic is not counted, and one more attempt is made");
         }
     }
 }

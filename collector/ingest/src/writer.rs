@@ -14,7 +14,7 @@ use crate::retries::{KnownRequest, RequestKey};
 use crate::store_queue::Pending;
 use crate::telemetry_log::{HandledEntry, TelemetryLog};
 use crate::written_series::WrittenSeriesCache;
-use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, error_chain};
+use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, contain_panic, error_chain};
 use counter::RecordCounter;
 use fleet_metrics::FleetMetrics;
 use metric_store::MetricStore;
@@ -113,15 +113,21 @@ impl StoreWriter {
     /// stores. Entries that are in parts already are only remembered, so that their retries are recognised. Returns early when
     /// the queue is closed. The error is one of the log's disk that did not go away.
     pub fn replay(&self) -> Result<ReplayReport, WalError> {
+        // A panic would end the process at once. It must unwind first, so that the log's reader counts it.
+        contain_panic(|| self.replay_entries()).expect("the replay does not panic")
+    }
+
+    fn replay_entries(&self) -> Result<ReplayReport, WalError> {
         let (first, next) = (Position(self.log.replay.start), Position(self.log.replay.end));
+        let mut reader = self.log.wal.replay(first);
         let mut replay = Replay {
             writer: self,
             report: ReplayReport::default(),
             step: WriteStep::default(),
             step_bytes: 0,
+            step_bytes_max: if reader.follows_panic() { 0 } else { WRITER_STEP_BYTES },
             is_patient: true,
         };
-        let mut reader = self.log.wal.replay(first);
         let mut failing_since = None;
         loop {
             let entry = match reader.next() {
@@ -156,6 +162,7 @@ impl StoreWriter {
             }
         }
         replay.store();
+        drop(reader);
         if let Some(RecordCounter { fleet, history }) = &self.counter {
             fleet.end_replay(self.log.clock.now(), |tenant, write| history.write(tenant, |sink| write(sink)));
         }
@@ -167,7 +174,7 @@ impl StoreWriter {
         }
         self.log.retries.set_replaying(false);
         if let Err(error) = self.log.wal.end_replay().and_then(|()| self.log.trim()) {
-            // Everything is stored. At worst the next start counts this replay as failed.
+            // Everything is stored. At worst earlier panics still count at the next start.
             tracing::warn!(error = %error, "the end of the replay could not be noted");
         }
         Ok(replay.report)
@@ -222,6 +229,8 @@ impl StoreWriter {
     ) -> HandledEntry {
         let (ledger, signal) = (route.ingest.ledger(), pending.signal);
         let (tenant, position, records) = (pending.tenant, pending.position, u64::from(pending.records));
+        #[cfg(test)]
+        tests::panic_at_poison(position);
         let mut entry =
             HandledEntry { signal, position, bytes: pending.entry_bytes, is_appended: false, is_counted: false };
         let counter = self.counter.as_ref().filter(|counter| counter.wants(tenant, signal, position));
@@ -351,6 +360,7 @@ struct Replay<'a> {
     step: WriteStep,
     /// Bytes of their bodies, decompressed.
     step_bytes: u64,
+    step_bytes_max: u64,
     /// No wait for memory has timed out so far.
     is_patient: bool,
 }
@@ -379,7 +389,7 @@ impl Replay<'_> {
                 self.step.handled.push(HandledEntry { signal, position, bytes, is_appended: false, is_counted: false });
             }
         }
-        if self.step_bytes >= WRITER_STEP_BYTES {
+        if self.step_bytes >= self.step_bytes_max {
             self.store();
             if writer.log.queue.pause(Duration::ZERO) {
                 return Err(Closed);

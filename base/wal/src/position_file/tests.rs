@@ -1,4 +1,4 @@
-use super::{Attempts, PositionFile, Remembered, Verdict, decode, encode};
+use super::{Attempts, PositionFile, Remembered, decode, encode};
 use crate::limits::ATTEMPTS_KEPT_MAX;
 use basics::Disk;
 use std::path::Path;
@@ -121,50 +121,34 @@ fn a_start_on_a_full_disk_makes_do_with_the_old_file() {
     assert_eq!(open(&disk).1, Some(kept_from(4)));
 }
 
-fn read(verdict: Verdict) -> Remembered {
-    match verdict {
-        Verdict::Read(remembered) => remembered,
-        Verdict::PassOver(_) => panic!("passed over"),
-    }
+fn is_given_up(remembered: &Remembered, segment_id: u64) -> bool {
+    remembered.attempts_at(segment_id).is_some_and(Attempts::is_given_up)
 }
 
 #[test]
 fn three_attempts_at_a_segment_are_made_and_then_it_is_passed_over_for_good() {
-    let mut remembered = Remembered::NOTHING;
+    let mut remembered = Remembered::NOTHING.panicked_in(3);
     for _ in 0..3 {
-        remembered = read(remembered.replay_comes_to(1, None));
-        remembered = read(remembered.replay_comes_to(2, Some(1)));
+        assert!(!is_given_up(&remembered, 2));
+        remembered = remembered.panicked_in(2);
     }
-    for _ in 0..3 {
-        remembered = read(remembered.replay_comes_to(1, None));
-        let Verdict::PassOver(next) = remembered.replay_comes_to(2, Some(1)) else { panic!("a fourth attempt") };
-        remembered = read(next.replay_comes_to(3, None)).replay_ended();
-    }
+    let remembered = remembered.replay_ended();
+    assert!(is_given_up(&remembered, 2));
     let kept: Vec<u64> = remembered.attempts.iter().map(|kept| kept.segment_id).filter(|id| *id > 0).collect();
     assert_eq!(kept, [2]);
 }
 
 #[test]
-fn a_replay_that_ended_or_was_broken_off_leaves_no_trace() {
-    let remembered = read(Remembered::NOTHING.replay_comes_to(1, None));
-    assert_eq!(remembered.replay_ended(), Remembered::NOTHING);
-    assert_eq!(remembered.take_back(1), Remembered::NOTHING);
-    assert_eq!(remembered.take_back(2), remembered);
-    let twice = read(remembered.replay_comes_to(1, None));
-    assert_eq!(twice.take_back(1), remembered);
+fn a_replay_that_ended_leaves_no_trace() {
+    assert_eq!(Remembered::NOTHING.panicked_in(1).panicked_in(1).replay_ended(), Remembered::NOTHING);
 }
 
 #[test]
 fn of_too_many_troubled_segments_the_oldest_is_tried_again() {
-    let mut remembered = Remembered::NOTHING;
     let count = ATTEMPTS_KEPT_MAX as u64 + 1;
-    for id in 1..=count {
-        for _ in 0..3 {
-            remembered = read(remembered.replay_comes_to(id, None));
-        }
-    }
-    assert!(matches!(remembered.replay_comes_to(count, None), Verdict::PassOver(_)));
-    assert!(matches!(remembered.replay_comes_to(1, None), Verdict::Read(_)));
+    let remembered = (1..=count).flat_map(|id| [id; 3]).fold(Remembered::NOTHING, Remembered::panicked_in);
+    assert!(is_given_up(&remembered, count) && is_given_up(&remembered, 2));
+    assert!(!is_given_up(&remembered, 1));
 }
 
 #[test]

@@ -85,7 +85,29 @@ fn a_segment_that_was_passed_over_is_set_aside_when_it_is_trimmed() {
     assert!(disk.paths().iter().any(is_quarantined), "{:?}", disk.paths());
 }
 
-/// A kill in the middle of a replay is an attempt; a replay that is stopped on purpose is none.
+#[test]
+fn kills_during_a_replay_cost_no_entry() {
+    let disk = disk();
+    for _ in 0..10 {
+        let opened = open(&disk);
+        let mut reader = opened.wal.replay(Position(0));
+        assert_eq!(reader.next().unwrap().map(|entry| entry.position), Some(Position(1)));
+        assert_eq!(reader.next().unwrap().map(|entry| entry.position), Some(Position(2)));
+        // A kill runs no destructor.
+        std::mem::forget(reader);
+    }
+    assert_eq!(start(&disk, 0), (vec![1, 2, 3], vec![], true));
+}
+
+#[test]
+fn a_replay_that_succeeds_at_the_last_attempt_clears_the_count() {
+    let disk = disk();
+    for _ in 0..3 {
+        assert!(!start(&disk, 3).2 && !start(&disk, 3).2);
+        assert_eq!(start(&disk, 0), (vec![1, 2, 3], vec![], true));
+    }
+}
+
 #[test]
 fn a_replay_that_is_given_up_in_an_orderly_way_does_not_count() {
     let disk = disk();
@@ -104,7 +126,7 @@ fn a_read_that_fails_again_and_again_in_one_process_is_one_attempt() {
     let disk = disk();
     let opened = open(&disk);
     let mut reader = opened.wal.replay(Position(0));
-    disk.fail_from(disk.call_count() + 3, Fault::Eio);
+    disk.fail_from(disk.call_count(), Fault::Eio);
     for _ in 0..10 {
         assert!(matches!(reader.next(), Err(WalError::Disk { .. })));
     }

@@ -329,3 +329,29 @@ fn the_writer_ends_when_everything_taken_is_stored() {
     assert_eq!(shop.account().stored, 20);
     assert_eq!(shop.send(vec![record("late")]).error().refuse_reason(), RefuseReason::Stopping);
 }
+
+thread_local! {
+    /// The position of the entry whose storing panics.
+    static POISON: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
+}
+
+pub(super) fn panic_at_poison(position: u64) {
+    assert_ne!(position, POISON.get(), "poison");
+}
+
+/// The entries of several segments are stored in one step, by which time the reader is in the last of them.
+#[test]
+fn an_entry_that_keeps_panicking_costs_only_its_own_segment() {
+    let mut shop = Shop::open(Setup::default());
+    for name in ["a", "b", "c", "d"] {
+        shop.deliver(vec![record(&name.repeat(200_000))]);
+    }
+    POISON.set(2);
+    for _ in 0..=wal::limits::REPLAY_ATTEMPTS_MAX {
+        shop = shop.crash();
+        assert!(contain_panic(|| shop.replay()).is_none());
+    }
+    let shop = shop.crash();
+    assert_eq!(shop.replay().damages, 1);
+    assert_eq!(shop.bodies().iter().map(|body| &body[..1]).collect::<String>(), "acd");
+}
