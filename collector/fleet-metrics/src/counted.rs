@@ -15,12 +15,14 @@ mod timing;
 
 pub use shares::{OTHER, Overflow};
 pub(crate) use shares::{Shares, Tier};
+pub use timing::LateService;
 pub(crate) use timing::{Lags, Timing};
 
 use crate::history::{SeriesName, millis};
 use crate::labels::push_label;
 use crate::limits::{
     ALL_EXEMPLARS_EVERY, COUNTED_SERIES_BYTES, FORGET_AFTER, KEEP_ALIVE_MS, LATE_COUNTS_MAX, RECORD_EVERY,
+    SHARE_BYTES_PER_KEEP_ALIVE,
 };
 use crate::native::{Growth, KeptExemplar, Native};
 use crate::series::{Series, SeriesValue};
@@ -39,6 +41,8 @@ pub(crate) struct Counting {
     pub(crate) lags: Lags,
     /// Empty whenever the table is not locked.
     late: Vec<LateCount>,
+    /// The empty corrections since the totals were last recorded.
+    keep_alives: u64,
     /// When the totals were last recorded.
     pub(crate) recorded: Timestamp,
     /// When all exemplars were.
@@ -56,6 +60,7 @@ impl Default for Counting {
             shares,
             lags,
             late,
+            keep_alives: 0,
             recorded: never,
             recorded_exemplars: never,
             received: never,
@@ -311,7 +316,8 @@ impl Table {
             let Some(series) = self.series.get_mut(counts[0].place) else { continue };
             let Some(family) = self.families.get(series.family) else { continue };
             let before = series.bytes();
-            record_late_of(series, family, counts, growth, sink);
+            let allowed = (self.share_bytes / SHARE_BYTES_PER_KEEP_ALIVE).saturating_sub(self.counting.keep_alives);
+            self.counting.keep_alives += record_late_of(series, family, counts, (growth, allowed), sink);
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
         }
     }
@@ -349,19 +355,20 @@ impl Table {
             }
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
         }
-        self.counting.recorded = now;
+        (self.counting.recorded, self.counting.keep_alives) = (now, 0);
     }
 }
 
-/// `counts` are sorted by their slots.
+/// `counts` are sorted by their slots. Returns the number of empty corrections that it added.
 fn record_late_of(
     series: &mut Series,
     family: &Family,
     counts: &[LateCount],
-    growth: Growth,
+    (growth, keep_alives_max): (Growth, u64),
     sink: &mut dyn SeriesSink,
-) {
-    let Series { tally: Some(tally), recorded, labels, born, .. } = series else { return };
+) -> u64 {
+    let Series { tally: Some(tally), recorded, labels, born, .. } = series else { return 0 };
+    let mut keep_alives = 0;
     let named = SeriesName { family: &family.name, source: "", labels };
     let (mut moved, mut unscraped) = (Native::for_spans(), Native::for_spans());
     for counts in counts.chunk_by(|one, next| one.slot_ms == next.slot_ms) {
@@ -379,7 +386,9 @@ fn record_late_of(
         delta.settle(Growth::Allowed);
         let delta = correction(delta.histogram, family.kind);
         recorded.record_whole(&named, correction_at(slot_ms, &delta), sink);
-        for time_ms in tally.keep_alive(slot_ms, millis(*born)) {
+        let until_ms = (keep_alives < keep_alives_max).then(|| millis(*born));
+        for time_ms in until_ms.map(|until_ms| tally.keep_alive(slot_ms, until_ms)).into_iter().flatten() {
+            keep_alives += 1;
             recorded.record_whole(&named, correction_at(time_ms, &Arc::new(delta.emptied())), sink);
         }
         let exemplars = counts.iter().filter_map(|count| count.measured.exemplar());
@@ -391,6 +400,7 @@ fn record_late_of(
         more.settle(Growth::Allowed);
         sum.absorb(&more.histogram, growth);
     }
+    keep_alives
 }
 
 fn record_total(series: &mut Series, family: &Family, time_ms: i64, sink: &mut dyn SeriesSink) {

@@ -2,13 +2,13 @@
 
 mod forget;
 
-use crate::counted::{Overflow, WithHistory};
+use crate::counted::{LateService, Overflow, WithHistory};
 use crate::exposition::{Format, Scrape, lock};
 use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
 use crate::snapshot::{self, SnapshotContent};
 use crate::table::{Culprit, Family, Table};
 use crate::writers::TwoWriters;
-use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp};
+use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp, contain_panic};
 use model::{DecodedMetrics, DecodedRecords, SeriesSink};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -44,6 +44,7 @@ pub struct FleetMetrics {
     /// The position of the write-ahead log after the last request that was added. Locked while points are added, so
     /// that a snapshot ends at one position.
     next: Mutex<u64>,
+    counting_panics: AtomicU64,
 }
 
 /// Figures for operators.
@@ -112,6 +113,7 @@ impl FleetMetrics {
             memory: Mutex::default(),
             tables: Mutex::default(),
             next: Mutex::default(),
+            counting_panics: AtomicU64::new(0),
         }
     }
 
@@ -143,7 +145,7 @@ impl FleetMetrics {
     /// Adds spans to the rates, errors and durations of their services. Late ones go to `history` at once. Call it within
     /// [`FleetMetrics::advance`].
     pub fn count_spans(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
-        self.change(&self.table(arrival.tenant), |table| {
+        self.count(&self.table(arrival.tenant), |table| {
             table.begin_counting(arrival.received, arrival.is_replayed, history);
             table.count_spans(batch, arrival.received, history);
         });
@@ -151,7 +153,7 @@ impl FleetMetrics {
 
     /// Like [`FleetMetrics::count_spans`], for log records.
     pub fn count_logs(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
-        self.change(&self.table(arrival.tenant), |table| {
+        self.count(&self.table(arrival.tenant), |table| {
             table.begin_counting(arrival.received, arrival.is_replayed, history);
             table.count_logs(batch, arrival.received, history);
         });
@@ -178,7 +180,7 @@ impl FleetMetrics {
     ) {
         self.still(|| {
             for (tenant, table) in self.tables() {
-                sink_of(tenant, &mut |sink| self.change(&table, |table| write(table, sink)));
+                sink_of(tenant, &mut |sink| self.count(&table, |table| write(table, sink)));
             }
         });
     }
@@ -195,6 +197,15 @@ impl FleetMetrics {
             new.into_iter().map(move |overflow| (tenant, overflow))
         };
         self.tables().into_iter().flat_map(find).collect()
+    }
+
+    /// The services that were found to stay late since the last call.
+    pub fn new_late_services(&self) -> Vec<(TenantId, LateService)> {
+        let news = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
+            let new = std::mem::take(&mut lock(&table).counting.lags.late_services);
+            new.into_iter().map(move |late| (tenant, late))
+        };
+        self.tables().into_iter().flat_map(news).collect()
     }
 
     /// Begins a scrape. `scraper` identifies a recurring client, which first sees 0 for each series that started since
@@ -328,6 +339,20 @@ impl FleetMetrics {
 
     fn tables(&self) -> Vec<(TenantId, Arc<Mutex<Table>>)> {
         lock(&self.tables).iter().map(|(tenant, table)| (*tenant, table.clone())).collect()
+    }
+
+    /// Like [`FleetMetrics::change`], for counts. A panic costs the rest of them, never the process or the records that were counted.
+    fn count(&self, table: &Mutex<Table>, count: impl FnOnce(&mut Table)) {
+        self.change(table, |table| {
+            if contain_panic(|| count(table)).is_none() {
+                self.counting_panics.fetch_add(1, Ordering::Relaxed);
+            }
+        });
+    }
+
+    /// How often counting has panicked since the last call, and left counts out.
+    pub fn new_counting_panics(&self) -> u64 {
+        self.counting_panics.swap(0, Ordering::Relaxed)
     }
 
     /// Changes a table, and tells it how much memory there is for new series.

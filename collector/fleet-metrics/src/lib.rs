@@ -37,7 +37,7 @@ mod starts;
 mod table;
 mod writers;
 
-pub use counted::{OTHER, Overflow, WithHistory};
+pub use counted::{LateService, OTHER, Overflow, WithHistory};
 pub use exposition::{Format, Scrape};
 pub use fleet::{Arrival, FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached};
 pub use writers::TwoWriters;

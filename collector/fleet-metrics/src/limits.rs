@@ -133,11 +133,18 @@ pub const CATCHING_UP_FOR: Duration = Duration::from_secs(30);
 /// Data of this age is a backlog. Scrapers see none of the late data of a service that is sending one.
 pub const BACKLOG_AGE: Duration = Duration::from_secs(300);
 
+/// A service is named in the log when it has sent late data for this long, without a pause of half that time.
+pub const LATE_SERVICE_AFTER: Duration = Duration::from_secs(600);
+
 /// Late counts are passed to the history when this many have gathered, which take about a megabyte.
 pub const LATE_COUNTS_MAX: usize = 8_192;
 
 /// A series has an empty correction this often after a late count: whole slots, and less than the lookback of Prometheus.
 pub const KEEP_ALIVE_MS: i64 = 16 * model::Sample::CORRECTION_SLOT_MS;
+
+/// Between two totals, a tenant gets one empty correction for this much of the memory for series; further ones are left out. A late
+/// count can cause fifteen of them in each of its series, which the reservation of its request does not cover.
+pub const SHARE_BYTES_PER_KEEP_ALIVE: u64 = 512;
 
 /// The percentage of a tenant's series that those from spans may take. Further services count as `(other)`.
 pub const SPAN_SERIES_PERCENT: u64 = 50;

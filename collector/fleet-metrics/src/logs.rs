@@ -32,7 +32,8 @@ impl Table {
             .iter()
             .map(|stream| cut(stream.service().unwrap_or(UNNAMED_SERVICE), LABEL_BYTES_MAX))
             .collect();
-        let hashes = services.iter().map(|service| xxh3_64_with_seed(service.as_bytes(), !self.seed)).collect();
+        let hashes =
+            services.iter().map(|service| (xxh3_64_with_seed(service.as_bytes(), !self.seed), *service)).collect();
         let lags = self.counting.lags.of_streams(hashes, &batch.stream, time_of, received);
         // By stream and level; the last is for records without one.
         let mut runs = vec![[Run::default(); Level::ALL.len() + 1]; services.len()];

@@ -207,7 +207,7 @@ impl Table {
             |row: usize| batch.time_unix_nano[row].saturating_add(batch.spans.duration[row].max(0).cast_unsigned());
         let time_of =
             |row: usize| Timestamp::from_unsigned_nanos(end_of(row)).filter(|end| end.0 != 0).unwrap_or(received);
-        let hashes = services.iter().map(|service| service.hash).collect();
+        let hashes = services.iter().map(|service| (service.hash, &*service.label)).collect();
         let lags = self.counting.lags.of_streams(hashes, &batch.stream, time_of, received);
         let room_bytes = self.growth_bytes_max.saturating_sub(self.bytes);
         let are_new = self.counted.repeats.note(batch, self.seed, room_bytes, received);

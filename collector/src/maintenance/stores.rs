@@ -2,7 +2,7 @@
 
 use basics::Clock;
 use fleet_metrics::limits::RECORD_EVERY;
-use fleet_metrics::{FleetMetrics, LimitReached, Overflow, TwoWriters};
+use fleet_metrics::{FleetMetrics, LateService, LimitReached, Overflow, TwoWriters};
 use ingest::{LogConsumer, Telemetry};
 use metric_store::MetricStore;
 use parts::Lifecycle;
@@ -130,6 +130,14 @@ impl MaintainedStore for MaintainedMetrics {
             self.fleet.new_two_writers().iter().for_each(log_two_writers);
             self.fleet.tend(self.clock.now()).iter().for_each(log_limit);
             self.fleet.find_overflows(self.clock.now()).iter().for_each(log_overflow);
+            self.fleet.new_late_services().iter().for_each(log_late_service);
+            let panics = self.fleet.new_counting_panics();
+            if panics > 0 {
+                tracing::error!(
+                    panics,
+                    "some spans or log records are stored but missing from the series that count them; this is a bug of ours"
+                );
+            }
             let refused = self.history.refused_series();
             if refused > std::mem::replace(&mut tasks.refused_series, refused) {
                 tracing::warn!(
@@ -166,6 +174,16 @@ fn log_overflow((tenant, overflow): &(basics::TenantId, Overflow)) {
         example = &**example,
         advice = overflow.advice(),
         "a label of the series that are counted from spans or log records has too many values; further ones count as (other)"
+    );
+}
+
+fn log_late_service((tenant, late): &(basics::TenantId, LateService)) {
+    tracing::warn!(
+        %tenant,
+        service = &*late.service,
+        behind_seconds = late.behind.as_secs(),
+        "spans or log records of a service keep arriving late, so recent rates and their alerts miss them; check the clock of its \
+         hosts and the queues on the way, or give its rules a query_offset"
     );
 }
 

@@ -7,6 +7,7 @@ use super::prometheus::now_ms;
 use basics::{TenantId, Timestamp};
 use fleet_metrics::{Arrival, FleetMetrics, Format};
 use model::{DecodedRecords, Stream, Value};
+use parts::MergeOutcome;
 use std::ops::Range;
 use testkit::http_client::percent_encoded;
 
@@ -222,6 +223,13 @@ async fn a_sender_that_catches_up_in_any_order_beside_live_spans_fills_its_gap()
         past.seal();
     }
     assert_eq!(past.scraped_calls(), past.requests - 1_200);
+    let (history, mut merges) = (&past.collector.components.metrics.history, 0);
+    while let MergeOutcome::Merged(_) = history.lifecycle().merge(past.time(3 * DAY), &|| false).unwrap() {
+        merges += 1;
+    }
+    assert!(merges > 0);
+    past.check_steady("5m", 330..past.now, 0.06).await;
+    past.check_totals().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,10 +4,14 @@
 //! recent data counts on arrival, unless its service is catching up: then the end of the backlog would be a spike.
 
 use crate::history::millis;
-use crate::limits::{BACKLOG_AGE, CATCHING_UP_FOR, COUNTED_SERVICES_MAX, LIVE_AGE, LIVE_AGE_WHILE_CATCHING_UP};
+use crate::limits::{
+    BACKLOG_AGE, CATCHING_UP_FOR, COUNTED_SERVICES_MAX, LATE_SERVICE_AFTER, LIVE_AGE, LIVE_AGE_WHILE_CATCHING_UP,
+    OVERFLOWS_MAX,
+};
 use basics::Timestamp;
 use model::Sample;
 use std::collections::HashMap;
+use std::time::Duration;
 
 /// When something counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,15 +43,43 @@ impl Lag {
     }
 }
 
-/// The services that are catching up, by a hash: when each last sent something late, and something of a backlog.
+/// A service whose data has been late for [`LATE_SERVICE_AFTER`]. Rates that end at the present leave that data out.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LateService {
+    /// Its name.
+    pub service: Box<str>,
+    /// The age of its data on arrival.
+    pub behind: Duration,
+}
+
+/// The services that are catching up.
 #[derive(Debug, Default)]
-pub(crate) struct Lags(HashMap<u64, [Timestamp; 2]>);
+pub(crate) struct Lags {
+    /// By a hash of the service.
+    times: HashMap<u64, LagTimes>,
+    /// Those that are yet to be reported.
+    pub(crate) late_services: Vec<LateService>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct LagTimes {
+    /// When it last sent something late.
+    late: Timestamp,
+    /// When it last sent something of a backlog.
+    backlog: Timestamp,
+    /// When it is reported if it is still late; `None` once it was.
+    report_at: Option<Timestamp>,
+}
+
+impl LagTimes {
+    const NEVER: LagTimes = LagTimes { late: Timestamp::MIN, backlog: Timestamp::MIN, report_at: None };
+}
 
 impl Lags {
-    /// The rule for each stream of a request, given the hashes of their services, and the stream and the time of each row.
+    /// The rule for each stream of a request, given the hashes and names of their services, and the stream and the time of each row.
     pub(crate) fn of_streams(
         &mut self,
-        services: Vec<u64>,
+        services: Vec<(u64, &str)>,
         streams: &[u32],
         time_of: impl Fn(usize) -> Timestamp,
         received: Timestamp,
@@ -58,23 +90,34 @@ impl Lags {
             *oldest = time_of(row).min(*oldest);
         }
         services.iter().zip(oldest).for_each(|(service, oldest)| self.note(*service, oldest, received));
-        services.into_iter().map(|service| self.of(service, received)).collect()
+        services.into_iter().map(|(service, _)| self.of(service, received)).collect()
     }
 
-    fn note(&mut self, service: u64, oldest: Timestamp, received: Timestamp) {
+    fn note(&mut self, (service, name): (u64, &str), oldest: Timestamp, received: Timestamp) {
         if oldest >= received.saturating_sub(LIVE_AGE) {
             return;
         }
-        if self.0.len() >= COUNTED_SERVICES_MAX {
-            self.0.clear();
+        if self.times.len() >= COUNTED_SERVICES_MAX {
+            self.times.clear();
         }
-        let last = self.0.entry(service).or_insert([Timestamp::MIN; 2]);
-        *last = [received, if oldest < received.saturating_sub(BACKLOG_AGE) { received } else { last[1] }];
+        let times = self.times.entry(service).or_insert(LagTimes::NEVER);
+        if times.late < received.saturating_sub(LATE_SERVICE_AFTER / 2) {
+            times.report_at = Some(received.saturating_add(LATE_SERVICE_AFTER));
+        }
+        if times.report_at.take_if(|at| *at <= received).is_some() && self.late_services.len() < OVERFLOWS_MAX {
+            let behind = Duration::from_nanos(received.0.abs_diff(oldest.0));
+            self.late_services.push(LateService { service: name.into(), behind });
+        }
+        times.late = received;
+        if oldest < received.saturating_sub(BACKLOG_AGE) {
+            times.backlog = received;
+        }
     }
 
     fn of(&self, service: u64, received: Timestamp) -> Lag {
-        let last = self.0.get(&service).copied().unwrap_or([Timestamp::MIN; 2]);
-        let [is_catching_up, has_backlog] = last.map(|last| last >= received.saturating_sub(CATCHING_UP_FOR));
+        let LagTimes { late, backlog, .. } = *self.times.get(&service).unwrap_or(&LagTimes::NEVER);
+        let [is_catching_up, has_backlog] =
+            [late, backlog].map(|last| last >= received.saturating_sub(CATCHING_UP_FOR));
         let age = if is_catching_up { LIVE_AGE_WHILE_CATCHING_UP } else { LIVE_AGE };
         Lag { live_from: received.saturating_sub(age), has_backlog }
     }

@@ -1,6 +1,10 @@
-use crate::FleetSettings;
 use crate::tests::{Fleet, TENANT};
-use model::{DecodedRecords, Stream, Value};
+use crate::{Arrival, FleetMetrics, FleetSettings, LateService};
+use basics::{MIB, MemoryBudget, Timestamp};
+use model::{DecodedRecords, Exemplar, LabelSet, Sample, SampleValue, SeriesNumber, SeriesSink, Stream, Value};
+use std::time::Duration;
+
+const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Sends records, each with its service, severity number and severity text.
 fn send(fleet: &Fleet, records: &[(&str, u8, &str)]) {
@@ -39,4 +43,78 @@ fn services_beyond_the_share_of_log_records_count_as_other() {
     let found = fleet.samples("log_records_total");
     assert_eq!((found.len(), &*found[10]), (11, r#"log_records_total{level="info",service="(other)"} 490"#));
     assert_eq!(&*fleet.metrics.overflows(TENANT)[0].example, "job10");
+}
+
+/// Records of one service at these times.
+fn records_at(times: impl IntoIterator<Item = Timestamp>) -> DecodedRecords {
+    let resource = vec![("service.name".into(), Value::Str("cart".into()))];
+    let mut batch = DecodedRecords { streams: vec![Stream { resource, ..Stream::default() }], ..Default::default() };
+    for time in times {
+        batch.stream.push(0);
+        batch.time_unix_nano.push(time.0.cast_unsigned());
+        batch.observed_time_unix_nano.push(0);
+        batch.severity.push(9);
+    }
+    batch
+}
+
+#[test]
+fn a_panic_while_counting_costs_only_counts() {
+    let fleet = Fleet::new();
+    let late = records_at([fleet.arrival().received.saturating_sub(HOUR)]);
+    fleet.metrics.advance(7, || fleet.metrics.count_logs(fleet.arrival(), &late, &mut |_| panic!("a bug")));
+    assert_eq!((fleet.metrics.next(), fleet.metrics.new_counting_panics()), (8, 1));
+    send(&fleet, &[("cart", 9, "")]);
+    assert_eq!(fleet.samples("log_records_total"), [r#"log_records_total{level="info",service="cart"} 1"#]);
+    assert_eq!(fleet.metrics.new_counting_panics(), 0);
+}
+
+/// Counts samples, and adds up the corrections.
+#[derive(Default)]
+struct CountingSink {
+    samples: u32,
+    corrected: f64,
+}
+
+impl SeriesSink for CountingSink {
+    fn series(&mut self, _: &LabelSet) -> Option<SeriesNumber> {
+        Some(SeriesNumber(0))
+    }
+
+    fn append_sample(&mut self, _: SeriesNumber, sample: Sample<'_>) -> bool {
+        self.samples += 1;
+        if let SampleValue::Histogram(correction) = sample.value {
+            self.corrected += correction.count;
+        }
+        true
+    }
+
+    fn append_exemplar(&mut self, _: SeriesNumber, _: &Exemplar) -> bool {
+        true
+    }
+}
+
+#[test]
+fn late_records_that_are_hours_apart_add_few_samples_each() {
+    let (fleet, mut sink) =
+        (FleetMetrics::new(FleetSettings::default(), MemoryBudget::new(64 * MIB), 1), CountingSink::default());
+    let arrival = Fleet::new().arrival();
+    let late = records_at((1..=300).map(|step| arrival.received.saturating_sub(2 * step * HOUR)));
+    (0..200).for_each(|_| fleet.count_logs(arrival, &late, &mut |write| write(&mut sink)));
+    assert_eq!(sink.corrected.to_string(), "60000");
+    assert!(sink.samples < 2 * 60_000, "{} samples", sink.samples);
+}
+
+#[test]
+fn a_service_that_stays_late_is_named_once_and_one_that_catches_up_is_not() {
+    let (fleet, behind) = (Fleet::new(), Duration::from_secs(300));
+    let send_at = |minute: u32| {
+        let arrival =
+            Arrival { received: fleet.arrival().received.saturating_add(HOUR / 60 * minute), ..fleet.arrival() };
+        let batch = records_at([arrival.received.saturating_sub(behind)]);
+        fleet.metrics.count_logs(arrival, &batch, &mut |write| write(&mut CountingSink::default()));
+        fleet.metrics.new_late_services().into_iter().map(move |(_, late)| (minute, late))
+    };
+    let named: Vec<_> = (0..8).chain(20..60).flat_map(send_at).collect();
+    assert_eq!(named, [(30, LateService { service: "cart".into(), behind })]);
 }
