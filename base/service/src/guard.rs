@@ -68,7 +68,8 @@ impl Guard {
     }
 
     fn check_origin(&self, request: &Parts) -> Result<(), Refusal> {
-        if self.listed_origin(request).is_some() {
+        // CORS does not bind a WebSocket: the browser would add its own credentials, and let the page read the messages.
+        if self.listed_origin(request).is_some() && !request.headers.contains_key(header::SEC_WEBSOCKET_KEY) {
             return Ok(());
         }
         if let Some(origin) = request.headers.get(header::ORIGIN) {

@@ -156,6 +156,15 @@ fn an_origin_that_was_allowed_may_call() {
 }
 
 #[test]
+fn no_page_of_another_origin_may_open_a_websocket() {
+    for (origin, is_allowed) in
+        [("http://localhost:7070", true), ("https://grafana.example", false), ("https://evil.example", false)]
+    {
+        check_origin(GET, &[("origin", origin), ("upgrade", "websocket"), ("sec-websocket-key", "a2V5")], is_allowed);
+    }
+}
+
+#[test]
 fn the_default_port_may_be_left_out_of_an_origin() {
     for (host, origin, is_allowed) in [
         ("collector.example", "https://collector.example", true),
