@@ -2,11 +2,12 @@
 //! with the answer of our own API.
 
 use crate::endings::{PATIENCE, balanced, stopped_cleanly};
+use crate::tokens::{new_token, write_tokens};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
-use testkit::http_client::{HttpAnswer, HttpConnection, percent_encoded};
+use testkit::http_client::{HttpAnswer, HttpConnection, get, percent_encoded};
 use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
 use tests::senders::start_time;
 
@@ -260,6 +261,8 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
             json!({}),
             shop.our_figure("| stats count_distinct(order.id)"),
         ),
+        ("quantile_over_time(0.25, {service_name=`payment`} | unwrap order_id [10m]) by ()", json!({}), 149.5),
+        ("last_over_time({} | unwrap order_id [10m]) by (host_name)", json!({ "host_name": "payment-1" }), 598.0),
         ("max by (level) (count_over_time({level=`error`}[10m]))", json!({ "level": "error" }), 1.0),
         ("sum(bytes_over_time({service_name=`cart`}[10m]))", json!({}), f64::from(u32::try_from(bytes).unwrap())),
         (
@@ -399,6 +402,21 @@ fn logcli_gets_an_answer_to_each_of_its_commands() {
     stopped_cleanly(shop.process);
 }
 
+/// Asks for a tail that begins with two lines, and returns the head of the answer. `headers` are whole lines.
+fn open_tail(web: SocketAddr, query: &str, start: i64, headers: &str) -> (String, BufReader<TcpStream>) {
+    let mut stream = TcpStream::connect(web).unwrap();
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    let request = format!(
+        "GET /loki/api/v1/tail?limit=2&query={}&start={start} HTTP/1.1\r\nhost: {web}\r\nconnection: Upgrade\r\n{headers}\
+         upgrade: websocket\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\nsec-websocket-version: 13\r\n\r\n",
+        percent_encoded(query)
+    );
+    stream.write_all(request.as_bytes()).unwrap();
+    let mut reader = BufReader::new(stream);
+    let head: Vec<String> = reader.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
+    (head.join("\n"), reader)
+}
+
 /// The opcode and the payload of the next frame that is no ping.
 fn next_frame(reader: &mut impl Read) -> (u8, Vec<u8>) {
     let mut read = |length: usize| {
@@ -424,22 +442,10 @@ fn next_frame(reader: &mut impl Read) -> (u8, Vec<u8>) {
 #[test]
 fn the_tail_sends_the_newest_lines_and_then_each_arrival_and_does_not_hold_up_a_stop() {
     let shop = Shop::start();
-    let mut stream = TcpStream::connect(shop.process.web).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
     // No record has the key `new.key` yet.
-    let query = percent_encoded("{service_name=`payment`} | level=`error` or new_key=`1` | logfmt | skip!=`yes`");
-    let request = format!(
-        "GET /loki/api/v1/tail?limit=2&query={query}&start={} HTTP/1.1\r\nhost: {}\r\nconnection: Upgrade\r\n\
-         upgrade: websocket\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\nsec-websocket-version: 13\r\n\r\n",
-        shop.start, shop.process.web
-    );
-    stream.write_all(request.as_bytes()).unwrap();
-    let mut reader = BufReader::new(stream);
-    let head: Vec<String> = reader.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
-    assert!(
-        head[0].contains(" 101 ") && head.iter().any(|line| line.ends_with("s3pPLMBiTxaQ9kYGzzhZRbK+xOo=")),
-        "{head:?}"
-    );
+    let query = "{service_name=`payment`} | level=`error` or new_key=`1` | logfmt | skip!=`yes`";
+    let (head, mut reader) = open_tail(shop.process.web, query, shop.start, "");
+    assert!(head.contains(" 101 ") && head.contains("s3pPLMBiTxaQ9kYGzzhZRbK+xOo="), "{head}");
     let mut next_lines = || lines_of(&serde_json::from_slice::<Value>(&next_frame(&mut reader).1).unwrap()["streams"]);
     assert_eq!(next_lines(), shop.our_lines("level=error")[..2]);
 
@@ -451,4 +457,43 @@ fn the_tail_sends_the_newest_lines_and_then_each_arrival_and_does_not_hold_up_a_
     let closed = std::thread::spawn(move || next_frame(&mut reader));
     stopped_cleanly(shop.process);
     assert_eq!(closed.join().unwrap(), (8, 1001u16.to_be_bytes().to_vec()), "the server says that it is going away");
+}
+
+#[test]
+fn the_tail_reports_records_that_its_query_cannot_be_planned_for_and_goes_on() {
+    let shop = Shop::start();
+    let (_, mut reader) = open_tail(shop.process.web, "{level=`error`, a_b!=`x`}", shop.start, "");
+    let mut next = || serde_json::from_slice::<Value>(&next_frame(&mut reader).1).unwrap();
+    assert_eq!(lines_of(&next()["streams"]).len(), 2);
+    // Seventy keys that are all written `a_b`.
+    let keys: Vec<String> = ('\u{2190}'..).take(70).map(|arrow| format!("a{arrow}b")).collect();
+    let mut odd = record(shop.end, 17, "odd");
+    odd["attributes"] = attributes(&keys.iter().map(|key| (&**key, 1.into())).collect::<Vec<_>>());
+    send(&shop.process, "payment", vec![odd]);
+    assert_eq!(list(&next()["dropped_entries"]).len(), 1);
+    stopped_cleanly(shop.process);
+}
+
+#[test]
+fn the_tail_is_closed_to_foreign_pages_and_ends_with_its_token() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("tokens.yaml");
+    let [token, other] = ["grafana", "other"].map(|name| new_token(name, "query", &[]));
+    write_tokens(&file, &[&token, &other]);
+    let more_yaml = format!("security: {{ token_file: \"{}\" }}\n", file.display());
+    let mut process = OutriggerProcess::start(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir.path()) }).unwrap();
+    let web = process.web;
+    process.wait_until("listened", PATIENCE, || Ok(get(web, "/healthz", NETWORK_DEADLINE)?.status == 200)).unwrap();
+    let bearer = format!("authorization: Bearer {}\r\n", token.secret);
+    for (headers, status) in [(String::new(), " 401 "), (format!("{bearer}origin: https://evil.example\r\n"), " 403 ")]
+    {
+        let (head, _) = open_tail(process.web, "{}", 0, &headers);
+        assert!(head.contains(status), "{head}");
+    }
+    let (head, mut reader) = open_tail(process.web, "{}", 0, &bearer);
+    assert!(head.contains(" 101 "), "{head}");
+    write_tokens(&file, &[&other]);
+    assert_eq!(next_frame(&mut reader).0, 8, "the server closes");
+    drop(reader);
+    assert!(process.terminate(PATIENCE).unwrap().success());
 }

@@ -79,6 +79,8 @@ fn has_service_label(filter: &Filter, record: &Record) -> bool {
         of_k8s.map(|of_k8s| format!("{name}.{of_k8s}")),
         of_k8s.map(|of_k8s| format!("{name}.{of_k8s}.svc")),
         own.zip(of_k8s).map(|(own, of_k8s)| format!("{name}.{own}.{of_k8s}")),
+        own.map(|own| format!("{own}/{name}")),
+        of_k8s.map(|of_k8s| format!("{of_k8s}/{name}")),
     ];
     let folded = |text: &str| if is_case_ignored { text.to_lowercase() } else { text.to_owned() };
     labels.iter().flatten().any(|label| texts.iter().any(|text| folded(text) == folded(label)))

@@ -1,4 +1,5 @@
 //! `service=cart.shop`: a service by the label that answers give it, where that is more than its name.
+//! `service=shop/cart`: a service by the `job` of its metrics, which is all that a board knows of it.
 //!
 //! A label is compared whole, so `service:shop` does not find every service of that namespace.
 
@@ -28,7 +29,7 @@ impl ServiceLabelTest {
         let mut test =
             ServiceLabelTest { labels: HashSet::new(), is_case_ignored: matches!(filter, Filter::Text { .. }) };
         let values = values.iter().map(|value| test.folded(value.to_string()));
-        test.labels = values.filter(|value| value.contains('.') || value == UNNAMED_SERVICE).collect();
+        test.labels = values.filter(|value| value.contains(['.', '/']) || value == UNNAMED_SERVICE).collect();
         (!test.labels.is_empty()).then_some(test)
     }
 
@@ -36,7 +37,10 @@ impl ServiceLabelTest {
         let id = stream.service_id();
         guard.spend(4 * (WORK_PER_VALUE + id.name.len() + id.namespace.len() + id.k8s_namespace.len()))?;
         let is_unnamed = *id.name == *UNNAMED_SERVICE && self.labels.contains(UNNAMED_SERVICE);
-        Ok(is_unnamed || id.qualified_names().into_iter().any(|name| self.labels.contains(&self.folded(name))))
+        let namespaces = [&id.namespace, &id.k8s_namespace].into_iter().filter(|namespace| !namespace.is_empty());
+        let jobs = namespaces.map(|namespace| format!("{namespace}/{}", id.name));
+        Ok(is_unnamed
+            || id.qualified_names().into_iter().chain(jobs).any(|name| self.labels.contains(&self.folded(name))))
     }
 
     fn folded(&self, text: String) -> String {

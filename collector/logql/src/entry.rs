@@ -4,7 +4,7 @@
 //! A label with an empty value is the same as none.
 
 use crate::labels::{DETECTED_LEVEL, LEVEL, SERVICE_NAME, TAKEN_SUFFIX, UNKNOWN_LEVEL, label_name, sanitized};
-use crate::limits::{LABEL_BYTES, MADE_BYTES_MAX};
+use crate::limits::{LABEL_BYTES, MADE_BYTES_MAX, TEMPLATE_MORE_BYTES_MAX};
 use model::{Level, Record, Stream, UNNAMED_SERVICE, Value};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -33,6 +33,8 @@ pub struct Entry<'r> {
     pub(crate) labels: BTreeMap<Cow<'r, str>, (Cow<'r, str>, LabelKind)>,
     /// How much the stages may still add.
     pub(crate) room: usize,
+    /// The longest text that a template may make.
+    pub(crate) text_bytes_max: usize,
 }
 
 /// The labels of the stream that a record with this level belongs to. A name may come twice; the first counts.
@@ -76,7 +78,9 @@ impl<'r> Entry<'r> {
             labels.entry(name).or_insert((value, LabelKind::Stream));
         }
         labels.retain(|_, (value, _)| !value.is_empty());
-        Entry { line: text_of(&record.body), sample: None, labels, room: MADE_BYTES_MAX }
+        let entry =
+            Entry { line: text_of(&record.body), sample: None, labels, room: MADE_BYTES_MAX, text_bytes_max: 0 };
+        Entry { text_bytes_max: 2 * entry.bytes() + TEMPLATE_MORE_BYTES_MAX, ..entry }
     }
 
     /// The value of a label; empty if there is none.

@@ -32,7 +32,7 @@ pub use error::LogqlError;
 pub use labels::{DETECTED_LEVEL, Keys, LEVEL, LabelSource, SERVICE_NAME, sanitized};
 pub use parse::{Re2, parse};
 pub use plan::{Plan, Step};
-pub use query::{Grouping, LogQuery, MetricQuery, Parsed, Query, RangeFunction, RangeQuery};
+pub use query::{Grouping, LogQuery, MetricQuery, Parsed, Query, RangeFunction, RangeQuery, Statistic};
 
 #[cfg(test)]
 mod tests;

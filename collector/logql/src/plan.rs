@@ -4,7 +4,7 @@
 //! `| json` still uses the index.
 
 use crate::change::Change;
-use crate::labels::{Keys, LabelSource};
+use crate::labels::{Keys, LEVEL, LabelSource, TAKEN_SUFFIX};
 use crate::query::{Condition, Grouping, LogQuery, Stage, Test};
 use model::{Comparison, Field, Filter, Level, Literal, TextTarget, UNNAMED_SERVICE};
 
@@ -46,10 +46,7 @@ impl LogQuery {
                 Stage::Filter(condition) if is_on_stored => {
                     filters.push(filter_of(condition, &|name| keys.source(name)))
                 }
-                Stage::Filter(condition) => {
-                    let source = |name: &str| LabelSource::Fields(vec![Field::Attribute(name.into())]);
-                    steps.push(Step::Filter(filter_of(condition, &source)));
-                }
+                Stage::Filter(condition) => steps.push(Step::Filter(filter_of(condition, &source_in_entry))),
                 Stage::Change(change) => steps.push(Step::Change(change.clone())),
             }
         }
@@ -82,6 +79,13 @@ impl Plan {
             self.steps.pop();
         }
     }
+}
+
+/// A parsed `level` gets a suffix here, because the record's level has that name. In Loki it would not, so queries such
+/// as `| json | level="WARNING"` test both.
+fn source_in_entry(name: &str) -> LabelSource {
+    let parsed = (name == LEVEL).then(|| format!("{LEVEL}{TAKEN_SUFFIX}").into());
+    LabelSource::Fields([name.into()].into_iter().chain(parsed).map(Field::Attribute).collect())
 }
 
 fn filter_of(condition: &Condition, source: &dyn Fn(&str) -> LabelSource) -> Filter {

@@ -58,7 +58,7 @@ pub struct RangeQuery {
 }
 
 /// What is computed over a window.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub enum RangeFunction {
     /// The number of lines.
     Count,
@@ -78,6 +78,30 @@ pub enum RangeFunction {
     Min,
     /// The greatest of them.
     Max,
+    /// A figure that needs each of them.
+    OfEach(Statistic),
+}
+
+/// What is computed from all unwrapped values of a window.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Statistic {
+    /// That of the oldest line.
+    First,
+    /// That of the newest line.
+    Last,
+    /// The variance of the population.
+    Variance,
+    /// Its square root.
+    Deviation,
+    /// A quantile from 0 to 1, interpolated between the two nearest values.
+    Quantile(f64),
+}
+
+impl RangeFunction {
+    /// True when the figure of several series together is the sum of their figures.
+    pub(crate) fn is_additive(self) -> bool {
+        !matches!(self, RangeFunction::Average | RangeFunction::Min | RangeFunction::Max | RangeFunction::OfEach(_))
+    }
 }
 
 /// The labels of a series.

@@ -69,7 +69,18 @@ fn templates_format_lines_and_labels() {
 }
 
 #[test]
+fn a_template_takes_the_first_branch_whose_condition_holds() {
+    let stages = "| logfmt | line_format `{{ if eq .a \"1\" }}one{{ if .b }}+{{else}}-{{ end }}{{ else if .b -}} \
+                  {{ .b | trunc 2 }}{{ trunc -1 .b }}{{ else }}none{{end}}.` | keep none";
+    for (line, want) in [("a=1 b=false", "one+."), ("a=1", "one-."), ("a=2 b=häufig", "häg."), ("a=2", "none.")] {
+        check(stages, line, &format!("=> {want}"));
+    }
+}
+
+#[test]
 fn stages_that_multiply_a_line_end_with_an_error() {
+    let tenfold = format!("| line_format `{}`", "{{__line__}}".repeat(10));
+    check(&tenfold.repeat(5), "x", &format!("__error__=TooLargeErr => {}", "x".repeat(1_000)));
     let stages = "| line_format `{{__line__}}{{__line__}}{{__line__}}`".repeat(60);
     crate::fuzz::logql(format!("{{}} {stages}\0x").as_bytes());
     let keys: Vec<String> = (0..10_000).map(|key| format!("\"{key}\":1")).collect();
@@ -112,6 +123,7 @@ fn a_sum_passes_its_grouping_to_the_range_aggregation_that_is_all_it_holds() {
         ("sum(rate({}[1m]) > 5)", all.clone()),
         ("sum(2 * rate({}[1m]))", all.clone()),
         ("max by (a) (rate({}[1m]))", all.clone()),
+        ("sum(quantile_over_time(0.9, {} | unwrap a [1m]))", all.clone()),
         ("sum(max_over_time({} | unwrap a [1m]))", all),
         ("sum(max_over_time({} | unwrap a [1m]) by (b))", by(&["b"])),
     ] {
@@ -133,8 +145,11 @@ fn a_mistake_has_its_position_and_says_what_to_do() {
         ("{} | unpack", (1, 6), "/api/v1/logs/query"),
         ("{} | a > b", (1, 10), "a duration such as 250ms"),
         ("{} |> `<a>`", (1, 7), "write <_>"),
-        ("{} | line_format `{{ if .a }}x{{ end }}`", (1, 18), "`if` in a template is not supported"),
-        ("quantile_over_time(0.9, {} | unwrap a [1m])", (1, 1), "stats p95(took)"),
+        ("{} | line_format `{{ range .a }}x{{ end }}`", (1, 18), "`range` in a template is not supported"),
+        ("{} | line_format `{{ if .a }}x`", (1, 18), "{{ end }}"),
+        ("{} | line_format `{{ else }}`", (1, 18), "{{ end }}"),
+        ("rate_counter({} | unwrap a [1m])", (1, 1), "stats p95(took)"),
+        ("quantile_over_time(95, {} | unwrap a [1m])", (1, 20), "from 0 to 1"),
         ("sum(up)", (1, 5), "count_over_time"),
         ("sum_over_time({}[1m])", (1, 1), "needs a label to unwrap"),
         ("rate({}[1m]) by (a)", (1, 1), "takes no grouping"),

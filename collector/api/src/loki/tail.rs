@@ -18,7 +18,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{HeaderMap, Method};
 use axum::response::Response;
-use basics::{Clock, MemoryBudget, Timestamp};
+use basics::{Clock, ErrorClass, MemoryBudget, Timestamp};
 use bytes::Bytes;
 use http_body_util::BodyExt;
 use logql::LogQuery;
@@ -100,6 +100,23 @@ impl LokiTail {
 
     /// The next message: the lines that arrived after a sequence.
     pub(crate) fn arrived(
+        &self,
+        snapshot: &Snapshot,
+        after: Option<u64>,
+        memory: &MemoryBudget,
+        guard: &QueryGuard,
+    ) -> Result<TailPoll, ApiError> {
+        match self.lines_after(snapshot, after, memory, guard) {
+            // The keys of these records make the plan too large. Every later poll would meet them and fail too.
+            Err(error) if error.class() == ErrorClass::Invalid => {
+                let text = self.message(None, true, memory)?;
+                Ok(TailPoll::Arrived { text, next: newest_sequence(snapshot), has_more: false })
+            }
+            poll => poll,
+        }
+    }
+
+    fn lines_after(
         &self,
         snapshot: &Snapshot,
         after: Option<u64>,

@@ -1,21 +1,41 @@
-//! The templates of `line_format` and `label_format`: text, and Go's `{{ … }}` with labels, strings and a few functions.
+//! The templates of `line_format` and `label_format`: text, and Go's `{{ … }}` with labels, strings, `if` and a few functions.
 //!
-//! Conditions, loops, variables and parentheses are refused.
+//! Loops, variables and parentheses are refused.
 
 use crate::entry::Entry;
 use crate::error::unsupported;
 use crate::labels::sanitized;
 use crate::tokens::string;
 
-/// Pieces whose values are joined.
+const MALFORMED: &str = "a template has {{ .label }}, {{ function arguments }} or {{ .label | function }}";
+
+/// Its texts and actions, in order. Each `if` has its `end`.
 #[derive(Debug, Clone)]
-pub(crate) struct Template(Vec<Piece>);
+pub(crate) struct Template(Vec<Item>);
+
+#[derive(Debug, Clone)]
+enum Item {
+    Print(Piece),
+    If(Piece),
+    /// With a condition for `else if`.
+    Else(Option<Piece>),
+    End,
+}
+
+/// The state of an `if` whose `end` is still to come.
+#[derive(PartialEq)]
+enum Branch {
+    NoneYet,
+    Taken,
+    Over,
+}
 
 /// A value, and the calls that it is piped through. Each call gets the value so far as its last argument.
 #[derive(Debug, Clone)]
 struct Piece {
     first: Argument,
     calls: Vec<(Function, Vec<Argument>)>,
+    is_bool: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -28,8 +48,10 @@ enum Argument {
 /// Takes the other arguments and the last one. The result is at most a few times as long as the longest.
 type Function = fn(&[&str], &str) -> String;
 
-/// Each function's names, the number of its arguments before the last, and its code.
-const FUNCTIONS: [(&[&str], usize, Function); 10] = [
+/// A function's names, the number of its arguments before the last, and its code.
+type Known = (&'static [&'static str], usize, Function);
+
+static FUNCTIONS: [Known; 12] = [
     (&["lower", "ToLower"], 0, |_, text| text.to_lowercase()),
     (&["upper", "ToUpper"], 0, |_, text| text.to_uppercase()),
     (&["trim", "TrimSpace"], 0, |_, text| text.trim().to_owned()),
@@ -40,41 +62,99 @@ const FUNCTIONS: [(&[&str], usize, Function); 10] = [
     (&["hasPrefix"], 1, |other, text| text.starts_with(other[0]).to_string()),
     (&["hasSuffix"], 1, |other, text| text.ends_with(other[0]).to_string()),
     (&["eq"], 1, |other, text| (other[0] == text).to_string()),
+    (&["ne"], 1, |other, text| (other[0] != text).to_string()),
+    (&["trunc"], 1, truncated),
 ];
+
+/// The functions that give a bool, which `if` tells from the text `false`.
+const TESTS: [&str; 5] = ["contains", "hasPrefix", "hasSuffix", "eq", "ne"];
+
+/// The first characters of a text or, for a negative count, the last.
+fn truncated(count: &[&str], text: &str) -> String {
+    let count: isize = count[0].parse().unwrap_or(isize::MAX);
+    let skipped = if count < 0 { text.chars().count().saturating_add_signed(count) } else { 0 };
+    text.chars().skip(skipped).take(count.unsigned_abs()).collect()
+}
 
 impl Template {
     pub(crate) fn new(text: &str) -> Result<Template, String> {
-        let plain = |text: &str| Piece { first: Argument::Text(text.to_owned()), calls: Vec::new() };
-        let (mut pieces, mut rest) = (Vec::new(), text);
+        const UNBALANCED: &str = "a condition is written {{ if .label }} … {{ else }} … {{ end }}";
+        let plain = |text: &str| Item::Print(Piece::of(Argument::Text(text.to_owned())));
+        let (mut items, mut rest, mut depth) = (Vec::new(), text, 0usize);
         while let Some((before, action)) = rest.split_once("{{") {
             let trimmed = action.strip_prefix("- ");
-            pieces.push(plain(if trimmed.is_some() { before.trim_end() } else { before }));
+            items.push(plain(if trimmed.is_some() { before.trim_end() } else { before }));
             rest = trimmed.unwrap_or(action);
-            pieces.push(action_piece(&mut rest)?);
+            items.push(if take_keyword(&mut rest, "if") {
+                depth += 1;
+                Item::If(pipeline(&mut rest)?)
+            } else if take_keyword(&mut rest, "else") {
+                depth.checked_sub(1).ok_or(UNBALANCED)?;
+                Item::Else(take_keyword(&mut rest, "if").then(|| pipeline(&mut rest)).transpose()?)
+            } else if take_keyword(&mut rest, "end") {
+                depth = depth.checked_sub(1).ok_or(UNBALANCED)?;
+                Item::End
+            } else {
+                Item::Print(pipeline(&mut rest)?)
+            });
+            rest = rest.strip_prefix("-}}").map(str::trim_start).or(rest.strip_prefix("}}")).ok_or(MALFORMED)?;
         }
-        pieces.push(plain(rest));
-        Ok(Template(pieces))
+        items.push(plain(rest));
+        if depth == 0 { Ok(Template(items)) } else { Err(UNBALANCED.to_owned()) }
     }
 
     /// The value of a label.
     pub(crate) fn of_label(name: &str) -> Template {
-        Template(vec![Piece { first: Argument::Label(name.into()), calls: Vec::new() }])
+        Template(vec![Item::Print(Piece::of(Argument::Label(name.into())))])
     }
 
     /// `None` when the entry has no room for it. Every value on the way takes room, which limits the work too.
     pub(super) fn render(&self, line: &str, entry: &mut Entry<'_>) -> Option<String> {
-        let mut text = String::new();
-        for piece in &self.0 {
-            let mut value = piece.first.value(line, entry).to_owned();
-            for (function, arguments) in &piece.calls {
-                let arguments: Vec<&str> = arguments.iter().map(|argument| argument.value(line, entry)).collect();
-                let read = value.len() + arguments.iter().map(|argument| argument.len()).sum::<usize>();
-                value = function(&arguments, &value);
-                entry.take_room(read).then_some(())?;
+        let (mut text, mut open) = (String::new(), Vec::new());
+        for item in &self.0 {
+            let is_printing = open.last().is_none_or(|branch| *branch == Branch::Taken);
+            match item {
+                Item::Print(piece) if is_printing => text.push_str(&piece.value(line, entry)?),
+                Item::Print(_) => {}
+                Item::If(piece) => open.push(if is_printing { piece.branch(line, entry)? } else { Branch::Over }),
+                Item::Else(condition) => {
+                    let next = match (open.pop(), condition) {
+                        (Some(Branch::NoneYet), Some(piece)) => piece.branch(line, entry)?,
+                        (Some(Branch::NoneYet), None) => Branch::Taken,
+                        (Some(Branch::Taken | Branch::Over) | None, _) => Branch::Over,
+                    };
+                    open.push(next);
+                }
+                Item::End => drop(open.pop()),
             }
-            entry.take_room(value.len()).then(|| text.push_str(&value))?;
+        }
+        if text.len() > entry.text_bytes_max {
+            entry.fail("TooLargeErr", "a template made a text much longer than its record");
+            return None;
         }
         Some(text)
+    }
+}
+
+impl Piece {
+    fn of(first: Argument) -> Piece {
+        Piece { first, calls: Vec::new(), is_bool: false }
+    }
+
+    fn value(&self, line: &str, entry: &mut Entry<'_>) -> Option<String> {
+        let mut value = self.first.value(line, entry).to_owned();
+        for (function, arguments) in &self.calls {
+            let arguments: Vec<&str> = arguments.iter().map(|argument| argument.value(line, entry)).collect();
+            let read = value.len() + arguments.iter().map(|argument| argument.len()).sum::<usize>();
+            value = function(&arguments, &value);
+            entry.take_room(read).then_some(())?;
+        }
+        entry.take_room(value.len()).then_some(value)
+    }
+
+    fn branch(&self, line: &str, entry: &mut Entry<'_>) -> Option<Branch> {
+        let value = self.value(line, entry)?;
+        Some(if value == if self.is_bool { "false" } else { "" } { Branch::NoneYet } else { Branch::Taken })
     }
 }
 
@@ -88,31 +168,34 @@ impl Argument {
     }
 }
 
-/// Reads what follows `{{`, up to and including `}}`.
-fn action_piece(rest: &mut &str) -> Result<Piece, String> {
-    const MALFORMED: &str = "a template has {{ .label }}, {{ function arguments }} or {{ .label | function }}";
-    let (mut first, mut calls) = (None, Vec::new());
-    loop {
-        let (function, mut arguments) = command(rest)?;
-        if first.is_none() {
-            first = Some(arguments.pop().ok_or(MALFORMED)?);
-        }
-        match function {
-            Some((count, function)) if count == arguments.len() => calls.push((function, arguments)),
-            None if arguments.is_empty() && calls.is_empty() => {}
-            Some(_) | None => return Err(MALFORMED.to_owned()),
-        }
-        match rest.strip_prefix('|') {
-            Some(behind) => *rest = behind,
-            None => break,
-        }
-    }
-    *rest = rest.strip_prefix("-}}").map(str::trim_start).or(rest.strip_prefix("}}")).ok_or(MALFORMED)?;
-    Ok(Piece { first: first.ok_or(MALFORMED)?, calls })
+/// Consumes a keyword and the space around it, if it is next.
+fn take_keyword(rest: &mut &str, keyword: &str) -> bool {
+    let behind = rest.trim_start().strip_prefix(keyword).filter(|behind| !behind.starts_with(char::is_alphanumeric));
+    *rest = behind.map_or(*rest, str::trim_start);
+    behind.is_some()
 }
 
-/// A function with the number of its other arguments, if one is named, and the arguments.
-type Command = (Option<(usize, Function)>, Vec<Argument>);
+/// Reads a value and its calls, up to `}}`.
+fn pipeline(rest: &mut &str) -> Result<Piece, String> {
+    let (mut function, mut arguments) = command(rest)?;
+    let mut piece = Piece::of(arguments.pop().ok_or(MALFORMED)?);
+    loop {
+        match function {
+            Some((names, count, code)) if *count == arguments.len() => {
+                piece.calls.push((*code, arguments));
+                piece.is_bool = TESTS.contains(&names[0]);
+            }
+            None if arguments.is_empty() && piece.calls.is_empty() => {}
+            Some(_) | None => return Err(MALFORMED.to_owned()),
+        }
+        let Some(behind) = rest.strip_prefix('|') else { return Ok(piece) };
+        *rest = behind;
+        (function, arguments) = command(rest)?;
+    }
+}
+
+/// A function, if one is named, and the arguments.
+type Command = (Option<&'static Known>, Vec<Argument>);
 
 /// Reads up to a pipe or the end of the action.
 fn command(rest: &mut &str) -> Result<Command, String> {
@@ -135,9 +218,8 @@ fn command(rest: &mut &str) -> Result<Command, String> {
         match (word.strip_prefix('.'), known) {
             (Some(name), _) if sanitized(name) == name => arguments.push(Argument::Label(name.into())),
             _ if word == "__line__" => arguments.push(Argument::Line),
-            (_, Some((_, count, code))) if function.is_none() && arguments.is_empty() => {
-                function = Some((*count, *code))
-            }
+            _ if word.parse::<isize>().is_ok() => arguments.push(Argument::Text(word.to_owned())),
+            (_, Some(_)) if function.is_none() && arguments.is_empty() => function = known,
             _ => return Err(unsupported(&format!("`{word}` in a template"), "service=cart | fields time, user, body")),
         }
     }

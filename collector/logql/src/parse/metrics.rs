@@ -7,7 +7,7 @@ use super::Parser;
 use crate::change::{Action, Change};
 use crate::error::{LogqlError, unsupported};
 use crate::limits::RANGES_MAX;
-use crate::query::{Condition, Grouping, LogQuery, MetricQuery, RangeFunction, RangeQuery, Stage, Test};
+use crate::query::{Condition, Grouping, LogQuery, MetricQuery, RangeFunction, RangeQuery, Stage, Statistic, Test};
 use crate::tokens::Kind;
 use model::{Amount, AmountKind, NAME_LABEL};
 use std::time::Duration;
@@ -40,7 +40,7 @@ const SHARED_SYMBOLS: [&str; 15] = ["(", ")", ",", "+", "-", "*", "/", "%", "^",
 const ABSENT: &str = "absent_over_time";
 
 /// Each range aggregation: what it computes over lines, and what over unwrapped values.
-const RANGE_FUNCTIONS: [(&str, Option<RangeFunction>, Option<RangeFunction>); 9] = [
+const RANGE_FUNCTIONS: [(&str, Option<RangeFunction>, Option<RangeFunction>); 14] = [
     (ABSENT, Some(RangeFunction::Count), Some(RangeFunction::Count)),
     ("count_over_time", Some(RangeFunction::Count), None),
     ("rate", Some(RangeFunction::Rate), Some(RangeFunction::SumRate)),
@@ -50,6 +50,11 @@ const RANGE_FUNCTIONS: [(&str, Option<RangeFunction>, Option<RangeFunction>); 9]
     ("avg_over_time", None, Some(RangeFunction::Average)),
     ("min_over_time", None, Some(RangeFunction::Min)),
     ("max_over_time", None, Some(RangeFunction::Max)),
+    ("first_over_time", None, Some(RangeFunction::OfEach(Statistic::First))),
+    ("last_over_time", None, Some(RangeFunction::OfEach(Statistic::Last))),
+    ("stdvar_over_time", None, Some(RangeFunction::OfEach(Statistic::Variance))),
+    ("stddev_over_time", None, Some(RangeFunction::OfEach(Statistic::Deviation))),
+    ("quantile_over_time", None, Some(RangeFunction::OfEach(Statistic::Quantile(f64::NAN)))),
 ];
 
 impl Parser<'_> {
@@ -123,9 +128,8 @@ impl Parser<'_> {
 
     /// If the range aggregation just read is all that its `sum` holds, it only needs the labels that the sum keeps.
     fn group_as_sum(&mut self, range: &mut RangeQuery, before: Option<Grouping>) -> Result<(), LogqlError> {
-        let is_additive = !matches!(range.function, RangeFunction::Average | RangeFunction::Min | RangeFunction::Max);
         let end = self.at;
-        if is_additive && self.take(")") {
+        if range.function.is_additive() && self.take(")") {
             range.grouping = before.or(self.grouping()?).unwrap_or(Grouping::By(Vec::new()));
         }
         self.at = end;
@@ -135,11 +139,17 @@ impl Parser<'_> {
     fn range_query(
         &mut self,
         of_lines: Option<RangeFunction>,
-        of_values: Option<RangeFunction>,
+        mut of_values: Option<RangeFunction>,
     ) -> Result<RangeQuery, LogqlError> {
         let name = self.peek().clone();
         self.at += 1;
         self.expect("(")?;
+        if let Some(RangeFunction::OfEach(Statistic::Quantile(share))) = &mut of_values {
+            let written = self.peek().written.parse().ok().filter(|share| (0.0..=1.0).contains(share));
+            *share = written.ok_or_else(|| self.expected("a quantile from 0 to 1, such as 0.95"))?;
+            self.at += 1;
+            self.expect(",")?;
+        }
         let mut logs = self.log_query()?;
         self.expect("[")?;
         let range = Duration::from_nanos(self.duration()?.unsigned_abs());
@@ -160,8 +170,7 @@ impl Parser<'_> {
             true => of_values.ok_or_else(|| refuse("does not take unwrap"))?,
             false => of_lines.ok_or_else(|| refuse("needs a label to unwrap, such as | unwrap took"))?,
         };
-        let may_group = matches!(function, RangeFunction::Average | RangeFunction::Min | RangeFunction::Max);
-        if !may_group && (self.peek().is("by") || self.peek().is("without")) {
+        if function.is_additive() && (self.peek().is("by") || self.peek().is("without")) {
             return Err(refuse("takes no grouping; put it inside sum by (…) (…)"));
         }
         let grouping = self.grouping()?.unwrap_or(Grouping::Without(Vec::new()));

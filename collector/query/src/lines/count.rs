@@ -4,7 +4,7 @@
 //! where the plan has no steps; and otherwise the entry of each match.
 
 use super::LineSteps;
-use super::windows::{Cell, Figure, Windows, slide};
+use super::windows::{Cell, Figure, Sample, Windows, slide, slide_samples, statistic_of};
 use crate::limits::{ENTRY_BYTES, PIPES_GRACE};
 use crate::pipeline::{self, View, all_fields_of_filter, place_in, touch_fields};
 use crate::rollups::{self, CountedGroups};
@@ -89,22 +89,32 @@ fn finish(
     held: &mut Held<'_>,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
-    let mut joined: BTreeMap<LabelSet, Vec<(Cell, Figure)>> = BTreeMap::new();
+    let mut joined: BTreeMap<LabelSet, (Vec<_>, Vec<_>)> = BTreeMap::new();
     for mut table in tables {
         for (labels, series) in table.series {
-            let cells = std::mem::take(&mut table.cells[series]);
-            guard.spend(WORK_PER_LINE * (1 + cells.len()))?;
-            joined.entry(labels).or_default().extend(cells);
+            let Lines { cells, samples } = std::mem::take(&mut table.lines[series]);
+            guard.spend(WORK_PER_LINE * (1 + cells.len() + samples.len()))?;
+            let all = joined.entry(labels).or_default();
+            all.0.extend(cells);
+            all.1.extend(samples);
         }
     }
-    for (labels, mut cells) in joined {
+    for (labels, (mut cells, mut samples)) in joined {
         let mut values = Vec::new();
-        slide(&mut cells, |window, figure| {
+        let mut add = |window, figure: Figure| {
             guard.spend(WORK_PER_LINE)?;
             held.take(2 * size_of::<(u32, f64)>() as u64)?;
             values.push((window, figure.value(request.function, request.windows.length)));
             Ok(())
-        })?;
+        };
+        if let RangeFunction::OfEach(statistic) = request.function {
+            slide_samples(&mut samples, request.windows, |window, samples| {
+                guard.spend(WORK_PER_LINE * samples.len())?;
+                add(window, Figure::of(statistic_of(statistic, samples)))
+            })?;
+        } else {
+            slide(&mut cells, add)?;
+        }
         answer.series.push((labels, values));
     }
     Ok(())
@@ -117,7 +127,14 @@ const WORK_PER_LINE: usize = 32;
 #[derive(Default)]
 pub(super) struct Table {
     series: HashMap<LabelSet, usize>,
-    cells: Vec<HashMap<Cell, Figure>>,
+    lines: Vec<Lines>,
+}
+
+/// What is kept of the lines of a series: samples for a statistic, and otherwise cells.
+#[derive(Default)]
+struct Lines {
+    cells: HashMap<Cell, Figure>,
+    samples: Vec<Sample>,
 }
 
 impl Table {
@@ -138,17 +155,17 @@ impl Table {
             return Ok(*series);
         }
         held.take(4 * ENTRY_BYTES + bytes)?;
-        self.series.insert(labels, self.cells.len());
-        self.cells.push(HashMap::new());
-        Ok(self.cells.len() - 1)
+        self.series.insert(labels, self.lines.len());
+        self.lines.push(Lines::default());
+        Ok(self.lines.len() - 1)
     }
 
     fn add(&mut self, series: usize, cell: Cell, value: f64, held: &mut Held<'_>) -> Result<(), Stop> {
-        match self.cells[series].get_mut(&cell) {
+        match self.lines[series].cells.get_mut(&cell) {
             Some(figure) => *figure = figure.and(Figure::of(value)),
             None => {
                 held.take(2 * ENTRY_BYTES)?;
-                self.cells[series].insert(cell, Figure::of(value));
+                self.lines[series].cells.insert(cell, Figure::of(value));
             }
         }
         Ok(())
@@ -308,7 +325,8 @@ impl<'a> Counter<'a> {
                 | RangeFunction::SumRate
                 | RangeFunction::Average
                 | RangeFunction::Min
-                | RangeFunction::Max => entry.sample,
+                | RangeFunction::Max
+                | RangeFunction::OfEach(_) => entry.sample,
             };
             let Some(value) = value else { continue };
             let labels = entry.labels().filter(|(name, _, kind)| match grouping {
@@ -317,7 +335,13 @@ impl<'a> Counter<'a> {
                 Grouping::Streams => *kind == LabelKind::Stream,
             });
             let series = self.table.series(labels.map(|(name, value, _)| (name, value)), held, guard)?;
-            self.table.add(series, cell, value, held)?;
+            if let RangeFunction::OfEach(_) = function {
+                // The list grows by doubling, and is copied when the workers' tables are joined.
+                held.take(4 * size_of::<Sample>() as u64)?;
+                self.table.lines[series].samples.push(((record.position.time.0, record.position.sequence), value));
+            } else {
+                self.table.add(series, cell, value, held)?;
+            }
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 use super::*;
 use crate::tests::fixture::{NOW, dataset, guard_of, patient_guard, record, sealed_snapshot_of, snapshot_of, text};
 use evaluate::CutShort;
-use logql::{Grouping, LogQuery, Query, RangeFunction};
+use logql::{Grouping, LogQuery, Query, RangeFunction, Statistic};
 use model::{Severity, Stream};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -110,6 +110,45 @@ fn a_condition_finds_the_same_in_memory_in_parts_and_as_a_step() {
                 assert_eq!(found(snapshot, &query, 1, false), want[want.len().saturating_sub(1)..], "{query}");
             }
         }
+    }
+}
+
+#[test]
+fn a_filter_on_the_level_after_a_parser_also_finds_the_word_in_the_line() {
+    let of = |severity, line| Record { severity: Severity(severity), ..record(line) };
+    let snapshot = snapshot_of(&numbered(vec![of(13, "level=WARNING"), of(9, "level=INFO")]));
+    for (filter, index) in [("=`WARNING`", 0), ("=`warn`", 0), ("!=`WARNING`", 1), ("=~`I.*`", 1)] {
+        let query = format!("{{}} | logfmt | level{filter}");
+        assert_eq!(found(&snapshot, &query, 9, true), [Timestamp(NOW.0 + index)], "{query}");
+    }
+}
+
+#[test]
+fn the_jobs_that_a_board_has_chosen_find_their_services() {
+    let of = |namespace| {
+        let resource = vec![("service.name".into(), text("edge")), ("service.namespace".into(), text(namespace))];
+        Record { stream: Arc::new(Stream { resource, ..Stream::default() }), ..record("") }
+    };
+    let records = numbered(vec![of("admin"), of("shop")]);
+    for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
+        for query in ["{service_name=~`shop/edge`}", "{service_name=~`shop/edge|mail`}"] {
+            assert_eq!(found(&snapshot, query, 9, true), [Timestamp(NOW.0 + 1)], "{query}");
+        }
+    }
+}
+
+#[test]
+fn a_statistic_is_of_all_values_of_its_window() {
+    let samples = [9.0, 4.0, 2.0, 4.0, 5.0, 4.0, 5.0, 7.0].map(|value| ((0, 0), value));
+    for (statistic, want) in [
+        (Statistic::First, 9.0),
+        (Statistic::Variance, 4.0),
+        (Statistic::Deviation, 2.0),
+        (Statistic::Quantile(0.0), 2.0),
+        (Statistic::Quantile(0.5), 4.5),
+        (Statistic::Quantile(0.75), 5.5),
+    ] {
+        assert!((windows::statistic_of(statistic, &samples) - want).abs() < 1e-12, "{statistic:?}");
     }
 }
 
@@ -229,7 +268,12 @@ proptest! {
         prop_assert_eq!(got("{}", RangeFunction::Count), expected(&records, &[], windows, |sum, _| sum + 1.0));
         prop_assert_eq!(got("{}", RangeFunction::Bytes), expected(&records, &[], windows, |sum, _| sum + 4.0));
         let greatest = expected(&records, &[], windows, |most, entry| most.max(entry.label("v").parse().unwrap()));
-        prop_assert_eq!(got("{} | unwrap v", RangeFunction::Max), greatest);
+        prop_assert_eq!(got("{} | unwrap v", RangeFunction::Max), greatest.clone());
+        let of_each = |statistic| got("{} | unwrap v", RangeFunction::OfEach(statistic));
+        prop_assert_eq!(of_each(Statistic::Quantile(1.0)), greatest);
+        let mut by_time = records.clone();
+        by_time.sort_by_key(|record| record.position.time);
+        prop_assert_eq!(of_each(Statistic::Last), expected(&by_time, &[], windows, |_, entry| entry.label("v").parse().unwrap()));
     }
 
     #[test]

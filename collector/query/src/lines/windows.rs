@@ -1,10 +1,10 @@
 //! The windows of a range aggregation, which may overlap or leave gaps.
 //!
 //! The starts and ends of all windows divide time into cells: the records of a cell are in the same windows. A record is
-//! counted once, in its cell, and each window then adds up its cells.
+//! counted once, in its cell, and each window then adds up its cells. Only a [`Statistic`] keeps the value of each record.
 
 use basics::Timestamp;
-use logql::RangeFunction;
+use logql::{RangeFunction, Statistic};
 use model::TimeRange;
 use std::time::Duration;
 
@@ -72,10 +72,11 @@ impl Figure {
         Figure { count, sum, min: self.min.min(other.min), max: self.max.max(other.max) }
     }
 
-    /// The values are numbers of lines, bytes or unwrapped values, as the function needs them.
+    /// The values are numbers of lines, bytes or unwrapped values, as the function needs them; or the one result of a
+    /// [`Statistic`].
     pub(super) fn value(self, function: RangeFunction, length: Duration) -> f64 {
         match function {
-            RangeFunction::Count | RangeFunction::Bytes | RangeFunction::Sum => self.sum,
+            RangeFunction::Count | RangeFunction::Bytes | RangeFunction::Sum | RangeFunction::OfEach(_) => self.sum,
             RangeFunction::Rate | RangeFunction::BytesRate | RangeFunction::SumRate => self.sum / length.as_secs_f64(),
             RangeFunction::Average => self.sum / self.count,
             RangeFunction::Min => self.min,
@@ -110,4 +111,46 @@ pub(super) fn slide<E>(
         window += 1;
     }
     Ok(())
+}
+
+/// The time and the sequence of a record that is in some window, and its unwrapped value.
+pub(super) type Sample = ((i64, u64), f64);
+
+/// Passes each window that holds a sample to `each`, in order, with its samples from the oldest on.
+pub(super) fn slide_samples<E>(
+    samples: &mut [Sample],
+    windows: Windows,
+    mut each: impl FnMut(u32, &[Sample]) -> Result<(), E>,
+) -> Result<(), E> {
+    samples.sort_unstable_by_key(|(order, _)| *order);
+    let cell = |((time, _), _): &Sample| windows.cell(*time).expect("a sample is in some window");
+    let (mut rest, mut window) = (&*samples, 0);
+    while let Some(oldest) = rest.first() {
+        window = window.max(cell(oldest).0);
+        each(window, &rest[..rest.partition_point(|sample| cell(sample).0 <= window)])?;
+        rest = &rest[rest.partition_point(|sample| cell(sample).1 <= window)..];
+        window += 1;
+    }
+    Ok(())
+}
+
+/// Computes a statistic of one or more samples.
+#[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "ranks")]
+pub(super) fn statistic_of(statistic: Statistic, samples: &[Sample]) -> f64 {
+    let (values, count) = (samples.iter().map(|(_, value)| *value), samples.len() as f64);
+    match statistic {
+        Statistic::First => samples[0].1,
+        Statistic::Last => samples[samples.len() - 1].1,
+        Statistic::Variance => {
+            let mean = values.clone().sum::<f64>() / count;
+            values.map(|value| (value - mean).powi(2)).sum::<f64>() / count
+        }
+        Statistic::Deviation => statistic_of(Statistic::Variance, samples).sqrt(),
+        Statistic::Quantile(share) => {
+            let (mut values, rank): (Vec<f64>, _) = (values.collect(), share * (count - 1.0));
+            let (_, lower, above) = values.select_nth_unstable_by(rank as usize, f64::total_cmp);
+            let upper = above.iter().copied().min_by(f64::total_cmp).filter(|_| rank.fract() > 0.0);
+            upper.map_or(*lower, |upper| *lower * (1.0 - rank.fract()) + upper * rank.fract())
+        }
+    }
 }
