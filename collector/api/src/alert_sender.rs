@@ -389,10 +389,15 @@ impl Receiver {
         let body = match &self.kind {
             ReceiverKind::Alertmanager => for_alertmanager(alerts, patience, &external_url).to_string(),
             ReceiverKind::Webhook => for_webhook(alerts, &external_url).to_string(),
-            ReceiverKind::Chat(chat) => match chat.body.of(alerts, &external_url) {
-                Ok(body) => body,
-                Err(reason) => return SendOutcome::Refused(reason),
-            },
+            ReceiverKind::Chat(chat) => {
+                // A template over many alerts takes too long for the event loop.
+                let (body, alerts) = (chat.body.clone(), alerts.to_vec());
+                match tokio::task::spawn_blocking(move || body.of(&alerts, &external_url)).await {
+                    Ok(Ok(body)) => body,
+                    Ok(Err(reason)) => return SendOutcome::Refused(reason),
+                    Err(error) => return SendOutcome::Refused(error_chain(&error)),
+                }
+            }
         };
         let headers =
             self.chat().map_or_else(|| vec![("content-type", "application/json")], |chat| chat.body.headers());

@@ -43,6 +43,7 @@ pub use answer::{Answer, Point, Series, Value};
 pub use engine::{Engine, Steps};
 pub use error::{Location, PromqlError};
 pub use histograms::{included_bounds, resampled};
+pub use limits::LEVELS_MAX;
 pub use parse::pattern::from_re2;
 pub use query::{Query, Settings, matchers};
 pub use worker_threads::{Alone, WorkerThreads};

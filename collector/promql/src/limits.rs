@@ -10,7 +10,7 @@ pub(crate) const NESTING_MAX: usize = 64;
 pub(crate) const OPERATORS_MAX: usize = 2_000;
 
 /// Levels of a query's tree; a chain of `or` has one for each operator. A level takes a few kilobytes of stack.
-pub(crate) const LEVELS_MAX: usize = 250;
+pub const LEVELS_MAX: usize = 250;
 
 /// Steps of a query or subquery: a year in steps of 10 seconds. A longer one would hold its limit in one series.
 pub(crate) const STEPS_MAX: usize = 4_000_000;

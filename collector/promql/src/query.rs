@@ -71,6 +71,15 @@ impl Query {
         !matches!(self.plan.value_kind(), ValueKind::Range | ValueKind::Text)
     }
 
+    /// The depth of its tree, which its evaluation needs stack for. A caller that evaluates one query inside another
+    /// must keep their sum within [`crate::LEVELS_MAX`].
+    pub fn levels(&self) -> usize {
+        fn levels_of(node: &Node) -> usize {
+            1 + node.children().map(levels_of).max().unwrap_or(0)
+        }
+        levels_of(&self.plan)
+    }
+
     /// The label matchers of each selector, in the order of the text: for exemplars, and for callers that prepare
     /// reading.
     pub fn selectors(&self) -> Vec<&[LabelMatcher]> {

@@ -6,7 +6,7 @@
 //! Start at [`RuleFile::parse`].
 
 use crate::group::{Group, RuleState};
-use crate::limits::{PARSED_BYTES_PER_BYTE, WINDOW_MAX, YAML_BYTES_MAX};
+use crate::limits::{PARSED_BYTES_PER_BYTE, QUOTED_NAME_CHARS_MAX, WINDOW_MAX, YAML_BYTES_MAX};
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 use crate::search::{Records, Search};
 use crate::template::Template;
@@ -75,12 +75,16 @@ impl RuleFile {
         RuleFile::parse_under(name, text, interval, &Unwatched)
     }
 
-    /// Like [`RuleFile::parse`], for a text from any caller. A rule whose time or memory `watch` refuses is invalid.
+    /// Like [`RuleFile::parse`], for a text from any caller. A file or rule whose time or memory `watch` refuses is
+    /// invalid.
     pub fn parse_under(name: &str, text: &str, interval: Duration, watch: &dyn QuestionWatch) -> RuleFile {
         let groups = yaml::documents(text).and_then(|documents| {
             let mut groups = Vec::new();
             documents.iter().try_for_each(|document| collect_groups(document, &mut groups))?;
-            check_size(&groups).map(|()| groups)
+            // Texts become syntax trees, and each value may become a problem that repeats the name of the file.
+            let bytes = expanded_bytes(&groups)?.saturating_mul(PARSED_BYTES_PER_BYTE + name.len() / 4);
+            let held = watch.holds(isize::try_from(bytes).unwrap_or(isize::MAX));
+            held.map(|()| groups).map_err(|error| Mistake { line: 1, column: 1, message: error.to_string() })
         });
         let groups = match groups {
             Ok(groups) => groups,
@@ -145,7 +149,7 @@ impl RuleFile {
     }
 
     fn note(&mut self, subject: &str, mistake: Mistake) -> &mut Problem {
-        let message = format!("{subject}: {}", mistake.message);
+        let message = format!("{subject:.QUOTED_NAME_CHARS_MAX$}: {}", mistake.message);
         self.problems.push(Problem::of(&self.name, Mistake { message, ..mistake }));
         self.problems.last_mut().expect("it was pushed in the line above")
     }
@@ -252,8 +256,8 @@ fn collect_groups(document: &Node, lists: &mut Vec<Vec<Node>>) -> Result<(), Mis
     Ok(())
 }
 
-/// Each rule gets a copy of its group's name and labels, which multiplies their size as an alias does.
-fn check_size(lists: &[Vec<Node>]) -> Result<(), Mistake> {
+/// The size of groups with their aliases expanded, and with a copy of a group's name and labels in each of its rules.
+fn expanded_bytes(lists: &[Vec<Node>]) -> Result<usize, Mistake> {
     let mut bytes = 0;
     for group in lists.iter().flatten() {
         let shared: usize = ["name", "labels"].iter().filter_map(|key| group.get(key)).map(Node::weight).sum();
@@ -264,18 +268,11 @@ fn check_size(lists: &[Vec<Node>]) -> Result<(), Mistake> {
             return Err(group.mistake(message));
         }
     }
-    Ok(())
+    Ok(bytes + lists.iter().flatten().map(Node::weight).sum::<usize>())
 }
 
 fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Rule, Mistake> {
-    // Texts become syntax trees. An alias counts each time that it is used.
-    let held = shared.watch.holds(
-        isize::try_from(
-            (node.weight() + shared.labels.values().map(|label| label.weight()).sum::<usize>()) * PARSED_BYTES_PER_BYTE,
-        )
-        .unwrap_or(isize::MAX),
-    );
-    held.and_then(|()| shared.watch.worked(0)).map_err(|error| node.mistake(error.to_string()))?;
+    shared.watch.worked(0).map_err(|error| node.mistake(error.to_string()))?;
     #[rustfmt::skip]
     node.allow_keys(&["alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations", "search", "signal", "window"])?;
     if node.text_of("alert")?.is_empty() == node.text_of("record")?.is_empty() {

@@ -1,7 +1,7 @@
 //! Rules that are evaluated one after the other.
 
 use crate::alert::{Alert, AlertState, TOLD_AGAIN_MS, millis};
-use crate::limits::{LINK_SEARCH_MAX, REST_FACTOR, SLOW_SEARCH};
+use crate::limits::{ENDED_ALERTS_MAX, LINK_SEARCH_MAX, REST_FACTOR, SLOW_SEARCH};
 use crate::link::Links;
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
 use crate::search::{Arrivals, Records, Search, SearchRequest};
@@ -73,6 +73,8 @@ pub(crate) struct RuleState {
     template_error: Option<String>,
     /// Its search was slow, and is not evaluated again before this time of [`Asker::monotonic`].
     rests_until: Duration,
+    /// How long its last search took.
+    search_took: Duration,
 }
 
 /// The part of a rule's state that passes to its successor when files are reloaded.
@@ -158,16 +160,18 @@ impl Group {
         let (mut evaluated, before) = (Evaluated::default(), self.digest());
         let (mut rules, is_receiver_behind) = (std::mem::take(&mut self.rules), asker.is_receiver_behind());
         for state in &mut rules {
+            let late_after = state.note_arrivals(self, now_ms, asker);
             if state.error.is_none() && state.is_resting(asker) {
                 continue;
             }
-            let late_after = state.note_arrivals(self, now_ms, asker);
             let points = match &state.rule.query {
                 _ if self.is_removed => Ok(Vec::new()),
                 Ok(RuleQuery::Metrics(query)) => {
                     asker.ask(query, asked_ms).map_err(|error| error.to_string()).and_then(points_of)
                 }
-                Ok(RuleQuery::Records(search)) => state.search(&search.clone(), late_after, asked_ms, asker),
+                Ok(RuleQuery::Records(search)) => {
+                    state.search(&search.clone(), self.interval, late_after, asked_ms, asker)
+                }
                 Err(invalid) => Err(invalid.reason.clone()),
             };
             let mut expander = Expander::new(asker, &self.external, asked_ms);
@@ -181,6 +185,7 @@ impl Group {
             // A later rule may ask for them at once.
             let error = samples.map(|samples| state.write(samples, asked_ms, sink)).err();
             state.history.alerts.retain(|_, alert| !alert.is_expired(now_ms, is_receiver_behind));
+            state.history.forget_oldest_ends();
             state.date_new_alerts(late_after, now_ms, asked_ms, asker);
             let name = state.rule.name();
             if let Some(error) = error.as_ref().filter(|error| state.error.as_ref() != Some(error)) {
@@ -306,6 +311,15 @@ impl History {
         !self.alerts.is_empty() || !self.arrivals.0.is_empty()
     }
 
+    /// Bounds the resolved alerts of a rule whose labels keep changing. The end of each has been sent at least once.
+    fn forget_oldest_ends(&mut self) {
+        let end_of = |alert: &Alert| if let AlertState::Resolved { at_ms } = alert.state { Some(at_ms) } else { None };
+        let mut ends: Vec<i64> = self.alerts.values().filter_map(end_of).collect();
+        let Some(place) = ends.len().checked_sub(ENDED_ALERTS_MAX) else { return };
+        let oldest_ms = *ends.select_nth_unstable(place).1;
+        self.alerts.retain(|_, alert| end_of(alert).is_none_or(|at_ms| at_ms >= oldest_ms) || alert.told_ms.is_none());
+    }
+
     /// Ends the wait for series after a restart.
     pub(crate) fn end_grace(&mut self) {
         self.grace_until_ms = None;
@@ -353,7 +367,16 @@ impl History {
 impl RuleState {
     pub(crate) fn new(rule: Rule) -> RuleState {
         let error = rule.query.as_ref().err().map(|invalid| invalid.reason.clone());
-        RuleState { rule, history: History::default(), error, template_error: None, rests_until: Duration::ZERO }
+        let (rests_until, search_took) = (Duration::ZERO, Duration::ZERO);
+        RuleState { rule, history: History::default(), error, template_error: None, rests_until, search_took }
+    }
+
+    /// Takes over the history of its predecessor. Arrivals of log records say nothing about those of spans.
+    pub(crate) fn inherit(&mut self, old: RuleState) {
+        self.history = old.history;
+        if self.rule.search().zip(old.rule.search()).is_some_and(|(new, old)| new.signal != old.signal) {
+            self.history.arrivals = Arrivals::default();
+        }
     }
 
     /// Returns the sequence after which late records count. Arrivals are noted even when the search fails, and forgotten
@@ -374,6 +397,7 @@ impl RuleState {
     fn search(
         &mut self,
         search: &Search,
+        interval: Duration,
         late_after: Option<u64>,
         time_ms: i64,
         asker: &dyn Asker,
@@ -385,7 +409,12 @@ impl RuleState {
         let table = records.search(&SearchRequest { late_after, ..search.request(time_ms)? });
         let ended = asker.monotonic();
         let took = ended.saturating_sub(begun);
+        self.search_took = took;
         self.rests_until = if took > SLOW_SEARCH { ended + took * REST_FACTOR } else { Duration::ZERO };
+        if table.is_ok() {
+            // The next window must begin before this one ends.
+            self.rests_until = self.rests_until.min(begun + search.window.saturating_sub(interval));
+        }
         let mut points = search.points(&table?, time_ms)?;
         points.retain(|point| matches!(self.rule.kind, RuleKind::Record(_)) || search.raises_alert(point.value));
         Ok(points)
@@ -394,7 +423,7 @@ impl RuleState {
     /// Finds how far back the links of new alerts must reach to show records that arrived late.
     fn date_new_alerts(&mut self, late_after: Option<u64>, now_ms: i64, asked_ms: i64, asker: &dyn Asker) {
         let (Some(search), Some(records)) = (self.rule.search(), asker.records()) else { return };
-        if self.rests_until > asker.monotonic() + LINK_SEARCH_MAX * REST_FACTOR {
+        if self.search_took > LINK_SEARCH_MAX {
             return;
         }
         let mut new = self.history.alerts.values_mut().filter(|alert| alert.active_ms == now_ms).peekable();

@@ -29,6 +29,10 @@ pub(crate) const YAML_BYTES_MAX: usize = 16 << 20;
 pub(crate) const PARSED_BYTES_PER_BYTE: usize = 64;
 /// The saved state of all alerts. A larger one is not saved, which is logged.
 pub(crate) const STATE_BYTES_MAX: u64 = 64 << 20;
+/// Resolved alerts that a rule keeps for resending, besides those of one evaluation. The oldest are forgotten.
+pub(crate) const ENDED_ALERTS_MAX: usize = 10_000;
+/// Characters of a rule's name in each text about a mistake of it. The rest is cut off.
+pub(crate) const QUOTED_NAME_CHARS_MAX: usize = 200;
 /// Input samples of one unit test. A test with more fails.
 pub(crate) const TEST_SAMPLES_MAX: usize = 10_000_000;
 /// Evaluations of the rules in one unit test. A test that needs more fails.
@@ -44,7 +48,8 @@ pub(crate) const LINK_VALUE_BYTES_MAX: usize = 200;
 pub(crate) const WINDOW_MAX: Duration = Duration::from_secs(31 * 86_400);
 /// Arrivals are remembered in about this many pieces per window. A late record may stop counting one piece early.
 pub(crate) const ARRIVAL_PIECES: i64 = 64;
-/// A search that took more than this time is not evaluated again for [`REST_FACTOR`] times as long as it took.
+/// A search that took more than this time is not evaluated again for [`REST_FACTOR`] times as long as it took, or until
+/// records would leave its window unseen.
 pub(crate) const SLOW_SEARCH: Duration = Duration::from_secs(1);
 pub(crate) const REST_FACTOR: u32 = 6;
 /// A search that took longer is not repeated to find the oldest record of a new alert. Its link may miss late records.
@@ -60,6 +65,8 @@ pub(crate) const BACKTEST_WINDOW_STEPS_MAX: i64 = 60;
 pub(crate) const BACKTEST_CHUNK_STEPS: i64 = 2_880;
 /// Recording rules that build on each other. With more, the rule fails.
 pub(crate) const BACKTEST_DEPTH_MAX: usize = 16;
+/// The stack between a selector and the query of its recording rule, in levels of a query's tree.
+pub(crate) const BACKTEST_RECORDING_LEVELS: usize = 8;
 /// Listed alerts of one rule that fired, and as many that were only pending. Further ones are counted.
 pub(crate) const BACKTEST_ALERTS_MAX: usize = 500;
 /// The memory of the listed alerts of one rule. Further ones are counted.

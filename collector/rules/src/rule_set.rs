@@ -156,7 +156,7 @@ fn hand_over(old_groups: &mut [Group], new: &mut [Group]) {
         }
         heirs.retain_mut(|(heir, identity)| {
             let found = unclaimed.get_mut(&identity.key(similarity)).and_then(|states| states.pop_front()?.take());
-            found.map(|(_, state)| heir.history = state.history).is_none()
+            found.map(|(_, state)| heir.inherit(state)).is_none()
         });
     }
     old.into_iter().flatten().for_each(|(place, state)| old_groups[place].rules.push(state));

@@ -135,14 +135,15 @@ impl Search {
     }
 
     /// Like [`Search::request`], if one scan can answer it for many windows: it has no relative time, and its first
-    /// pipe that combines rows is, or can be written as, a `stats` without buckets of time.
+    /// pipe other than `where` and `parse` is, or can be written as, a `stats` without buckets of time. After `fields`,
+    /// rows may have lost their time.
     pub(crate) fn sliding_request(&self, time_ms: i64) -> Option<SearchRequest> {
         const YEAR_MS: i64 = 365 * 86_400_000;
         let (mut request, earlier) = (self.request(time_ms).ok()?, self.request(time_ms - YEAR_MS).ok()?);
         if (&request.filter, &request.pipes) != (&earlier.filter, &earlier.pipes) {
             return None;
         }
-        let is_of_one_row = |pipe: &Pipe| matches!(pipe, Pipe::Where(_) | Pipe::Parse { .. } | Pipe::Fields(_));
+        let is_of_one_row = |pipe: &Pipe| matches!(pipe, Pipe::Where(_) | Pipe::Parse { .. });
         let place = request.pipes.iter().position(|pipe| !is_of_one_row(pipe))?;
         match request.pipes[place].clone() {
             Pipe::Stats { groups, .. } => {

@@ -21,7 +21,7 @@ mod printf;
 mod time;
 
 use crate::group::Asker;
-use crate::limits::{REASON_CHARS_MAX, RULE_TEXT_BYTES_MAX, RULE_TEXT_TIME_MAX};
+use crate::limits::{QUOTED_NAME_CHARS_MAX, REASON_CHARS_MAX, RULE_TEXT_BYTES_MAX, RULE_TEXT_TIME_MAX};
 use model::LabelSet;
 use regex::Regex;
 use std::collections::BTreeMap;
@@ -130,6 +130,7 @@ impl<'a> Expander<'a> {
         });
         expanded.unwrap_or_else(|reason| {
             let reason: String = reason.chars().take(REASON_CHARS_MAX).collect();
+            let name = format!("{name:.QUOTED_NAME_CHARS_MAX$}");
             let text = format!("<error expanding template: error executing template __alert_{name}: {reason}>");
             self.failure.get_or_insert(reason);
             text

@@ -52,11 +52,13 @@ pub enum ChatBody {
 
 /// What a chat has been told, or is about to be.
 #[derive(Default)]
-pub(super) struct Heard(BTreeMap<LabelSet, HeardAlert>);
+pub(super) struct Heard(BTreeMap<AlertKey, HeardAlert>);
+
+/// The labels of an alert, and when it fired. Two rules may have alerts with the same labels at once.
+type AlertKey = (LabelSet, Option<i64>);
 
 struct HeardAlert {
-    /// When it fired, and whether it has ended.
-    state: (Option<i64>, AlertState),
+    state: AlertState,
     told_ms: i64,
     /// Unless the rules resend it before.
     forget_ms: i64,
@@ -73,10 +75,10 @@ impl Heard {
         };
         let wanted = || news.alerts.iter().filter(is_wanted);
         for alert in wanted() {
-            self.0.entry(alert.labels.clone()).and_modify(|heard| heard.forget_ms = forget_ms(alert, news));
+            self.0.entry(key_of(alert)).and_modify(|heard| heard.forget_ms = forget_ms(alert, news));
         }
-        let is_new = |alert: &Alert| match self.0.get(&alert.labels) {
-            Some(heard) if heard.state == (alert.fired_ms, alert.state) => {
+        let is_new = |alert: &Alert| match self.0.get(&key_of(alert)) {
+            Some(heard) if heard.state == alert.state => {
                 alert.state == AlertState::Firing && now_ms - heard.told_ms >= millis(chat.repeat_interval)
             }
             Some(_) | None => true,
@@ -89,11 +91,15 @@ impl Heard {
 
     /// Notes that an alert was queued.
     pub(super) fn note(&mut self, alert: &Alert, news: &AlertNews) {
-        if self.0.len() < HEARD_MAX || self.0.contains_key(&alert.labels) {
-            let (state, told_ms) = ((alert.fired_ms, alert.state), alert.told_ms());
-            self.0.insert(alert.labels.clone(), HeardAlert { state, told_ms, forget_ms: forget_ms(alert, news) });
+        if self.0.len() < HEARD_MAX || self.0.contains_key(&key_of(alert)) {
+            let (state, told_ms) = (alert.state, alert.told_ms());
+            self.0.insert(key_of(alert), HeardAlert { state, told_ms, forget_ms: forget_ms(alert, news) });
         }
     }
+}
+
+fn key_of(alert: &Alert) -> AlertKey {
+    (alert.labels.clone(), alert.fired_ms)
 }
 
 /// Rules resend an alert several times within their patience. The hour allows for a slow evaluation.

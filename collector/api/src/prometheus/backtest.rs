@@ -134,6 +134,10 @@ fn answer(question: &Question<'_>, params: RulesCheckParams) -> Result<Answer, A
     for file in &params.files {
         hold(file.text.len() * BACKTEST_BYTES_PER_BYTE)?;
         files.push(RuleFile::parse_under(&file.name, &file.text, interval, &memory));
+        // A file that was refused for its memory or time has no mistake, and its rules must not be left out silently.
+        hold(0)?;
+        let too_slow = |_| ApiError::new(ErrorClass::Overloaded, "the files take too long to read; check fewer rules");
+        memory.worked(0).map_err(too_slow)?;
     }
 
     let (state, guard) = (&question.state, Mutex::new(question.guard.later(Duration::ZERO)));

@@ -65,6 +65,7 @@ pub fn sliding(
     let steps: Vec<RowStep> = behind[1..].iter().map_while(|pipe| RowStep::new(pipe).ok().flatten()).collect();
     let sources = &scan.sources;
     let answer = |range: TimeRange| -> Result<PipelineRows, Stop> {
+        guard.look()?;
         let (mut state, mut held) = (PipelineState::default(), Held::new(sources, guard)?);
         state.become_table(buckets.table(range, guard, &mut held)?);
         for step in &steps {

@@ -7,12 +7,12 @@
 use super::{Archive, rules_of, times_of};
 use crate::alert::millis;
 use crate::file::RuleFile;
-use crate::limits::BACKTEST_DEPTH_MAX;
+use crate::limits::{BACKTEST_DEPTH_MAX, BACKTEST_RECORDING_LEVELS};
 use crate::rule::{RuleKind, RuleQuery};
 use crate::search::{Search, Table};
 use model::{FoundSeries, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, STALE, Samples, SeriesError};
 use model::{SeriesSelection, SeriesSource};
-use promql::{Alone, Engine, Series, Steps, Value};
+use promql::{Alone, Engine, LEVELS_MAX, Series, Steps, Value};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -28,22 +28,30 @@ pub(super) struct Answers<'a> {
     stored: Engine<'a>,
     /// The recorded metrics that are being computed, the outermost first.
     within: Vec<&'a str>,
+    /// The levels of the queries that are being evaluated inside each other, on one stack.
+    levels: usize,
     /// The recorded series that were found, by their places.
     computed: Mutex<Vec<Arc<Samples>>>,
 }
 
 impl<'a> Answers<'a> {
     pub(super) fn new(files: &'a [RuleFile], archive: &'a dyn Archive, stored: Engine<'a>) -> Answers<'a> {
-        Answers { files, archive, stored, within: Vec::new(), computed: Mutex::default() }
+        Answers { files, archive, stored, within: Vec::new(), levels: 0, computed: Mutex::default() }
     }
 
     /// The series of a query, each with its samples at these steps.
-    pub(super) fn series(&self, query: &RuleQuery, steps: Steps) -> Result<Vec<Series>, String> {
+    pub(super) fn series(mut self, query: &RuleQuery, steps: Steps) -> Result<Vec<Series>, String> {
         let query = match query {
             RuleQuery::Records(search) => return self.rows(search, steps),
             RuleQuery::Metrics(query) => query,
         };
-        match (Engine { source: self, ..self.stored }).range(query, steps).map_err(|error| error.to_string())?.value {
+        self.levels += query.levels();
+        if self.levels > LEVELS_MAX {
+            return Err(format!(
+                "with its recording rules, a query has more than {LEVELS_MAX} operations inside each other"
+            ));
+        }
+        match (Engine { source: &self, ..self.stored }).range(query, steps).map_err(|error| error.to_string())?.value {
             Value::Matrix(series) => Ok(series),
             Value::Scalar { .. } | Value::Text { .. } | Value::Vector(_) => {
                 unreachable!("a range query gives a matrix")
@@ -96,8 +104,12 @@ impl<'a> Answers<'a> {
         if self.within.len() == BACKTEST_DEPTH_MAX {
             return Err(format!("more than {BACKTEST_DEPTH_MAX} recording rules build on each other"));
         }
-        let mut inner = Answers::new(self.files, self.archive, Engine { workers: &Alone, ..self.stored });
-        inner.within = self.within.iter().copied().chain([name]).collect();
+        self.stored.watch.worked(0).map_err(|error| error.to_string())?;
+        let inner = || Answers {
+            within: self.within.iter().copied().chain([name]).collect(),
+            levels: self.levels + BACKTEST_RECORDING_LEVELS,
+            ..Answers::new(self.files, self.archive, Engine { workers: &Alone, ..self.stored })
+        };
         let mut pieces = BTreeMap::<LabelSet, Vec<(Samples, i64)>>::new();
         for (group, rule, query) in rules_of(self.files) {
             let step_ms = millis(group.interval);
@@ -108,7 +120,7 @@ impl<'a> Answers<'a> {
             let added = rule.labels.iter().map(|(label, template)| (&**label, template.text()));
             let added: Vec<_> =
                 added.chain([(NAME_LABEL, name)]).map(|(label, text)| (label.into(), text.into())).collect();
-            for series in inner.series(query, Steps { first_ms, last_ms: selection.last_ms, step_ms })? {
+            for series in inner().series(query, Steps { first_ms, last_ms: selection.last_ms, step_ms })? {
                 let labels = LabelSet::new(series.labels.iter().chain(&added).cloned().collect());
                 if selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name))) {
                     self.hold(series.samples.times_ms.len() * SAMPLE_BYTES * 2)?;

@@ -1,4 +1,5 @@
 use super::*;
+use crate::limits::BACKTEST_DEPTH_MAX;
 use crate::search::tests::table;
 use crate::unit_test::store::{TestStore, Unwatched};
 use promql::notation::Item;
@@ -140,6 +141,7 @@ fn the_step_is_raised_only_beyond_the_limits() {
         ("rules: [{ alert: A, search: '| top 3 route', window: 1h }]", 60),
         ("rules: [{ alert: A, search: error, window: 1d }]", 24 * 60),
         ("rules: [{ alert: A, search: '| patterns' }]", 29 * 60),
+        ("rules: [{ alert: A, search: '| fields route | top 3 route' }]", 29 * 60),
         ("rules: [{ alert: A, search: 'time>=-1h' }]", 29 * 60),
     ] {
         assert_eq!(run(group, &Stored::of(&[]), 30 * 1_440).step.as_secs(), step_seconds, "{group}");
@@ -152,4 +154,16 @@ fn a_rule_that_reads_its_own_metric_ends_and_a_failed_evaluation_is_reported() {
     let rules = "rules: [{ record: load, expr: load + 1 }, { alert: A, expr: load == 2 }]";
     assert_eq!(run(rules, &stored, 5).fired, 2);
     assert_eq!(run(&format!("limit: 1, {rules}"), &stored, 5).error.unwrap(), "2 series, and the group's limit is 1");
+}
+
+#[test]
+fn recording_rules_together_are_no_deeper_than_one_query() {
+    let stored = Stored::of(&[("cart", vec![1.0; 10])]);
+    let chain = |depth: usize, operators: usize| {
+        let more = " or load".repeat(operators);
+        let rules: String = (0..depth).map(|at| format!("{{ record: r{}, expr: r{at}{more} }}, ", at + 1)).collect();
+        run(&format!("rules: [{rules}{{ alert: A, expr: r{depth} }}]"), &stored, 2)
+    };
+    assert_eq!(chain(BACKTEST_DEPTH_MAX, 4).fired, 1);
+    assert!(chain(BACKTEST_DEPTH_MAX, 60).error.unwrap().contains("operations inside each other"));
 }

@@ -137,3 +137,43 @@ fn what_a_group_repeats_in_each_rule_counts_towards_the_size_of_the_file() {
         assert!(file.is_unreadable && file.problems[0].message.contains("exceeds"));
     }
 }
+
+/// Refuses more than this many bytes.
+struct Budget(std::sync::Mutex<isize>);
+
+impl QuestionWatch for Budget {
+    fn worked(&self, _: usize) -> Result<(), model::SeriesError> {
+        Ok(())
+    }
+
+    fn holds(&self, bytes: isize) -> Result<(), model::SeriesError> {
+        let mut left = self.0.lock().unwrap();
+        *left -= bytes;
+        if *left < 0 { Err(model::SeriesError::Stopped("no memory".to_owned())) } else { Ok(()) }
+    }
+}
+
+#[test]
+fn the_problems_of_a_file_stay_within_the_memory_that_was_granted() {
+    let (long, ones) = ("n".repeat(20_000), "1,".repeat(1_000));
+    let labels: String = (0..1_000).map(|number| format!("l{number}: *v, ")).collect();
+    for (name, text) in [
+        (&*long, format!("groups: [{{ name: g, rules: [{ones}] }}]")),
+        ("r", format!("a: &a {{ rules: [{ones}] }}\ngroups: [{}]", "*a,".repeat(200))),
+        (
+            "r",
+            format!(
+                "v: &v '{{{{$value}}}}'\ngroups: [{{ name: g, rules: [{{ alert: {long}, expr: up, labels: {{ {labels} }} }}] }}]"
+            ),
+        ),
+    ] {
+        let file = RuleFile::parse_under(name, &text, Duration::from_secs(60), &Budget((8 << 20).into()));
+        let bytes: usize = file.problems.iter().map(|problem| problem.to_string().len()).sum();
+        assert!((1..1 << 20).contains(&bytes), "{bytes}: {:.60}", text);
+    }
+}
+
+#[test]
+fn the_corpus_of_the_fuzz_target_and_its_neighbours_are_read() {
+    testkit::fuzz_corpus::replay("rule_file", testkit::fuzz_corpus::Effort::default(), crate::fuzz::rule_file);
+}

@@ -26,8 +26,8 @@ struct Store {
 }
 
 impl Records for Store {
-    fn newest_sequence(&self, _: Signal) -> Option<u64> {
-        Some(self.times_ms.borrow().len() as u64)
+    fn newest_sequence(&self, signal: Signal) -> Option<u64> {
+        Some(if signal == Signal::Logs { self.times_ms.borrow().len() as u64 } else { 0 })
     }
 
     fn search(&self, request: &SearchRequest) -> Result<Table, String> {
@@ -217,6 +217,44 @@ fn a_slow_search_leaves_most_of_the_time_to_other_rules() {
         assert_eq!((collector.store.searches.get(), rule.alerts.len()), (2, usize::from(answer.is_ok())));
         assert_eq!(rule.error, answer.err());
     }
+}
+
+#[test]
+fn a_slow_search_counts_one_window_and_misses_none() {
+    for (window, expected) in [(1, 1.0), (3, 3.0)] {
+        let mut collector = Collector::with(&format!("search: error, window: {window}m"));
+        collector.store.takes.set(Duration::from_secs(9));
+        let values = (1..=12).flat_map(|minute: u32| {
+            collector.store.clock.set(Duration::from_secs(60) * minute);
+            collector.arrives(i64::from(minute) * MINUTE - 1);
+            collector.values(minute.into()..=minute.into())
+        });
+        assert_eq!(values.collect::<Vec<_>>()[4..], [expected; 8]);
+        assert_eq!(collector.store.searches.get(), if window == 1 { 12 } else { 6 });
+    }
+}
+
+#[test]
+fn a_rule_that_changes_its_signal_does_not_take_old_records_for_late_ones() {
+    let mut collector = Collector::with("search: error, signal: spans");
+    collector.told(1);
+    collector.arrives(2 * MINUTE);
+    collector.rules.replace(vec![file("alert: Errors, search: error")], &External::default());
+    assert_eq!(collector.values(100..=100), [0.0]);
+}
+
+#[test]
+fn the_ends_of_ever_new_groups_are_all_sent_and_do_not_pile_up() {
+    let mut collector = Collector::with("search: '| stats count() as n by user'");
+    collector.store.is_receiver_behind.set(true);
+    for minute in 1..=6 {
+        let rows: String = (0..4_000).map(|user| format!("\n{minute}-{user},1")).collect();
+        collector.store.answer.replace(Some(Ok(table(&format!("user,n{rows}")))));
+        let ended_now = crate::AlertState::Resolved { at_ms: minute * MINUTE };
+        let ends = collector.told(minute).iter().filter(|alert| alert.state == ended_now).count();
+        assert_eq!(ends, if minute == 1 { 0 } else { 4_000 });
+    }
+    assert_eq!(collector.rules.groups()[0].alerts().filter(|alert| !alert.is_active()).count(), 12_000);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Templates for the body of a notification, over the data that Alertmanager gives to its own.
 //!
 //! Always true: in a JSON body, whatever an action prints between quotes is escaped, and a label that is printed elsewhere is
-//! quoted. So no label can add to the structure.
+//! quoted. So no label can add to the structure, unless the template passes it through `printf` or `tmpl` outside of quotes.
 
 use super::value::Value;
 use super::{Expander, External, Template, execute, printf};

@@ -1,5 +1,5 @@
 use super::*;
-use crate::alert_sender::tests::news;
+use crate::alert_sender::tests::{evaluated, group, news};
 use crate::alert_sender::{UnsentAlerts, retry_after, without_secrets};
 use serde_json::{Value, json};
 
@@ -116,20 +116,30 @@ fn a_chat_hears_of_changes_and_reminders_and_not_of_each_resend() {
         send_resolved: true,
     };
     let heard = |chat: &Chat| {
-        let (mut group, mut unsent, mut heard) =
-            (crate::alert_sender::tests::group(), UnsentAlerts::default(), Vec::new());
+        let (mut group, mut unsent, mut heard) = (group(), UnsentAlerts::default(), Vec::new());
         for minute in 1..200 {
             let jobs: &[&str] = match minute {
                 ..10 => &["cart"],
                 10..100 => &["cart", "stock"],
                 _ => &[],
             };
-            unsent.add(&crate::alert_sender::tests::evaluated(&mut group, minute, jobs), Some(chat));
+            unsent.add(&evaluated(&mut group, minute, jobs), Some(chat));
             heard.extend(Some((minute, std::mem::take(&mut unsent.alerts).len())).filter(|(_, count)| *count > 0));
         }
         heard
     };
     assert_eq!(heard(&chat), [(1, 1), (10, 2), (70, 2), (100, 2)]);
+
+    // Two rules have an alert with the same labels.
+    let (mut groups, mut unsent, mut minutes) = ([group(), group()], UnsentAlerts::default(), Vec::new());
+    for minute in 1..30 {
+        for (group, begin) in groups.iter_mut().zip([1, 5]).filter(|(_, begin)| minute >= *begin) {
+            unsent.add(&evaluated(group, minute, &["cart"]), Some(&chat));
+            minutes.extend(unsent.alerts.pop_first().map(|_| (minute, begin)));
+        }
+    }
+    assert_eq!(minutes, [(1, 1), (5, 5)]);
+
     let labels = LabelSet::new(vec![("job".into(), "stock".into())]);
     assert_eq!(heard(&Chat { labels, send_resolved: false, ..chat }), [(10, 1), (70, 1)]);
 }
