@@ -2,7 +2,7 @@
 //! `cargo xtask bench`.
 //!
 //! Two sides of a comparison always take turns in short rounds (ABAB), because the speed of a shared machine drifts;
-//! a figure is the median over rounds. Start at [`wal_ratio`], [`ack`], [`cache`], [`first_page`], [`footprint`], [`lines`], [`logs`], [`metrics_out`], [`queue`], [`spans`], [`ui`] and [`store_cost`].
+//! a figure is the median over rounds. Start at [`wal_ratio`], [`ack`], [`cache`], [`first_page`], [`footprint`], [`lines`], [`logs`], [`metrics_out`], [`queue`], [`rules`], [`spans`], [`ui`] and [`store_cost`].
 
 pub mod ack;
 pub mod cache;
@@ -13,6 +13,7 @@ pub mod logs;
 pub mod metrics;
 pub mod metrics_out;
 pub mod queue;
+pub mod rules;
 pub mod spans;
 pub mod stdout;
 pub mod store_cost;

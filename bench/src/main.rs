@@ -57,6 +57,14 @@ fn main() -> ExitCode {
         [name, part] if name == "queue" && bench::queue::PARTS.contains(&part.as_str()) => {
             bench::queue::run(Some(part))
         }
+        [name] if name == "rules" => bench::rules::run(bench::rules::DAYS),
+        [name, word, days] if name == "rules" && word == "--days" => match days.parse() {
+            Ok(days) if (1..=bench::rules::DAYS).contains(&days) => bench::rules::run(days),
+            Ok(_) | Err(_) => {
+                eprintln!("allowed behind rules: --days N, from 1 to {}", bench::rules::DAYS);
+                return ExitCode::from(EXIT_USAGE);
+            }
+        },
         [name] if name == "stdout" => bench::stdout::run(),
         [name] if name == "wal" => bench::wal_ratio::run(),
         [name, rest @ ..] if name == "logs" => match LogsSettings::parse(rest) {
@@ -76,7 +84,7 @@ fn main() -> ExitCode {
         },
         other => {
             eprintln!(
-                "no measurement is called {:?}; there are: ack, cache, fleet, footprint, lines, logs, metrics, metrics-out, queue, spans, stdout, store, ui, wal",
+                "no measurement is called {:?}; there are: ack, cache, fleet, footprint, lines, logs, metrics, metrics-out, queue, rules, spans, stdout, store, ui, wal",
                 other.join(" ")
             );
             return ExitCode::from(EXIT_USAGE);
