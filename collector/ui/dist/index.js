@@ -1,1 +1,1 @@
-import{$t as e,Ct as t,Ft as n,Tt as r,lt as i,vn as a}from"./shared.js";t(),n(),r(),a(e(i,{}),document.body);
+import{Cn as e,Dt as t,Tt as n,dt as r,rn as i,zt as a}from"./shared.js";n(),a(),t(),e(i(r,{}),document.body);

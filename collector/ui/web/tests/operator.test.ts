@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { korean } from '../src/parts/mistakes';
 import { accessibility, launch, open, OTLP, WEB } from './browser';
-import { tell as tellShop } from './shop.mjs';
+import { pairs, send, tell as tellShop } from './shop.mjs';
 
 let browser: Browser;
 let trace = '';
@@ -18,7 +18,7 @@ beforeAll(async () => {
   await fetch(`${OTLP}/logs`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' });
   await page.getByText('3 requests refused').waitFor();
   const causes = await page.locator('.causes').innerText();
-  for (const told of ['A content type or compression that is not taken', 'Send application/x-protobuf', 'my-exporter/1.2 from 127.0.0.1, 2 times', 'Exporters add /v1/logs']) expect(causes).toContain(told);
+  for (const told of ['Unsupported content type or compression', 'Send application/x-protobuf', 'my-exporter/1.2 from 127.0.0.1, 2 times', 'Exporters add /v1/logs']) expect(causes).toContain(told);
   expect(await accessibility(page)).toEqual([]);
   expect(troubles).toEqual([]);
   await context.close();
@@ -136,5 +136,90 @@ test('every mistake in a question is told in Korean on the Korean page', async (
   expect([...told].filter((message) => korean(message) === null)).toEqual([]);
   const { page, context } = await open(browser, '/ui/logs?q=a%20OR', { language: 'ko' });
   await page.getByText('OR 뒤에 조건이 없습니다').waitFor();
+  await context.close();
+});
+
+const HOUR = 3_600_000;
+const nanos = (time: number) => `${Math.floor(time)}000000`;
+const resource = (service: string) => ({ attributes: pairs({ 'service.name': service }) });
+const moments = (start: number, end: number) => new URLSearchParams({ start: new Date(start).toISOString(), end: new Date(end).toISOString() }).toString();
+
+/** Sends warnings at their times, and waits until they can be found. */
+async function warn(service: string, lines: [time: number, body: string][]): Promise<{ id: string; body: string }[]> {
+  const logRecords = lines.map(([time, body]) => ({ timeUnixNano: nanos(time), severityNumber: 13, body: { stringValue: body } }));
+  await send(OTLP, '/v1/logs', { resourceLogs: [{ resource: resource(service), scopeLogs: [{ logRecords }] }] });
+  const found = async () => ((await (await fetch(`${WEB}/api/v1/logs/search?q=service:${service}&since=2d&limit=1000`)).json()) as { records: { id: string; body: string }[] }).records;
+  await expect.poll(async () => (await found()).length, { timeout: 20_000 }).toBe(lines.length);
+  return found();
+}
+
+test('a link to a record or to an incident works when its range has moved on', async () => {
+  const [record] = await warn('yesterday', [[Date.now() - 26 * HOUR, 'the linked record']]);
+  const { page, context, troubles } = await open(browser, `/ui/logs?q=service%3Ayesterday&open=${record?.id}`);
+  await page.locator('.around .log .open', { hasText: 'the linked record' }).waitFor();
+  await page.getByRole('link', { name: 'Back to the search' }).click();
+  await page.locator('.book .log .open', { hasText: 'the linked record' }).waitFor();
+  await page.goto(`${WEB}/ui/services?since=15m`);
+  const link = new URL((await page.locator('.finding h1 a').getAttribute('href')) ?? '', WEB).searchParams;
+  expect([link.has('since'), link.has('start'), link.has('end')]).toEqual([false, true, true]);
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
+test('a message is new only if it did not come before the range either', async () => {
+  const start = Date.now() - 30 * HOUR;
+  const thrice = (body: string) => [0, 1, 2].map((place): [number, string] => [start + 400_000 + place * 1000, body]);
+  const steady = Array.from({ length: 60 }, (_, place): [number, string] => [start + place * 10_000, 'shelves are checked']);
+  await warn('shelves', [[start - 2 * HOUR, 'an item is sold out'], ...thrice('an item is sold out'), ...thrice('the scanner is jammed'), ...steady]);
+  const { page, context } = await open(browser, `/ui/logs?${moments(start, start + 600_000)}`);
+  await page.locator('.patterns li.new', { hasText: 'the scanner is jammed' }).waitFor();
+  expect(await page.locator('.patterns li', { hasText: 'sold out' }).innerText()).toContain('as before');
+  await page.getByText('No new warnings or errors').waitFor({ state: 'detached' });
+  await context.close();
+});
+
+test('the count is that of the list below it, an old answer is pale, and a server that returns is asked again', async () => {
+  const { page, context } = await open(browser, '/ui/logs?since=15m');
+  const told = page.locator('.book [role=status] b');
+  await told.filter({ hasText: /^[\d,]{3,} records$/ }).waitFor();
+  // The chart, which brings the count, never comes.
+  await page.route('**/logs/histogram*', () => undefined);
+  await ask(page, 'absentword');
+  await page.locator('.nothing').waitFor();
+  expect(await told.innerText()).toBe('0 records');
+  await ask(page, 'level:info');
+  await told.filter({ hasText: '200+ records' }).waitFor();
+  await page.unroute('**/logs/histogram*');
+
+  await page.route('**/api/**', (route) => route.abort());
+  await ask(page, 'level:error');
+  await page.getByText('The server does not answer').waitFor();
+  for (const part of ['.log.late', '.notes.late', '.book [role=status].late']) await page.locator(part).waitFor({ state: 'attached' });
+  await page.unroute('**/api/**');
+  await page.locator('.log:not(.late) li.e').first().waitFor();
+  await context.close();
+});
+
+test('of 200 services the one that fails is on the map, and the table is in sight', async () => {
+  const start = Date.now() - 40 * HOUR;
+  const id = (number: number, digits: number) => (number + 1).toString(16).padStart(digits, '0');
+  const resourceSpans = Array.from({ length: 200 }, (_, callee) => {
+    const isFailing = callee === 177;
+    const calls = Array.from({ length: isFailing ? 2 : 5 }, (_, call) => ({ traceId: id(0xf000 + callee * 10 + call, 32), startTimeUnixNano: nanos(start + 1000), endTimeUnixNano: nanos(start + 1010), name: 'GET' }));
+    const spans = (service: string, more: object) => ({ resource: resource(service), scopeSpans: [{ spans: calls.map((call) => ({ ...call, ...more })) }] });
+    return [
+      spans(`s${Math.floor(callee / 8)}`, { spanId: id(1, 16), kind: 3, parentSpanId: id(9, 16) }),
+      spans(`s${callee + 1}`, { spanId: id(2, 16), kind: 2, parentSpanId: id(1, 16), status: { code: isFailing ? 2 : 0 } }),
+    ];
+  }).flat();
+  await send(OTLP, '/v1/traces', { resourceSpans });
+  const range = moments(start, start + 60_000);
+  await expect.poll(async () => ((await (await fetch(`${WEB}/api/v1/services?${range}`)).json()) as { services: unknown[] }).services.length, { timeout: 20_000 }).toBe(201);
+  const { page, context } = await open(browser, `/ui/services?${range}`);
+  await page.locator('.map .n', { hasText: 's178' }).waitFor();
+  await page.locator('.map .n', { hasText: 's22' }).waitFor();
+  const first = page.locator('.services tbody tr').first();
+  expect(await first.locator('th').innerText()).toBe('s178');
+  expect((await first.boundingBox())?.y).toBeLessThan(700);
   await context.close();
 });

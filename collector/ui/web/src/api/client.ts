@@ -20,6 +20,11 @@ export class ApiError extends Error {
   ) {
     super(message);
   }
+
+  /** The server, or a proxy in front of it, did not answer at all. */
+  get isSilence(): boolean {
+    return (this.status === 0 && this.message === '') || this.status === 502 || this.status === 504;
+  }
 }
 
 type GetPath = { [P in keyof paths]: paths[P] extends { get: { responses: { 200: unknown } } } ? P : never }[keyof paths];

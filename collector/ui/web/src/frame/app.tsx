@@ -6,6 +6,7 @@ import { pages } from '../pages';
 import { Finder } from './finder';
 import { KeyList } from './key-list';
 import { showsFinder, showsKeys, useKeys, type Keys } from './keys';
+import { RETRY_MS } from './load';
 import type { Page } from './page';
 import { Rail } from './rail';
 import { carried } from './range';
@@ -17,8 +18,8 @@ import { ViewList } from './view-list';
 import { showsViews } from './views';
 
 const text = texts({
-  en: { absent: 'There is no such page.', toLogs: 'Go to the logs', failed: 'This page could not be loaded; the server may have been updated.', reload: 'Load it again' },
-  ko: { absent: '없는 페이지입니다.', toLogs: '로그로 이동', failed: '페이지를 불러오지 못했습니다. 서버가 업데이트되었을 수 있습니다.', reload: '다시 불러오기' },
+  en: { absent: 'There is no such page.', toLogs: 'Go to the logs', failed: 'This page could not be loaded; the server is away or was updated.', reload: 'Reload' },
+  ko: { absent: '없는 페이지입니다.', toLogs: '로그로 이동', failed: '페이지를 불러오지 못했습니다. 서버가 응답하지 않거나 업데이트되었습니다.', reload: '다시 불러오기' },
 });
 
 /** The page whose path an address begins with. */
@@ -68,6 +69,7 @@ function View({ page }: { page: Page }) {
       () => setState('failed'),
     );
   }, [page]);
+  useEffect(() => (state === 'failed' ? reloadWhenBack() : undefined), [state]);
   if (state === 'failed') {
     return <p class="said">{text().failed} <button class="act" type="button" onClick={() => location.reload()}>{text().reload}</button></p>;
   }
@@ -79,6 +81,19 @@ function View({ page }: { page: Page }) {
       {Content && <Content />}
     </>
   );
+}
+
+/** Reloads once a server that was away answers again: a browser does not fetch a module twice. Returns how to stop waiting. */
+function reloadWhenBack(): () => void {
+  let wasAway = false;
+  const look = () => fetch('/healthz').then((answer) => answer.ok, () => false).then((isThere) => {
+    if (isThere && wasAway) location.reload();
+    if (isThere) clearInterval(timer);
+    wasAway = !isThere;
+  });
+  const timer = setInterval(look, RETRY_MS);
+  void look();
+  return () => clearInterval(timer);
 }
 
 function Absent() {

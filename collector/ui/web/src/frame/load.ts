@@ -1,15 +1,18 @@
 // Loads a view's data. The old answer stays until the new one arrives, also after an error. A request whose answer is no longer needed is
-// aborted, which ends the search on the server too.
+// aborted, which ends the search on the server too. One that the server did not answer is repeated until it does.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError, token } from '../api/client';
 
 /** How long the old answer looks like a good one: quicker changes need no sign. */
 const CALM_MS = 300;
+export const RETRY_MS = 2000;
 
 export interface Loaded<T> {
   value: T | undefined;
+  /** The key that `value` answers. */
+  of: string | undefined;
   error: ApiError | undefined;
-  /** True once an answer is late: show the old one pale. */
+  /** True once an answer is late, has failed or was given up: show the old one pale. */
   isLate: boolean;
   isLoading: boolean;
   again: () => void;
@@ -23,6 +26,8 @@ interface State<T> {
   isLate: boolean;
   isLoading: boolean;
   /** The key of what was asked last. */
+  asked?: string;
+  /** The key of `value`. */
   of?: string;
 }
 
@@ -50,36 +55,42 @@ export function useLoad<T>(key: string | null | undefined, load: (signal: AbortS
     }
     const asked = JSON.stringify([key, round, credential]);
     if (done.current === asked) {
-      setState(({ value }) => ({ ...(value === undefined ? {} : { value }), isLate: false, isLoading: false, of: key }));
+      setState(({ value }) => ({ ...(value === undefined ? {} : { value }), isLate: false, isLoading: false, asked: key, of: key }));
       return undefined;
     }
     const stop = new AbortController();
     running.current = stop;
     const late = setTimeout(() => setState((old) => ({ ...old, isLate: true })), CALM_MS);
-    setState((old) => ({ ...old, isLoading: true, of: key }));
+    setState((old) => ({ ...old, isLoading: true, asked: key }));
+    let retry: ReturnType<typeof setTimeout> | undefined;
     latest.current(stop.signal).then(
       (value) => {
         if (stop.signal.aborted) return;
         done.current = asked;
-        setState({ value, isLate: false, isLoading: false, of: key });
+        setState({ value, isLate: false, isLoading: false, asked: key, of: key });
       },
       (thrown: unknown) => {
         if (stop.signal.aborted) return;
         const error = thrown instanceof ApiError ? thrown : new ApiError(0, String(thrown));
         setState((old) => ({ ...old, error, isLate: false, isLoading: false }));
+        if (error.isSilence) retry = setTimeout(() => setRound((before) => before + 1), RETRY_MS);
       },
     ).finally(() => clearTimeout(late));
     return () => {
       clearTimeout(late);
+      clearTimeout(retry);
       stop.abort();
     };
   }, [key, round, credential]);
+  // While a new key is drawn for the first time, nothing has been asked for it yet, and the answer is still the old one.
+  const isLoading = state.isLoading || Boolean(key && state.asked !== key);
+  const isOld = state.value !== undefined && (state.error !== undefined || (!isLoading && Boolean(key) && state.of !== key));
   return {
     value: state.value,
+    of: state.of,
     error: state.error,
-    isLate: state.isLate,
-    // While a new key is drawn for the first time, nothing has been asked for it yet, and the answer is still the old one.
-    isLoading: state.isLoading || Boolean(key && state.of !== key),
+    isLate: state.isLate || isOld,
+    isLoading,
     again: () => setRound((before) => before + 1),
     stop: () => {
       running.current?.abort();

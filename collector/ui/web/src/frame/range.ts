@@ -55,6 +55,13 @@ export function toMoments(start: number, end: number): Changes {
   return { since: null, start: new Date(Math.floor(start)).toISOString(), end: new Date(Math.ceil(end)).toISOString() };
 }
 
+const MARGIN_MS = 300_000;
+
+/** The minutes of an incident with some before and after, so that a link to it works tomorrow. It ends with `within` while it lasts. */
+export function toIncident({ since, until }: { since: string; until: string | null }, within: Range): Changes {
+  return toMoments(Date.parse(since) - MARGIN_MS, until ? Math.min(Date.parse(until) + MARGIN_MS, Math.max(within.end, Date.parse(until))) : within.end);
+}
+
 export function toSince(back: string): Changes {
   return { since: back, start: null, end: null };
 }

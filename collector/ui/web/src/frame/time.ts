@@ -34,6 +34,8 @@ export function zone(): string {
 
 /** How people call a zone: its city. */
 export function zoneName(name: string): string {
+  // Browsers do not translate the names of cities.
+  if (name === 'Asia/Seoul' && language.value === 'ko') return '서울';
   return (name.split('/').at(-1) ?? name).replaceAll('_', ' ');
 }
 

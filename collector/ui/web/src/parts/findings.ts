@@ -40,7 +40,10 @@ export function marks(found: Findings | undefined, name: (what: string) => strin
   return (found?.releases ?? []).map((release) => ({ time: Date.parse(release.time), text: name(`${release.service} ${release.version}`) }));
 }
 
+/** That all failures have a failed status is no news. */
+const SAYS_FAILED = new Set(['http.response.status_code', 'http.status_code', 'otel.status_code']);
+
 /** What all of them share; of what only most share, one may not speak as if it were all. */
 export function sharedByAll(shared: Shared[] | undefined): Shared[] {
-  return (shared ?? []).filter(({ records, of }) => records === of);
+  return (shared ?? []).filter(({ field, records, of }) => records === of && !SAYS_FAILED.has(field));
 }

@@ -11,16 +11,16 @@ import { Cut } from './said';
 
 const text = texts({
   en: {
-    nothing: 'Nothing matches.', noneHere: 'There is nothing in this range.', without: (condition: string) => `With only “${condition}”:`, less: 'Instead, with one condition less:',
+    nothing: 'Nothing matches.', noneHere: 'There is nothing in this range.', without: (condition: string) => `With only “${condition}”:`, less: 'With one condition removed:',
     records: (count: string) => `${count} ${count === '1' ? 'record' : 'records'}`, spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`,
-    unknown: (field: string) => `Nothing has the field ${field}.`, near: 'Did you mean', nearest: 'Nearest match:', before: 'before the range', after: 'after the range',
-    wider: 'Look at 24 hours', always: 'Look at 7 days',
+    unknown: (field: string) => `No record has the field ${field}.`, near: 'Did you mean', nearest: 'Nearest match:', before: 'before the range', after: 'after the range',
+    wider: 'Show the last 24 hours', always: 'Show the last 7 days',
   },
   ko: {
     nothing: '일치하는 것이 없습니다.', noneHere: '이 범위에는 데이터가 없습니다.', without: (condition: string) => `“${condition}” 조건만:`, less: '조건을 하나 빼면:',
     records: (count: string) => `레코드 ${count}건`, spans: (count: string) => `스팬 ${count}개`,
     unknown: (field: string) => `${field} 필드가 있는 데이터가 없습니다.`, near: '이것을 찾으셨나요?', nearest: '가장 가까운 일치:', before: '범위 이전', after: '범위 이후',
-    wider: '24시간 보기', always: '7일 보기',
+    wider: '최근 24시간 보기', always: '최근 7일 보기',
   },
 });
 

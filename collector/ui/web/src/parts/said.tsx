@@ -5,19 +5,19 @@ import { said } from './mistakes';
 
 const text = texts({
   en: {
-    silent: 'The server does not answer. Is it running?', again: 'Try again',
+    silent: 'The server does not answer. This page keeps trying.', again: 'Try again',
     cut: {
       replaying: 'The server was started a moment ago and is still reading back its log: some records are missing here.',
       damaged: 'A part of the store is damaged, so some records are missing here. “outrigger data check” tells which.',
       memory: 'The answer ends here: all memory for searches is in use.',
-      deadline: 'The answer ends here: the time for one search was up.',
+      deadline: 'The answer ends here: the search reached its time limit.',
       indexing: 'Older data is still being indexed, so some names are missing here.',
       limit: 'There are more than the index holds, so some names are missing here.',
     } as Record<string, string>,
-    cutOther: 'The answer is not whole: ',
+    cutOther: 'The answer is incomplete: ',
   },
   ko: {
-    silent: '서버가 응답하지 않습니다. 실행 중인지 확인하세요.', again: '다시 시도',
+    silent: '서버가 응답하지 않습니다. 계속 다시 시도합니다.', again: '다시 시도',
     cut: {
       replaying: '서버가 방금 시작되어 아직 로그를 읽는 중입니다. 여기에는 일부 레코드가 빠져 있습니다.',
       damaged: '저장소 일부가 손상되어 일부 레코드가 빠져 있습니다. “outrigger data check”로 확인하세요.',
@@ -26,14 +26,14 @@ const text = texts({
       indexing: '이전 데이터를 색인하는 중이라 일부 이름이 빠져 있습니다.',
       limit: '색인 한도를 넘어 일부 이름이 빠져 있습니다.',
     } as Record<string, string>,
-    cutOther: '결과가 전부가 아닙니다: ',
+    cutOther: '결과가 완전하지 않습니다: ',
   },
 });
 
 export function Failed({ error, again }: { error: ApiError; again: () => void }) {
   return (
     <p class="said" role="alert">
-      {error.status === 0 ? text().silent : said(error.message)} <button class="act" type="button" onClick={again}>{text().again}</button>
+      {error.isSilence ? text().silent : said(error.message)} <button class="act" type="button" onClick={again}>{text().again}</button>
     </p>
   );
 }

@@ -21,7 +21,7 @@ const text = texts({
   ko: {
     above: (most: string) => `전체 ${most}`, below: (most: string) => `문제 ${most}`, more: (more: number) => `외 ${more}건`,
     summary: (from: string, to: string, all: string, bad: string) => `${from}부터 ${to}까지: 전체 ${all}건, 그중 경고와 오류 ${bad}건`,
-    bad: (bad: string) => `, 경고와 오류 ${bad}`, drag: '끌어서 시간 범위를 선택',
+    bad: (bad: string) => `, 경고와 오류 ${bad}`, drag: '드래그해서 시간 범위를 선택',
   },
 });
 

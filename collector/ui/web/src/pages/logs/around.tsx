@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import { get } from '../../api/client';
 import { useLoad } from '../../frame/load';
+import { range, toMoments } from '../../frame/range';
 import { change, hrefWith, param } from '../../frame/router';
 import { ofNanoseconds, precise } from '../../frame/time';
 import { named } from '../../parts/question';
@@ -10,6 +11,7 @@ import { List } from './list';
 import { text } from './texts';
 
 const STEP = 50;
+const MARGIN_MS = 900_000;
 
 export function Around({ position }: { position: string }) {
   const of = param('of') === 'all' ? 'all' : 'stream';
@@ -19,12 +21,16 @@ export function Around({ position }: { position: string }) {
     get('/api/v1/logs/context', { id: position, of, before, after }, signal),
   );
   const record = value?.record;
-  const time = record ? precise(ofNanoseconds(record.time_unix_nano)) : '';
+  const at = record ? ofNanoseconds(record.time_unix_nano) : undefined;
+  const time = at === undefined ? '' : precise(at);
+  // The search that an old link came from is shown at the record's own time.
+  const { start, end } = range();
+  const back = at !== undefined && (at < start || (at >= end && param('end'))) ? toMoments(at - MARGIN_MS, at + MARGIN_MS) : {};
   return (
     <section class="around">
       <div class="finding"><h1>{record && text().context(time, record.service ?? '')}</h1></div>
       <div class="bar">
-        <span><a class="act" href={hrefWith({ around: null, of: null })}>{text().back}</a></span>
+        <span><a class="act" href={hrefWith({ ...back, around: null, of: null })}>{text().back}</a></span>
         <button type="button" aria-pressed={of === 'stream'} onClick={() => change({ of: null }, 'replace')}>{text().stream}</button>
         <button type="button" aria-pressed={of === 'all'} onClick={() => change({ of: 'all' }, 'replace')}>{text().everything}</button>
       </div>

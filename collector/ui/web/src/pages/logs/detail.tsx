@@ -13,6 +13,8 @@ import { text } from './texts';
 /** What stands in a line of its own; longer texts get the whole width. */
 const SHORT = 72;
 const LINES = 6;
+/** Longer names of attributes are wrapped. */
+const NAME_MOST = 28;
 
 interface Entry {
   field: string;
@@ -43,12 +45,13 @@ export function Detail({ record, columns, q, around }: { record: Record_; column
   const entries = entriesOf(record).map((entry) => ({ ...entry, text: shown(entry.value) }));
   const isLong = (value: string) => value.length > SHORT || value.includes('\n');
   const body = typeof record.body === 'string' ? plain(record.body) : JSON.stringify(record.body, null, 2);
+  const brief = entries.filter((entry) => !isLong(entry.text));
   const long = entries.filter((entry) => isLong(entry.text));
   return (
     <div class="record">
       {(body.length > 160 || body.includes('\n') || (record.message !== undefined && Boolean(record.body))) && <Long value={body} />}
-      <dl>
-        {entries.filter((entry) => !isLong(entry.text)).map((entry) => (
+      <dl style={{ '--names': `${Math.min(NAME_MOST, Math.max(0, ...brief.map(({ field }) => field.length)))}ch` }}>
+        {brief.map((entry) => (
           <div key={entry.field}>
             <dt title={entry.field}>{entry.field}</dt>
             <dd tabIndex={0}><span>{entry.text}</span><Do entry={entry} columns={columns} q={q} /></dd>

@@ -23,12 +23,25 @@ export interface WantedFollowing {
   /** Null follows nothing. */
   q: string | null;
   after: string | null;
+  /** The key of the answer that it continues. */
+  of: string | undefined;
   /** Whether the list may move now. */
   isFree: () => boolean;
 }
 
-export function useFollowing({ q, after, isFree }: WantedFollowing): Following {
-  const [lines, setLines] = useState<Line[]>([]);
+const NONE: Line[] = [];
+
+/** Orders the lines above the newest gap by their time: services send in batches, so records do not arrive in that order. */
+export function newestFirst(lines: Line[]): Line[] {
+  const gap = lines.findIndex((line) => !('record' in line));
+  const records = (gap < 0 ? lines : lines.slice(0, gap)) as { record: Record_ }[];
+  // Whole numbers as text, without leading zeros.
+  const compare = (one: string, other: string) => one.length - other.length || (one < other ? -1 : Number(one > other));
+  return [...records.toSorted((a, b) => compare(b.record.time_unix_nano, a.record.time_unix_nano)), ...lines.slice(records.length)];
+}
+
+export function useFollowing({ q, after, of, isFree }: WantedFollowing): Following {
+  const [shown, setShown] = useState<{ lines: Line[]; of?: string | undefined }>({ lines: NONE });
   const [waiting, setWaiting] = useState(0);
   const [state, setState] = useState<'following' | 'reconnecting' | 'ended'>('following');
   const [isPaused, setPaused] = useState(false);
@@ -42,12 +55,12 @@ export function useFollowing({ q, after, isFree }: WantedFollowing): Following {
     const arrived = held.current;
     held.current = [];
     setWaiting(0);
-    if (arrived.length) setLines((before) => [...arrived, ...before].slice(0, HELD_MAX));
+    if (arrived.length) setShown((before) => ({ of, lines: newestFirst([...arrived, ...before.lines]).slice(0, HELD_MAX) }));
   };
 
   useEffect(() => {
     held.current = [];
-    setLines([]);
+    setShown({ lines: NONE });
     setWaiting(0);
     setPaused(false);
     if (q === null) return undefined;
@@ -75,10 +88,11 @@ export function useFollowing({ q, after, isFree }: WantedFollowing): Following {
       stop.abort();
     };
     // `after` is where it began; what comes later moves nothing.
-  }, [q]);
+  }, [q, of]);
 
   return {
-    lines,
+    // A new answer has these records itself.
+    lines: shown.of === of ? shown.lines : NONE,
     waiting,
     state: isPaused ? 'paused' : state,
     show: () => {

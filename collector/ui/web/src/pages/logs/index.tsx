@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { count, duration } from '../../frame/figures';
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { now, range, refresh } from '../../frame/range';
+import { now, range, refresh, since, toIncident, type Range } from '../../frame/range';
 import { change, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { zone } from '../../frame/time';
@@ -34,6 +34,8 @@ import { text } from './texts';
 import './logs.css';
 
 const complete = completion('logs');
+/** While following, the range, the chart and the notes move on this often. */
+const ADVANCE_MS = 30_000;
 
 export default function Logs() {
   const q = param('q');
@@ -58,6 +60,17 @@ export default function Logs() {
   const made = useLoad(then && `marks ${JSON.stringify(question.range)}`, (signal) => marked(question.range, signal)).value ?? [];
   const found = looked.value && concerning(looked.value, q);
   const patterns = byUrgency(found?.patterns ?? []);
+  // The notes may know a new warning that is too rare to be a finding.
+  const [hasNews, setHasNews] = useState(false);
+  // A link may name a record that its range or the first page no longer holds.
+  const linked = useRef(hasPipes || around ? '' : param('open'));
+  useEffect(() => {
+    if (!records.answer) return;
+    const id = linked.current;
+    linked.current = '';
+    if (id && id === param('open') && !records.records.some((record) => record.id === id)) change({ around: id }, 'replace');
+  }, [records.answer]);
+  const isOld = records.isLate && !hasPipes;
   useTitle(q || text().title);
   const run = (asked: string) => {
     refresh();
@@ -69,13 +82,13 @@ export default function Logs() {
       <TraceOffer question={q} />
       {around ? <Around position={around} /> : (
         <>
-          <Found all={found ? patterns.map((pattern) => toldOf(pattern, found)) : records.error || looked.error ? null : undefined} none={found === looked.value ? text().calm : '\u00a0'} />
+          <Found all={found ? patterns.map((pattern) => toldOf(pattern, found, question.range)) : records.error || looked.error ? null : undefined} none={found === looked.value && !hasNews ? text().calm : '\u00a0'} />
           <Water bars={counts.value?.bars ?? []} interval={counts.value?.interval ?? 1} range={question.range} marks={[...marks(found, text().deployed), ...made]}
-            scale={{ above: text().above, below: text().below }} isLate={counts.isLate} />
+            scale={{ above: text().above, below: text().below }} isLate={counts.isLate || isOld} />
           {counts.value?.cutShort && <Cut reason={counts.value.cutShort} onward={counts.again} />}
           <div class="book">
-            {hasPipes ? <Table question={question} of={of} /> : <Answer question={question} records={records} matched={counts.value?.matched} />}
-            <Notes question={counted} of={charted.current} begun={begun ?? question.range.end} finding={patterns[0]} />
+            {hasPipes ? <Table question={question} of={of} /> : <Answer question={question} records={records} matched={counts.of === `histogram ${records.of}` && !counts.value?.cutShort ? counts.value?.matched : undefined} />}
+            <Notes question={counted} of={charted.current} begun={begun ?? question.range.end} finding={patterns[0]} isOld={isOld} tellNews={setHasNews} />
           </div>
         </>
       )}
@@ -85,10 +98,10 @@ export default function Logs() {
 }
 
 /** A new message as the finding of the page. */
-function toldOf(pattern: NewPattern, { compared_with, range: { start } }: Findings): Told {
+function toldOf(pattern: NewPattern, { compared_with, range: { start } }: Findings, within: Range): Told {
   const compared = duration((Date.parse(start) - Date.parse(compared_with.start)) * 1e6);
   return {
-    href: hrefWith({ q: pattern.q, open: null }),
+    href: hrefWith({ ...toIncident(pattern, within), q: pattern.q, open: null, follow: null }),
     service: pattern.service,
     what: plain(pattern.message).split('\n')[0]?.slice(0, 140) ?? '',
     isWarning: pattern.record?.level === 'warn',
@@ -105,6 +118,7 @@ function toldOf(pattern: NewPattern, { compared_with, range: { start } }: Findin
 interface Shown {
   question: Question;
   records: ReturnType<typeof useRecords>;
+  /** Of the answer that is shown; undefined until it is counted. */
   matched: number | undefined;
 }
 
@@ -113,22 +127,32 @@ function Answer({ question, records, matched }: Shown) {
   const columns = named(param('columns'));
   const [choosesColumns, setChoosesColumns] = useState(false);
   const answer = records.answer;
+  const isFree = () => scrollY < 400 && param('open') === '' && (getSelection()?.isCollapsed ?? true);
   const following = useFollowing({
     q: follows && answer ? question.q : null,
     after: answer?.newest_sequence ?? null,
-    isFree: () => scrollY < 400 && param('open') === '' && (getSelection()?.isCollapsed ?? true),
+    of: records.of,
+    isFree,
   });
+  const advances = follows && following.state !== 'paused' && since() !== null;
+  useEffect(() => {
+    if (!advances) return undefined;
+    const timer = setInterval(() => isFree() && !document.hidden && refresh(), ADVANCE_MS);
+    return () => clearInterval(timer);
+  }, [advances]);
   const follow = () => change({ follow: follows ? null : '1', open: null }, 'replace');
   useKeys({ f: follow });
   const lines: Line[] = [...following.lines, ...records.records.map((record) => ({ record }))];
   const mistake = records.error?.mistake.parameter === 'q';
+  const isOpenEnded = matched === undefined && (records.hasMore || records.cutShort !== null);
+  const total = count((matched ?? records.records.length) + following.lines.length) + (isOpenEnded ? '+' : '');
   const state = follows ? following.state : null;
   return (
     <section>
       <div class="bar">
-        <span role="status">
-          {records.isLoading && records.isLate ? <Searching stop={records.stop} /> : answer && matched !== undefined && (
-            <><b>{text().records(count(matched + following.lines.length))}</b>{text().order(duration(answer.took_ms * 1e6))}</>
+        <span role="status" class={records.isLate ? 'late' : undefined}>
+          {records.isLoading && records.isLate && !records.error?.isSilence ? <Searching stop={records.stop} /> : answer && (
+            <><b>{text().records(total)}</b>{text().order(duration(answer.took_ms * 1e6))}</>
           )}
           {state && <>, {text()[state]}</>}
         </span>

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { Record_ } from '../../api/client';
 import { placeOfByte } from '../../api/client';
 import { entriesOf } from './detail';
+import { newestFirst } from './follow';
 import { newSince } from './newness';
 import { repeated, valueOf } from './record';
 
@@ -36,4 +37,9 @@ test('a place in bytes is found in texts of any script', () => {
   expect(placeOfByte('서비스:x', 9)).toBe(3);
   expect(placeOfByte('a😀b', 5)).toBe(3);
   expect(placeOfByte('ab', 9)).toBe(2);
+});
+
+test('followed records are ordered by their time, and none crosses a gap', () => {
+  const line = (time: string) => (time === 'gap' ? { missed: 3 } : { record: { ...record, time_unix_nano: time } });
+  expect(newestFirst(['98', '100', '99', 'gap', '97', '101'].map(line))).toEqual(['100', '99', '98', 'gap', '97', '101'].map(line));
 });

@@ -19,3 +19,12 @@ export async function firstOf(range: Range, signal: AbortSignal): Promise<number
   const answer = await get('/api/v1/logs/histogram', { ...asked(range), interval: width(range, 60) }, signal);
   return Date.parse(answer.buckets.find((bucket) => bucket.count > 0)?.start ?? new Date(range.end).toISOString());
 }
+
+/** How long a message must have been absent to be called new. */
+const ABSENT_MS = 7 * 86_400_000;
+
+/** Whether a query certainly has no match in the week before a range. */
+export async function wasAbsent(q: string, { start }: Range, signal: AbortSignal): Promise<boolean> {
+  const answer = await get('/api/v1/logs/search', { q, ...asked({ start: start - ABSENT_MS, end: start }), limit: 1 }, signal);
+  return answer.records.length === 0 && !answer.cut_short;
+}

@@ -1,5 +1,5 @@
 // Beside the records: the patterns of their messages, new ones first, and the values of fields with their counts.
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { count, share } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { change, hrefWith, param } from '../../frame/router';
@@ -8,10 +8,12 @@ import { sharedByAll, type NewPattern } from '../../parts/findings';
 import { bodyText, plain } from '../../parts/message';
 import { and, condition, named, ofPattern } from '../../parts/question';
 import { facet, fields, patterns, type Question } from './calls';
-import { newSince } from './newness';
+import { newSince, wasAbsent } from './newness';
 import { text } from './texts';
 
 const SHOWN = 5;
+/** Most patterns of one answer that are looked up in the time before its range. */
+const CHECKED = 8;
 
 interface Noted {
   question: Question;
@@ -20,13 +22,17 @@ interface Noted {
   /** When the first record of the range came; its end until that is known, so that nothing is called new too early. */
   begun: number;
   finding: NewPattern | undefined;
+  /** They belong to an earlier search. */
+  isOld: boolean;
+  /** Hears whether a warning or an error is new. */
+  tellNews: (hasNews: boolean) => void;
 }
 
-export function Notes({ question, of, begun, finding }: Noted) {
+export function Notes({ question, of, begun, finding, isOld, tellNews }: Noted) {
   const chosen = named(param('facets'));
   return (
-    <aside class="notes">
-      <Patterns question={question} of={of} begun={begun} />
+    <aside class={isOld ? 'notes late' : 'notes'}>
+      <Patterns question={question} of={of} begun={begun} tellNews={tellNews} />
       {['level', 'service', ...chosen].map((field) => <Facet key={field} field={field} question={question} of={of} isChosen={chosen.includes(field)} />)}
       {finding && sharedByAll(finding.shared).slice(0, 1).map(({ field }) => !chosen.includes(field) && (
         <Facet key={field} field={field} service={finding.service} question={question} of={of} isChosen={false} />
@@ -36,12 +42,24 @@ export function Notes({ question, of, begun, finding }: Noted) {
   );
 }
 
-function Patterns({ question, of, begun }: Omit<Noted, 'finding'>) {
+function Patterns({ question, of, begun, tellNews }: Omit<Noted, 'finding' | 'isOld'>) {
   const [isWhole, setWhole] = useState(false);
-  const { value, isLate } = useLoad(of && `patterns ${of}`, (signal) => patterns(question, signal));
+  const { value, isLate, of: answered } = useLoad(of && `patterns ${of}`, (signal) => patterns(question, signal));
+  const starts = value?.bucket_starts.map(Date.parse) ?? [];
+  const within = (value?.patterns ?? []).map((pattern) => ({ ...pattern, since: newSince(pattern.trend, starts, begun) }));
+  // What begins within the range may have come before it too.
+  const beginners = within.filter(({ since }) => since !== null).map(({ pattern }) => pattern).slice(0, CHECKED);
+  const key = beginners.length > 0 && answered === `patterns ${of}` ? JSON.stringify([answered, beginners]) : null;
+  const checked = useLoad(key, async (signal) => {
+    const absent = new Set<string>();
+    for (const pattern of beginners) if (await wasAbsent(and(question.q, ofPattern(pattern)), question.range, signal)) absent.add(pattern);
+    return absent;
+  });
+  const absent = checked.of === key ? checked.value : undefined;
+  const all = within.map((one) => ({ ...one, since: absent?.has(one.pattern) ? one.since : null, isUnknown: one.since !== null && !(absent && beginners.includes(one.pattern)) }));
+  const hasNews = all.some(({ since, record }) => since !== null && ['warn', 'error', 'fatal'].includes(record?.level ?? ''));
+  useEffect(() => tellNews(hasNews), [hasNews]);
   if (!value?.patterns.length) return null;
-  const starts = value.bucket_starts.map(Date.parse);
-  const all = value.patterns.map((pattern) => ({ ...pattern, since: newSince(pattern.trend, starts, begun) }));
   all.sort((a, b) => Number(b.since !== null) - Number(a.since !== null) || b.count - a.count);
   const rest = all.slice(SHOWN);
   return (
@@ -51,7 +69,7 @@ function Patterns({ question, of, begun }: Omit<Noted, 'finding'>) {
         {(isWhole ? all : all.slice(0, SHOWN)).map((pattern) => (
           <li key={pattern.pattern} class={pattern.since === null ? undefined : pattern.record?.level === 'error' || pattern.record?.level === 'fatal' ? 'new bad' : pattern.record?.level === 'warn' ? 'new odd' : 'new'}>
             <a href={hrefWith({ q: and(question.q, ofPattern(pattern.pattern)), open: null })} title={plain(pattern.example).slice(0, 400)}>{told(pattern.pattern)}</a>
-            <span><Trend counts={pattern.trend} /><b>{count(pattern.count)}</b>{pattern.since === null ? (pattern.count > 2 ? text().asBefore : text().rare) : text().newAt(minute(pattern.since))}</span>
+            <span><Trend counts={pattern.trend} /><b>{count(pattern.count)}</b>{pattern.isUnknown ? '' : pattern.since === null ? (pattern.count > 2 ? text().asBefore : text().rare) : text().newAt(minute(pattern.since))}</span>
           </li>
         ))}
       </ul>

@@ -7,6 +7,8 @@ import { search, type Question } from './calls';
 export interface Records {
   records: Record_[];
   answer: Found | undefined;
+  /** The key that it answers. */
+  of: string | undefined;
   /** Why the answer ends where it does, when it is not whole. */
   cutShort: string | null;
   hasMore: boolean;
@@ -59,6 +61,7 @@ export function useRecords(question: Question, key: string | null): Records {
   return {
     records: answer ? (older ? [...answer.records, ...older.records] : answer.records) : [],
     answer,
+    of: first.of,
     cutShort: older ? older.cutShort : (answer?.cut_short ?? null),
     hasMore: next !== null,
     more,

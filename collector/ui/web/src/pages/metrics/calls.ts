@@ -87,9 +87,12 @@ export function group(names: string[], said: Record<string, { type: string; help
   return [...found.values()];
 }
 
+/** What the collector counts itself has no `job`. */
+const COUNTED_BY = [['traces_spanmetrics_', 'service'], ['traces_service_graph_', 'client, server'], ['log_records_total', 'service, level']] as const;
+
 /** The question that most people have of a metric of this type. */
 export function usualQuery({ name, type, isNative }: Metric): string {
-  if (type === 'counter') return `sum by (job) (rate(${name}[5m]))`;
+  if (type === 'counter') return `sum by (${COUNTED_BY.find(([prefix]) => name.startsWith(prefix))?.[1] ?? 'job'}) (rate(${name}[5m]))`;
   if (type === 'histogram') return heatQuery(isNative ? name : `${name}_bucket`);
   return type === 'gaugehistogram' && !isNative ? `${name}_bucket` : name;
 }

@@ -21,6 +21,13 @@ export function colourAt(index: number): string {
   return `curve-${(index % COLOURS) + 1}`;
 }
 
+const DASHES = [[], [6, 3], [1.5, 3]];
+
+/** Series with one colour differ by their dashes. */
+export function dashAt(index: number): number {
+  return Math.floor(index / COLOURS) % DASHES.length;
+}
+
 interface Charted {
   times: number[];
   lines: Line[];
@@ -81,8 +88,8 @@ export function Chart({ times, lines, examples, made, chosen, figure = short, da
         tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), zoned),
         cursor: { drag: { x: true, y: false, setScale: false }, points: { size: 5 } },
         scales: { y: { range: (_, least, most) => span(least, most) } },
-        axes: [{ ...axis, values: (_, splits, __, ___, step) => splits.map((seconds) => moment(seconds * 1000, step, zoned)) }, { ...axis, size: 56, values: (_, splits) => splits.map((value) => figure(value)) }],
-        series: [{}, ...lines.map((_, index): uPlot.Series => ({ stroke: colour(colourAt(index)), width: 1.5, dash: (dashes?.[index] ?? []).map((length) => length * devicePixelRatio), points: { size: 4 } }))],
+        axes: [{ ...axis, values: (_, splits, __, ___, step) => splits.map((seconds) => moment(seconds * 1000, step, zoned)) }, { ...axis, size: (_, labels) => axisWidth(labels), values: (_, splits) => splits.map((value) => figure(value)) }],
+        series: [{}, ...lines.map((_, index): uPlot.Series => ({ stroke: colour(colourAt(index)), width: 1.5, dash: (dashes?.[index] ?? DASHES[dashAt(index)] ?? []).map((length) => length * devicePixelRatio), points: { size: 4 } }))],
         hooks: {
           setSelect: [(self) => {
             if (self.select.width < 3) return;
@@ -127,6 +134,11 @@ export function Chart({ times, lines, examples, made, chosen, figure = short, da
       ))}
     </figure>
   );
+}
+
+/** Room for the longest label, at some 6.5 pixels a character. uPlot first asks without any. */
+function axisWidth(labels: string[] | null): number {
+  return Math.max(56, 16 + 6.5 * Math.max(0, ...(labels ?? []).map((label) => label.length)));
 }
 
 /** A moment on the axis, as finely as the steps between two of them. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { figureOf, heatQuery, heatQueryOf, reachOf, spanSearch } from './histogram-queries';
+import { curveFigureOf, figureOf, heatQuery, heatQueryOf, reachOf, spanSearch } from './histogram-queries';
 
 test('a query about one histogram leads to its heatmap, with its matchers', () => {
   expect(heatQueryOf('histogram_quantile(0.9, sum by (le) (rate(a_bucket{b="}["}[5m])))')).toBe('sum by (job, le) (increase(a_bucket{b="}["}[step()] anchored))');
@@ -27,4 +27,13 @@ test('other durations lead to the spans of their job that took as long', () => {
   expect(spanSearch('rate(a_milliseconds_bucket{job="cart"}[1m])', {}, 250, Infinity)?.q).toBe('service=cart duration>250ms');
   expect(spanSearch('a_seconds', { service: 'cart' }, 1, 2)).toBeNull();
   expect(spanSearch('a_bytes', { job: 'cart' }, 1, 2)).toBeNull();
+});
+
+test('a curve has the unit of its metric only where the query keeps it', () => {
+  const written = (query: string, value: number) => curveFigureOf(query)(value);
+  for (const query of ['heap_bytes', 'heap_bytes{job="a"}', 'sum by (job) (heap_bytes)', 'max(heap_bytes) without (id)']) expect(written(query, 513_741_866), query).toBe('490 MiB');
+  expect(written('histogram_quantile(0.95, sum by (le) (rate(wait_seconds_bucket{job="a"}[5m])))', 0.25)).toBe('250 ms');
+  for (const query of ['count(heap_bytes)', 'heap_bytes / 1024', 'rate(heap_bytes[5m])', 'wait_seconds_bucket', 'process_start_time_seconds', 'histogram_quantile(0.95, rate(wait_seconds[5m])) * 1000']) {
+    expect(written(query, 2048), query).toBe('2,048');
+  }
 });

@@ -1,5 +1,5 @@
 // What the page writes and reads in the text of a query about a histogram: its heatmap, its unit, and the search for its spans.
-import { bytes, duration } from '../../frame/figures';
+import { bytes, duration, short } from '../../frame/figures';
 import { distance } from '../../frame/range';
 import { language } from '../../frame/texts';
 import { condition } from '../../parts/question';
@@ -90,4 +90,20 @@ export function spanSearch(query: string, labels: Labels, lower: number, upper: 
     most < Infinity && `duration<=${most}ms`,
   ];
   return { service, q: conditions.filter(Boolean).join(' '), isExact: Boolean(serviceLabel) };
+}
+
+const GROUPING = String.raw`(?:\s*(?:by|without)\s*\([^()]*\))?`;
+const AGGREGATED = new RegExp(String.raw`^\s*(?:sum|avg|min|max)${GROUPING}\s*\((\s*${SELECTOR}\s*)\)${GROUPING}\s*$`);
+const QUANTILE = new RegExp(String.raw`^\s*histogram_quantile\([\d.\s]+,\s*(?:sum${GROUPING}\s*\(\s*)?(?:rate|increase)\((${SELECTOR})\s*\[[^\]]*\][\s)]*${GROUPING}[\s)]*$`);
+
+/** Writes the values of curves: in the unit of their metric if the query certainly keeps it. */
+export function curveFigureOf(query: string): (value: number) => string {
+  // The expressions above take quadratic time, and a link may bring any query.
+  if (query.length > 1000) return short;
+  const selector = WHOLE.test(query) ? query : (AGGREGATED.exec(query)?.[1] ?? QUANTILE.exec(query)?.[1]);
+  const name = selectorOf(selector ?? '')?.name ?? '';
+  const meant = QUANTILE.test(query) ? name.replace(/_bucket$/, '') : name;
+  // A timestamp is in seconds too, and no duration.
+  const hasUnit = (meant.endsWith('_bytes') || nanosecondsOf(meant) > 0) && !/(?:timestamp|time)_seconds$/.test(meant);
+  return hasUnit ? figureOf(meant) : short;
 }

@@ -1,6 +1,6 @@
 // Metrics: a query in PromQL as curves and figures, or as a heatmap where it gives histograms; without one, all metrics to choose from.
 import { useMemo, useState } from 'preact/hooks';
-import { count, duration, short } from '../../frame/figures';
+import { count, duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { now, range, refresh } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
@@ -13,9 +13,9 @@ import type { Mark } from '../../parts/scale';
 import { When } from '../../parts/when';
 import '../../parts/bridges.css';
 import { chart, DRAWN, examples, figuresOf, metrics, nameOf, split, type Example, type Shown } from './calls';
-import { Chart, colourAt } from './chart';
+import { Chart, colourAt, dashAt } from './chart';
 import { Heat } from './heat';
-import { heatQueryOf, isPerStep } from './histogram-queries';
+import { curveFigureOf, heatQueryOf, isPerStep } from './histogram-queries';
 import { List } from './list';
 import { text } from './texts';
 import './metrics.css';
@@ -91,9 +91,10 @@ function Curves({ shown, traced, made }: { shown: Shown; traced: Example[]; made
   const [chosen, choose] = useState<number | null>(null);
   const lines = useMemo(() => shown.lines.slice(0, DRAWN), [shown]);
   const { differing } = useMemo(() => split(shown.lines), [shown]);
+  const written = useMemo(() => curveFigureOf(shown.query), [shown.query]);
   return (
     <>
-      <Chart times={shown.times} lines={lines} examples={traced} made={made} chosen={chosen} />
+      <Chart times={shown.times} lines={lines} examples={traced} made={made} chosen={chosen} figure={written} />
       <table class="rows series">
         <thead><tr>{[text().name, text().last, text().least, text().most, text().mean].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
         <tbody>
@@ -101,8 +102,8 @@ function Curves({ shown, traced, made }: { shown: Shown; traced: Example[]; made
             const { last, least, most, mean } = figuresOf(line.values);
             return (
               <tr key={index} onPointerEnter={() => choose(index)} onPointerLeave={() => choose(null)}>
-                <th scope="row" title={nameOf(line, Object.keys(line.labels))}><i class={colourAt(index)} aria-hidden="true" />{nameOf(line, differing) || text().scalar}</th>
-                {[last, least, most, mean].map((figure, column) => <td key={column}>{figure === null ? '–' : short(figure)}</td>)}
+                <th scope="row" title={nameOf(line, Object.keys(line.labels))}><i class={`${colourAt(index)} dash-${dashAt(index)}`} aria-hidden="true" />{nameOf(line, differing) || text().scalar}</th>
+                {[last, least, most, mean].map((figure, column) => <td key={column}>{figure === null ? '–' : written(figure)}</td>)}
               </tr>
             );
           })}

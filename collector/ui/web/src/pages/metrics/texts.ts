@@ -2,7 +2,7 @@ import { texts } from '../../frame/texts';
 
 export const text = texts({
   en: {
-    title: 'Metrics', label: 'PromQL query', hint: 'A query in PromQL, or choose a metric below', find: 'Find a metric', none: 'No metric has come in yet.',
+    title: 'Metrics', label: 'PromQL query', hint: 'A query in PromQL, or choose a metric below', find: 'Find a metric', none: 'No metric has arrived yet.',
     send: 'How to send metrics', all: (count: string) => `${count} metrics`, found: (count: string, all: string) => `${count} of ${all} metrics`, no: 'No metric has that in its name or description.',
     metric: 'Metric', type: 'Type', help: 'Description', series: (count: string) => `${count} series`, drawn: (count: string) => `, the first ${count} are drawn`,
     top: 'Only the ten highest', every: (step: string) => `a value every ${step}`, same: 'all with', empty: 'No series matches in this range.', emptyThen: 'Names and labels are compared exactly, and a rate needs two samples in its window.',
@@ -20,7 +20,7 @@ export const text = texts({
     searchAlike: (service: string) => `Search spans of ${service} that took as long`,
   },
   ko: {
-    title: '메트릭', label: 'PromQL 쿼리', hint: 'PromQL로 묻거나 아래에서 메트릭을 고르세요', find: '메트릭 찾기', none: '아직 들어온 메트릭이 없습니다.',
+    title: '메트릭', label: 'PromQL 쿼리', hint: 'PromQL을 입력하거나 아래에서 메트릭을 고르세요', find: '메트릭 찾기', none: '아직 들어온 메트릭이 없습니다.',
     send: '메트릭 보내는 방법', all: (count: string) => `메트릭 ${count}개`, found: (count: string, all: string) => `메트릭 ${all}개 중 ${count}개`, no: '이름이나 설명이 맞는 메트릭이 없습니다.',
     metric: '메트릭', type: '종류', help: '설명', series: (count: string) => `시계열 ${count}개`, drawn: (count: string) => `, 처음 ${count}개만 그림`,
     top: '가장 높은 10개만', every: (step: string) => `${step} 간격`, same: '공통:', empty: '이 범위에 맞는 시계열이 없습니다.', emptyThen: '이름과 레이블은 정확히 비교하며, rate에는 구간 안에 샘플이 두 개 필요합니다.',

@@ -16,9 +16,9 @@ test('figures are those since a fault began, beside those before it', () => {
 
 test('a map holds circles and many services', () => {
   const node = (name: string) => ({ name, kind: 'service' as const, ...figures });
-  const map = place({ nodes: ['a', 'b', 'c'].map(node), edges: [edge('a', 'b'), edge('b', 'c'), edge('c', 'a')], cut_short: null });
+  const map = place({ nodes: ['a', 'b', 'c'].map(node), edges: [edge('a', 'b'), edge('b', 'c'), edge('c', 'a')], cut_short: null }, []);
   expect(map.nodes.map((one) => one.x).every(Number.isFinite)).toBe(true);
   expect(map.streams.every((one) => !one.path.includes('NaN'))).toBe(true);
-  const many = place({ nodes: Array.from({ length: 100 }, (_, index) => node(`s${index}`)), edges: [], cut_short: null });
-  expect([many.nodes.length, many.left]).toEqual([40, 60]);
+  const many = place({ nodes: Array.from({ length: 100 }, (_, index) => node(`s${index}`)), edges: [edge('s1', 's77'), edge('s77', 's2'), edge('s2', 's3')], cut_short: null }, ['gone', 's77']);
+  expect([many.nodes.map(({ name }) => name).sort(), many.left]).toEqual([['s1', 's2', 's77'], 97]);
 });

@@ -1,7 +1,7 @@
 // What the page of services asks: figures, calls, what happened over time, and what the server found wrong.
 import { asked, type Range } from '../../frame/range';
 import { zone } from '../../frame/time';
-import { findings, type Fault, type Findings } from '../../parts/findings';
+import { byUrgency, findings, type Fault, type Findings } from '../../parts/findings';
 import { width, widthMs } from '../../parts/scale';
 import { readGraph, readSeries, readServices, tableOfSpans, type Graph, type ServiceFigures } from '../../parts/spans';
 
@@ -62,6 +62,21 @@ function orderOf(services: ServiceFigures[], { nodes }: Graph, fault?: Fault): s
   const failing = ({ errors, requests }: { errors: number; requests: number }) => errors / Math.max(1, requests);
   const isFaulty = ({ name }: { name: string }) => Number(name === fault?.service);
   return [...all.values()].sort((a, b) => isFaulty(b) - isFaulty(a) || failing(b) - failing(a) || b.requests - a.requests).map((one) => one.name);
+}
+
+/** From this share of its requests on, a node counts as failing. */
+const FAILING = 0.01;
+
+/** The names of what fails or is slow, those of findings first, and those that are slow. */
+export function troubleIn({ graph, findings: found, before }: Pick<Overview, 'graph' | 'findings' | 'before'>): { troubled: string[]; slow: Set<string> } {
+  const faults = byUrgency(found?.faults ?? []);
+  const namesOf = (fault: Fault) => [fault.service, ...(fault.calls?.name ? [fault.calls.name] : [])];
+  const usually = new Map(before.map(({ service, p95_nano }) => [service, p95_nano]));
+  const slower = graph.nodes.filter(({ name, p95_nano }) => (p95_nano ?? 0) > 2 * (usually.get(name) || Infinity)).map(({ name }) => name);
+  const slow = new Set([...faults.filter(({ kind, until }) => kind !== 'failure' && until === null).flatMap(namesOf), ...slower]);
+  const share = ({ errors, requests }: { errors: number; requests: number }) => errors / Math.max(1, requests);
+  const failing = graph.nodes.filter((node) => share(node) >= FAILING).sort((a, b) => share(b) - share(a)).map(({ name }) => name);
+  return { troubled: [...new Set([...faults.map(({ service }) => service), ...failing, ...slow])], slow };
 }
 
 /** Where a name stands in a list; behind all of it when it is new. */

@@ -2,7 +2,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import { count, duration, share, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { carried, now, range, refresh } from '../../frame/range';
+import { carried, now, range, refresh, toIncident, type Range } from '../../frame/range';
 import { go, href } from '../../frame/router';
 import { texts } from '../../frame/texts';
 import { clock, minute, zone } from '../../frame/time';
@@ -18,30 +18,32 @@ import { colourOf } from '../../parts/services';
 import type { ServiceFigures } from '../../parts/spans';
 import { traceIdIn } from '../../parts/trace-id';
 import { When } from '../../parts/when';
-import { lasting, overview, placeIn, sketch, type Overview, type Series } from './calls';
+import { lasting, overview, placeIn, sketch, troubleIn, type Overview, type Series } from './calls';
 import { place, WIDE } from './layout';
 import { Proxies, RefusedCalls } from './proxies';
 import './services.css';
 
 const text = texts({
   en: {
-    title: 'Services', calm: 'Nothing began to fail or to be slow in this range.',
+    title: 'Services', calm: 'Nothing started failing or slowing down in this range.',
     steady: (names: string) => `Nothing new, but ${names} fails often: it did so before, or there is no time before this range to compare with.`, hint: 'A service, a trace id, or any words', label: 'Search',
-    fails: (work: string, part: string) => `${part} of ${work} fail`, slow: (work: string, now: string, before: string) => `${work} took ${now}, before ${before}`, callsTo: (name: string) => `calls to ${name}`,
-    callsFrom: (name: string) => `calls from ${name}`, refused: 'refused on their way: a circuit breaker is open, or no instance is there',
-    after: (took: string, version: string) => `${took} after version ${version} came`, pass: (names: string) => `passed on by ${names}`, all: (field: string, value: string) => `all with ${field} ${value}`,
-    map: 'Calls between services; the table below says the same', fail: (part: string) => `${part} fail`, more: (count: number) => `${count} services with less traffic stand in the table only.`,
-    service: 'Service', requests: 'Requests, failures below', rate: 'a second', failing: 'fail', before: (time: string) => `before ${time}`, earlier: 'earlier', over: 'p95 over time', version: 'Version',
-    kinds: { service: '', database: 'database', cache: 'cache', queue: 'queue', external: 'outside' }, at: (version: string, time: string) => `${version} at ${time}`, none: 'No spans in this range.', logs: 'Look at the logs', send: 'How to send spans',
+    fails: (work: string, part: string) => `${part} of ${work} fail`, slow: (work: string, now: string, before: string) => `${work} took ${now}, up from ${before}`, callsTo: (name: string) => `calls to ${name}`,
+    callsFrom: (name: string) => `calls from ${name}`, refused: 'refused by a proxy: a circuit breaker is open, or no instance is available',
+    after: (took: string, version: string) => `${took} after version ${version} was deployed`, pass: (names: string) => `passed on by ${names}`, all: (field: string, value: string) => `all with ${field} ${value}`,
+    map: 'Calls between services; the table below says the same', fail: (part: string) => `${part} fail`,
+    troubleOnly: (count: string) => `The map shows what fails or is slow, with its neighbours. ${count} more are in the table.`, busiestOnly: (count: string) => `The map shows the busiest services, with their neighbours. ${count} more are in the table.`,
+    service: 'Service', requests: 'Requests, failures below', rate: 'Rate (/s)', failing: 'Failures', before: (time: string) => `before ${time}`, earlier: 'earlier', over: 'p95 over time', version: 'Version',
+    kinds: { service: '', database: 'database', cache: 'cache', queue: 'queue', external: 'external' }, at: (version: string, time: string) => `${version} at ${time}`, none: 'No spans in this range.', logs: 'Show the logs', send: 'How to send spans',
     onlyLogs: 'Services that send logs but no spans are not listed here.',
   },
   ko: {
     title: '서비스', calm: '이 범위에서 새로 실패하거나 느려진 것이 없습니다.',
     steady: (names: string) => `새로 생긴 문제는 없지만 자주 실패합니다: ${names}. 전에도 그랬거나, 비교할 이전 시간이 없습니다.`, hint: '서비스, 트레이스 ID 또는 아무 단어', label: '검색',
-    fails: (work: string, part: string) => `${work} ${part} 실패`, slow: (work: string, now: string, before: string) => `${work} ${now}, 이전 ${before}`, callsTo: (name: string) => `${name} 호출`,
+    fails: (work: string, part: string) => `${work} ${part} 실패`, slow: (work: string, now: string, before: string) => `${work} ${now} 걸림(이전 ${before})`, callsTo: (name: string) => `${name} 호출`,
     callsFrom: (name: string) => `${name}의 호출`, refused: '도중에 거부됨: 서킷 브레이커가 열렸거나 응답할 인스턴스가 없음',
-    after: (took: string, version: string) => `버전 ${version} 배포 ${took} 뒤`, pass: (names: string) => `전달: ${names}`, all: (field: string, value: string) => `모두 ${field} ${value}`,
-    map: '서비스 사이의 호출, 아래 표와 같은 내용', fail: (part: string) => `${part} 실패`, more: (count: number) => `트래픽이 적은 서비스 ${count}개는 표에만 있습니다.`,
+    after: (took: string, version: string) => `버전 ${version} 배포 ${took} 뒤`, pass: (names: string) => `영향: ${names}`, all: (field: string, value: string) => `모두 ${field} ${value}`,
+    map: '서비스 사이의 호출, 아래 표와 같은 내용', fail: (part: string) => `${part} 실패`,
+    troubleOnly: (count: string) => `지도에는 실패하거나 느린 서비스와 그 이웃만 표시합니다. 나머지 ${count}개는 표에 있습니다.`, busiestOnly: (count: string) => `지도에는 트래픽이 많은 서비스와 그 이웃만 표시합니다. 나머지 ${count}개는 표에 있습니다.`,
     service: '서비스', requests: '요청, 아래는 실패', rate: '초당', failing: '실패', before: (time: string) => `${time} 이전`, earlier: '이전', over: 'p95 추이', version: '버전',
     kinds: { service: '', database: '데이터베이스', cache: '캐시', queue: '큐', external: '외부' }, at: (version: string, time: string) => `${time} ${version}`, none: '이 범위에 스팬이 없습니다.', logs: '로그 보기', send: '스팬 보내는 방법',
     onlyLogs: '스팬 없이 로그만 보내는 서비스는 여기에 나오지 않습니다.',
@@ -84,14 +86,14 @@ export default function Services() {
     <>
       <Ask question="" label={text().label} hint={text().hint} run={run}><When /></Ask>
       {error && <Failed error={error} again={again} />}
-      {value?.services.length !== 0 && <Found all={value?.findings ? byUrgency(value.findings.faults).map(toldOf) : error ? null : undefined} none={steady(value?.services ?? [])} />}
+      {value?.services.length !== 0 && <Found all={value?.findings ? byUrgency(value.findings.faults).map((fault) => toldOf(fault, within)) : error ? null : undefined} none={steady(value?.services ?? [])} />}
       <Alerts />
       {value && value.services.length === 0 && (
         <p class="said"><b>{text().none}</b> <a href={href('/logs', carried())}>{text().logs}</a> · <a href={href('/welcome')}>{text().send}</a></p>
       )}
       {value && value.services.length > 0 && (
         <div class={whole && isLate ? 'late' : undefined}>
-          <Map graph={value.graph} seconds={(value.shown.end - value.shown.start) / 1000} />
+          <Map overview={value} />
           <Table overview={value} />
           <p class="said">{text().onlyLogs} <a href={href('/logs', carried())}>{text().logs}</a></p>
           <Proxies graph={value.graph} />
@@ -115,7 +117,7 @@ function callsOf(name: string, kind: Row['kind']): string {
 const took = (nanoseconds: number | null | undefined) => (nanoseconds == null ? '–' : duration(nanoseconds));
 
 /** A fault as the finding of the page. */
-function toldOf(fault: Fault): Told {
+function toldOf(fault: Fault, within: Range): Told {
   const { during, before, calls, caller, operations, release } = fault;
   const work = caller ? text().callsFrom(caller.name) : calls?.name ? text().callsTo(calls.name) : (operations[0] ?? '');
   const facts: string[] = fault.refusal ? [refusalOf(fault.refusal)] : caller?.refused ? [text().refused] : [];
@@ -124,7 +126,7 @@ function toldOf(fault: Fault): Told {
   for (const { field, value } of sharedByAll(fault.shared).slice(0, 2)) if (field !== 'service.version') facts.push(text().all(field, value));
   const isFailure = fault.kind === 'failure';
   return {
-    href: href('/traces', { ...carried(), q: fault.q }),
+    href: href('/traces', { ...carried(), ...toIncident(fault, within), q: fault.q }),
     service: fault.service,
     what: isFailure ? text().fails(work, share((during.errors ?? 0) / Math.max(1, during.spans ?? 0))) : text().slow(work, took(during.p95_nano), took(before.p95_nano)),
     isWarning: !isFailure,
@@ -134,28 +136,32 @@ function toldOf(fault: Fault): Told {
   };
 }
 
-function Map({ graph, seconds }: { graph: Overview['graph']; seconds: number }) {
-  const map = useMemo(() => place(graph), [graph]);
+function Map({ overview }: { overview: Overview }) {
+  const { graph, shown } = overview;
+  const seconds = (shown.end - shown.start) / 1000;
+  const { troubled, slow } = useMemo(() => troubleIn(overview), [overview]);
+  const map = useMemo(() => place(graph, troubled), [graph, troubled.join('\n')]);
   if (map.streams.length === 0) return null;
   const refused = refusedCalls(graph.edges);
   return (
     <>
       <svg class="map" viewBox={`0 0 ${WIDE} ${map.high}`} role="group" aria-label={text().map}>
         <path d={map.streams.map((one) => one.path).join('') + map.nodes.map(({ x, y, thick }) => `M${x} ${y}h168v${thick}h-168Z`).join('')} />
+        <path class="w" d={map.nodes.map(({ name, x, y, thick }) => (slow.has(name) ? `M${x} ${y}h168v${thick}h-168Z` : '')).join('')} />
         <path class="x" d={map.streams.map((one) => one.bad).join('') + map.nodes.map(({ x, y, thick, bad }) => (bad ? `M${x} ${y + thick - bad}h168v${bad}h-168Z` : '')).join('')} />
         {map.nodes.map(({ name, kind, node, x, y, thick }) => (
           <a key={name} href={href('/traces', { ...carried(), q: kind === 'service' ? condition('service', name) : callsOf(name, kind) })}>
             <text class="n" x={x} y={y - 6}>{name.length > 26 ? `${name.slice(0, 25)}…` : name}<title>{name}</title></text>
             <text x={x} y={y + thick + 15}>
               {node.errors > 0 && <tspan class="f">{text().fail(share(node.errors / node.requests))}</tspan>}
-              {node.errors > 0 && '  '}{short(node.requests / seconds)}/s{'  '}{took(node.p95_nano)}
+              {node.errors > 0 && '  '}{short(node.requests / seconds)}/s{'  '}<tspan class={slow.has(name) ? 'slow' : undefined}>{took(node.p95_nano)}</tspan>
             </text>
             {kind === 'service' && troubleOf(node.proxy) && <text x={x} y={y + thick + 30}>{troubleOf(node.proxy)}</text>}
             {refused.has(name) && <text class="f" x={x} y={y + thick + (kind === 'service' && troubleOf(node.proxy) ? 45 : 30)}>{proxyText().callsRefused(count(refused.get(name)?.calls ?? 0))}</text>}
           </a>
         ))}
       </svg>
-      {map.left > 0 && <p class="said">{text().more(map.left)}</p>}
+      {map.left > 0 && <p class="said">{(troubled.length > 0 ? text().troubleOnly : text().busiestOnly)(count(map.left))}</p>}
     </>
   );
 }

@@ -29,16 +29,37 @@ export interface Map_ {
   nodes: Placed[];
   streams: Stream[];
   high: number;
-  /** The most nodes that are drawn; the busiest are. */
+  /** The nodes that are not drawn. */
   left: number;
 }
 
-/** More nodes than this are told by the table alone. */
+/** A graph with more services than this is too high to show whole. */
+const SERVICES_MAX = 30;
+/** The same for services together with what they call. */
 const NODES_MAX = 40;
+/** Of a larger one, this many nodes in trouble are drawn, each with this many callers and callees. */
+const CENTRES = 3;
+const NEIGHBOURS = 2;
 
-export function place(graph: Services): Map_ {
-  const busiest = graph.nodes.toSorted((a, b) => b.requests - a.requests);
-  const nodes = busiest.slice(0, NODES_MAX);
+type Node = Services['nodes'][number];
+
+/** The nodes that are drawn: all, or the first of those in `troubled` with their neighbours; without any trouble, the busiest. */
+export function drawnOf({ nodes, edges }: Services, troubled: string[]): Node[] {
+  const busiest = nodes.toSorted((a, b) => b.requests - a.requests);
+  if (nodes.length <= NODES_MAX && nodes.filter(({ kind }) => kind === 'service').length <= SERVICES_MAX) return busiest;
+  const known = troubled.filter((name) => nodes.some((node) => node.name === name));
+  const centres = [...new Set(known.length > 0 ? known : busiest.map(({ name }) => name))].slice(0, CENTRES);
+  const telling = edges.filter(({ from, to }) => from !== to).sort((a, b) => b.errors - a.errors || b.requests - a.requests);
+  const names = new Set(centres.flatMap((name) => [
+    name,
+    ...telling.filter(({ to }) => to === name).slice(0, NEIGHBOURS).map(({ from }) => from),
+    ...telling.filter(({ from }) => from === name).slice(0, NEIGHBOURS).map(({ to }) => to),
+  ]));
+  return busiest.filter(({ name }) => names.has(name));
+}
+
+export function place(graph: Services, troubled: string[]): Map_ {
+  const nodes = drawnOf(graph, troubled);
   const names = new Set(nodes.map((node) => node.name));
   const edges = graph.edges.filter((edge) => edge.from !== edge.to && names.has(edge.from) && names.has(edge.to));
   const drawn = new Graph({ directed: true }).setGraph({ rankdir: 'LR', ranker: 'network-simplex', nodesep: 10, ranksep: 100 }).setDefaultEdgeLabel(() => ({}));
@@ -68,7 +89,7 @@ export function place(graph: Services): Map_ {
     nodes: [...placed.values()],
     streams: edges.map((edge) => stream(edge, placed.get(edge.from) as Placed, placed.get(edge.to) as Placed, thick(edge.requests))),
     high: TOP + Math.max(0, rows.length - 1) * ROW + (graph.edges.some((edge) => refusedIn(edge.proxy) > 0) ? 64 : nodes.some((node) => node.proxy) ? 48 : 32),
-    left: busiest.length - nodes.length,
+    left: graph.nodes.length - nodes.length,
   };
 }
 

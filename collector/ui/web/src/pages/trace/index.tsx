@@ -9,6 +9,7 @@ import { useTitle } from '../../frame/title';
 import { Ask } from '../../parts/ask';
 import { Download } from '../../parts/download';
 import { Cut, Failed } from '../../parts/said';
+import { Colours, coloursAmong } from '../../parts/services';
 import { readTrace, type Trace } from '../../parts/spans';
 import { traceIdIn } from '../../parts/trace-id';
 import { Journey } from './journey';
@@ -25,6 +26,7 @@ export default function TracePage() {
   const id = decodeURIComponent(path.value.split('/')[2] ?? '').toLowerCase();
   const { value, error, again } = useLoad(id, (signal) => readTrace(id, signal));
   const tree = useMemo(() => (value?.spans.length ? treeOf(value.spans) : null), [value]);
+  const colours = useMemo(() => coloursAmong(tree?.nodes.map((node) => node.span.service) ?? []), [tree]);
   const run = (asked: string) => {
     const other = traceIdIn(asked);
     if (other) go(href(`/trace/${other}`));
@@ -37,7 +39,7 @@ export default function TracePage() {
         {start !== null && <span class="when"><b>{precise(start)}</b> {day(start)}, {zoneName(zone())}</span>}
       </Ask>
       {error && <Failed error={error} again={again} />}
-      {value && tree && <Spans id={id} trace={value} tree={tree} again={again} />}
+      {value && tree && <Colours.Provider value={colours}><Spans id={id} trace={value} tree={tree} again={again} /></Colours.Provider>}
       {value && !tree && <Logs records={value.logs} begun={null} chosen="" id={id} />}
     </>
   );

@@ -1,11 +1,12 @@
 // The way of the request, place by place: who took how much of the whole, through caches and queues to the last consumer.
+import { useContext } from 'preact/hooks';
 import { ask } from '../../api/client';
 import { count, duration, share } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { href } from '../../frame/router';
 import { proxyText, refusalOf } from '../../parts/proxies';
 import { Cut, Failed } from '../../parts/said';
-import { colourOf } from '../../parts/services';
+import { Colours } from '../../parts/services';
 import { text } from './texts';
 
 interface Step {
@@ -49,6 +50,7 @@ export function Journey({ id }: { id: string }) {
 }
 
 function Place({ step }: { step: Step }) {
+  const colourOf = useContext(Colours);
   const isOurs = step.kind === 'service' || step.kind === 'consumer';
   const kind = text().kinds[step.kind];
   const facts = [step.times > 1 && text().askedTimes(count(step.times)), step.errors > 0 && text().failedTimes(count(step.errors)), step.warnings > 0 && text().warned(count(step.warnings))];

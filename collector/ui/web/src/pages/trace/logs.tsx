@@ -1,4 +1,5 @@
 // The logs of a trace, of all its services, in order of time. Those of the chosen span are marked.
+import { useContext } from 'preact/hooks';
 import type { Record_ } from '../../api/client';
 import { count } from '../../frame/figures';
 import { change, href } from '../../frame/router';
@@ -6,7 +7,7 @@ import { sign } from '../../parts/levels';
 import { Message } from '../../parts/message';
 import { roleOf } from '../../parts/proxies';
 import { condition } from '../../parts/question';
-import { colourOf } from '../../parts/services';
+import { Colours } from '../../parts/services';
 import type { Span, Trace } from '../../parts/spans';
 import { text } from './texts';
 
@@ -27,6 +28,7 @@ export function recordsOf(span: Span, { logs, has_more_logs }: Pick<Trace, 'logs
 }
 
 export function Logs({ records, begun, chosen, id }: { records: Record_[]; begun: bigint | null; chosen: string; id: string }) {
+  const colourOf = useContext(Colours);
   const first = begun ?? BigInt(records[0]?.time_unix_nano ?? 0);
   return (
     <section>

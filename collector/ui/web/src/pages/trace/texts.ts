@@ -4,7 +4,7 @@ import { texts } from '../../frame/texts';
 export const text = texts({
   en: {
     journey: 'Journey', journeyOf: 'Place', ownTime: 'Own time', ofWhole: 'Share', askedTimes: (count: string) => `${count} times`, failedTimes: (count: string) => `${count} failed`, warned: (count: string) => `${count} warnings or errors in its logs`,
-    kinds: { service: '', consumer: 'consumer', cache: 'cache', database: 'database', queue: 'queue', waiting: 'waits in', external: 'outside' }, relations: { before: 'Came before', asked: '', after: 'Followed' },
+    kinds: { service: '', consumer: 'consumer', cache: 'cache', database: 'database', queue: 'queue', waiting: 'waits in', external: 'external' }, relations: { before: 'Came before', asked: '', after: 'Followed' },
     label: 'Search in this trace', hint: 'Search in this trace, or paste another trace id',
     spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`, services: (count: number) => `of ${count} ${count === 1 ? 'service' : 'services'}`,
     failed: (count: number) => `${count} failed`, passed: (count: number) => `${count} passed it on`, matches: (at: number, count: number) => `match ${at} of ${count}`, noMatch: 'no match',
@@ -12,7 +12,7 @@ export const text = texts({
     times: (count: number, took: string) => `${count} times ${took}`, took: 'took', usually: (took: string) => `usually ${took}`, after: (took: string) => `after ${took}`,
     failedWith: (name: string, what: string, took: string) => `${name} failed ${what ? `with ${what} ` : ''}after ${took}`,
     again: (took: string) => `again after ${took}`, gaveUp: 'gives up',
-    orphans: (count: number, service: string) => `${count} ${count === 1 ? 'span' : 'spans'} of ${service} ${count === 1 ? 'names' : 'name'} a parent that has not arrived.`, look: 'Look again',
+    orphans: (count: number, service: string) => `${count} ${count === 1 ? 'span' : 'spans'} of ${service} ${count === 1 ? 'names' : 'name'} a parent that has not arrived.`, look: 'Check again',
     tooMany: (count: string) => `These are ${count} spans: the root, the errors and the longest. The trace has more.`,
     clock: (service: string, by: string, isBehind: boolean) => `The clock of ${service} is ${by} ${isBehind ? 'behind' : 'ahead'}. Its spans are drawn at the times that it sent.`,
     logs: 'Logs', logsOf: (count: string) => `of this trace, ${count}, in order of time, ms after its start`, noLogs: 'No log record carries the id of this trace.',

@@ -1,11 +1,11 @@
 // The spans over time. Thick: the span works itself. Thin: it waits for the spans below it. Red: the failure began here.
 // A red end: the failure was passed on. Pale: a proxy of the service. Only the spans near the window are in the page.
-import { useCallback, useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { useCallback, useContext, useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { count, duration } from '../../frame/figures';
 import { memo } from '../../parts/memo';
 import { refusalOfSpan, roleOf } from '../../parts/proxies';
 import { isNarrow, useRows } from '../../parts/rows';
-import { colourOf } from '../../parts/services';
+import { Colours } from '../../parts/services';
 import { text } from './texts';
 import { httpStatusOf, marks, nextTry, ownWork, type Node, type Tree } from './tree';
 
@@ -20,6 +20,7 @@ interface Wanted {
 }
 
 export function Waterfall({ tree, nodes, folded, chosen, found, choose, fold }: Wanted) {
+  const colourOf = useContext(Colours);
   const list = useRef<HTMLOListElement>(null);
   const scroller = useRef<HTMLDivElement>(null);
   const keyOf = useCallback((index: number) => nodes[index]?.span.span_id ?? index, [nodes]);

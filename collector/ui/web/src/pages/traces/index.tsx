@@ -34,7 +34,7 @@ const text = texts({
   ko: {
     title: '트레이스', label: '트레이스 검색', hint: 'service:checkout status:error duration>250ms 또는 트레이스 ID',
     above: (most: string) => `스팬 ${most}`, below: (most: string) => `실패 ${most}`,
-    traces: (count: string) => `트레이스 ${count}개`, newest: '최신순', slowest: '느린순', errors: '오류만',
+    traces: (count: string) => `트레이스 ${count}개`, newest: '최신순', slowest: '느린 순', errors: '오류만',
     spans: (count: string) => `스팬 ${count}개`, failed: (count: string) => `실패 ${count}개`, rootless: '루트 스팬이 아직 도착하지 않음',
     more: '더 보기', error: '오류',
   },

@@ -19,13 +19,13 @@ const LOOK_MS = 1000;
 
 const text = texts({
   en: {
-    title: 'Nothing has arrived yet', then: 'Send one record, and it appears here by itself.', another: 'Send from another service', already: 'Already collecting',
+    title: 'Nothing has arrived yet', then: 'Send one record, and it appears here.', demo: 'No service at hand? Run', another: 'Send from another service', already: 'Already collecting',
     records: 'log records', spans: 'spans', listening: (grpc: string, http: string) => `listening on ${grpc} (gRPC) and ${http} (HTTP)`, since: 'page opened',
-    refused: (number: number) => `${number} ${number === 1 ? 'request' : 'requests'} refused`, mend: 'and how to mend them',
+    refused: (number: number) => `${number} ${number === 1 ? 'request' : 'requests'} refused`, mend: 'and how to fix them',
     credential: 'Senders need a token with the scope ingest:',
   },
   ko: {
-    title: '아직 도착한 데이터가 없습니다', then: '레코드를 하나 보내면 여기에 바로 나타납니다.', another: '다른 서비스에서 보내기', already: '이미 수집 중이라면',
+    title: '아직 도착한 데이터가 없습니다', then: '레코드를 하나 보내면 여기에 바로 나타납니다.', demo: '보낼 서비스가 없다면 실행하세요:', another: '다른 서비스에서 보내기', already: '이미 수집 중이라면',
     records: '로그 레코드', spans: '스팬', listening: (grpc: string, http: string) => `${grpc} (gRPC), ${http} (HTTP)에서 받는 중`, since: '페이지 연 시각',
     refused: (number: number) => `거부된 요청 ${number}건`, mend: '해결 방법',
     credential: '보내는 쪽에는 ingest 권한이 있는 토큰이 필요합니다:',
@@ -63,7 +63,7 @@ export default function Welcome() {
   );
   return (
     <>
-      <div class="finding"><h1>{total > 0 ? text().another : text().title}</h1>{total === 0 && <p>{text().then}</p>}</div>
+      <div class="finding"><h1>{total > 0 ? text().another : text().title}</h1>{total === 0 && <p>{text().then} {text().demo} <code>outrigger demo</code></p>}</div>
       <div class="send">
         <ul class="from">
           {senders.filter((one) => !one.collects).map(link)}
