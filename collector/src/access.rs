@@ -57,12 +57,26 @@ pub(crate) fn refuse_and_note(receiver: &OtlpReceiver, refusal: &Refusal, reques
     refuse_on_web(refusal, request)
 }
 
+/// What a caller of a path that does not exist has probably got wrong.
+fn advice_for(path: &str) -> &'static str {
+    let begins = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
+    if path.ends_with("/loki/api/v1/push") {
+        "logs are not taken by Loki's push; send them by OTLP, to port 4318 unless another is configured"
+    } else if begins(&["/loki/loki/"]) {
+        "the URL of a Loki data source is this port's, without /loki"
+    } else if begins(&["/api/echo", "/api/search", "/api/v2/", "/api/status/buildinfo"]) {
+        "the URL of a Tempo data source ends in /tempo"
+    } else {
+        "/api/v1/openapi.json lists all paths"
+    }
+}
+
 /// Answers a refusal in the form of the API's errors.
 fn refuse_on_web(refusal: &Refusal, request: &Parts) -> Response<ResponseBody> {
     let (status, class, message) = match refusal {
         Refusal::Closed if is_otlp(request) => return otlp_is_elsewhere(request),
         Refusal::Closed => {
-            let message = "there is no such page; /api/v1/openapi.json lists all paths".to_owned();
+            let message = format!("there is no such page; {}", advice_for(request.uri.path()));
             (StatusCode::NOT_FOUND, ErrorClass::NotFound, message)
         }
         Refusal::Path

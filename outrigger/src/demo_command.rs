@@ -67,7 +67,6 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
     live.send_until(HOUR).await?;
     let tour = Tour { opened, url: &connection.url, typed_url: args.connection.url.as_deref() };
     crate::print(&format!("{}\n{}", live.account(), tour.text()))?;
-    note("metrics from spans count only the last 5 minutes of that hour, so boards and PromQL lack its incidents");
     if args.once {
         return Ok(());
     }

@@ -75,6 +75,11 @@ fn first_token(rest: &str, first: char) -> Result<(Kind, usize), String> {
         '$' => return Err("a variable of Grafana was not replaced by its value".to_owned()),
         _ => match SYMBOLS.iter().find(|symbol| rest.starts_with(**symbol)) {
             Some(symbol) => (Kind::Symbol, symbol.len()),
+            None if first == ':' => {
+                return Err("unexpected character ':'; a condition reads {level=\"error\"} here, and level:error is \
+                            Outrigger's own search language, which `outrigger logs` answers"
+                    .to_owned());
+            }
             None => return Err(format!("unexpected character {first:?}")),
         },
     })

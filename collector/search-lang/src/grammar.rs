@@ -63,12 +63,33 @@ pub(crate) enum HasPipes {
     No,
 }
 
+/// The place of a selector such as `{level="error"}` or `{ status = error }` that a query begins with, perhaps within
+/// functions. Read as words, it would find something else. A printed map such as `{user=anna}` is no selector.
+fn foreign_selector(text: &str) -> Option<std::ops::Range<usize>> {
+    let (before, rest) = text.split_once('{')?;
+    let (inside, _) = rest.split_once('}')?;
+    let is_name = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '_' | '.' | ':');
+    let is_call = |letter: char| letter.is_ascii_alphanumeric() || "_(), ".contains(letter);
+    let is_first = before.trim().is_empty() || (before.trim_end().ends_with('(') && before.chars().all(is_call));
+    let name = inside.trim_start();
+    let operator = name.trim_start_matches(is_name);
+    let value = operator.trim_start().trim_start_matches(['=', '!', '~', '<', '>']);
+    let has_condition = operator.len() < name.len() && value.len() < operator.trim_start().len();
+    (is_first && has_condition && value.starts_with([' ', '"', '`']))
+        .then_some(before.len()..before.len() + inside.len() + 2)
+}
+
 impl<'a> Parser<'a> {
     pub(crate) fn new(text: &'a str, present: Present, has_pipes: HasPipes) -> Result<Parser<'a>, SearchLangError> {
         if text.len() > TEXT_BYTES_MAX {
             let border = (0..=TEXT_BYTES_MAX).rev().find(|index| text.is_char_boundary(*index)).unwrap_or(0);
             let message = format!("a query is at most {TEXT_BYTES_MAX} bytes long, this one has {}", text.len());
             return Err(SearchLangError::too_long(border..text.len(), message));
+        }
+        if let Some(selector) = foreign_selector(text) {
+            let message = "this is a selector of LogQL or TraceQL; here conditions need no braces, as in service=cart \
+                           level=error timeout; in quotes it is text to find";
+            return Err(SearchLangError::new(selector, message));
         }
         Ok(Parser {
             scanner: Scanner::new(text, present.signal),

@@ -24,6 +24,17 @@ fn an_unknown_level_is_answered_with_the_levels() {
 }
 
 #[test]
+fn a_selector_of_another_language_is_not_read_as_words() {
+    check("«{level=\"error\"}»", "LogQL or TraceQL", None);
+    check(" «{service_name=~\"cart.*\"}» |= \"timeout\"", "LogQL or TraceQL", None);
+    check("«{ span.http.status_code >= 500 }»", "LogQL or TraceQL", None);
+    check("sum by (level) (rate(«{app!=`a`}»[5m])) > 10", "LogQL or TraceQL", None);
+    for text in ["{user=anna}", "/carts/{id}", "{id}", "\"{level = error}\""] {
+        assert!(crate::parse(text, NOW).is_ok(), "{text}");
+    }
+}
+
+#[test]
 fn what_is_opened_must_be_closed() {
     check("a «\"disk full»", "never closed", Some("\"disk full\""));
     check("a «(b OR c»", "never closed", Some("(b OR c)"));

@@ -5,6 +5,7 @@ import { language } from '../frame/texts';
 const KOREAN: [english: string, korean: string][] = [
   // A question
   ['unknown level; the levels are {}', '없는 레벨입니다. 레벨은 {}입니다'],
+  ['this is a selector of LogQL or TraceQL; here conditions need no braces, as in {}; in quotes it is text to find', 'LogQL 또는 TraceQL 셀렉터입니다. 여기서는 {}처럼 중괄호 없이 조건을 씁니다. 글자로 찾으려면 따옴표로 묶으세요'],
   ['a quote is opened here and never closed', '여기서 시작한 따옴표가 닫히지 않았습니다'],
   ['this parenthesis is never closed', '이 괄호가 닫히지 않았습니다'],
   ['this parenthesis closes nothing', '이 괄호에 맞는 여는 괄호가 없습니다'],
