@@ -269,6 +269,11 @@ impl CollectorConfig {
             let message = format!("{} is not a whole number of pages", self.wal.segment_size);
             check.refuse(&["collector.wal.segment_size"], message, "a multiple of 4KiB, such as 16MiB");
         }
+        for (index, key) in self.metrics.resource_labels.iter().enumerate().filter(|(_, key)| key.contains('*')) {
+            let allowed = "the whole name of each attribute, such as [service.name, k8s.namespace.name]";
+            let message = format!("{key:?} is a pattern, and patterns are not supported here");
+            check.refuse(&[&format!("collector.metrics.resource_labels[{index}]")], message, allowed);
+        }
         self.bridges.check(check);
         self.quotas.check(check);
         self.mask.check(check);

@@ -4,12 +4,11 @@
 mod past;
 
 use crate::command_line::ConfigArgs;
-use crate::config;
+use crate::config::{self, OutriggerConfig};
 use crate::credentials::Credentials;
 use crate::failure::Failure;
 use past::PastArgs;
 use std::path::PathBuf;
-use std::time::Duration;
 
 /// The arguments of `outrigger check`.
 #[derive(Debug, clap::Args)]
@@ -30,14 +29,14 @@ struct Checked {
     text: String,
     /// The name and the text of each rule file.
     rule_files: Vec<(String, String)>,
-    /// The interval of groups that set none.
-    interval: Duration,
+    /// The configuration, if one was read.
+    config: Option<OutriggerConfig>,
 }
 
 /// `outrigger check`
 pub(crate) async fn run(args: CheckArgs) -> Result<(), Failure> {
-    let Checked { text, rule_files, interval } = check(&args)?;
-    if args.past.is_asked() { args.past.run(&text, &rule_files, interval).await } else { crate::print(&text) }
+    let checked = check(&args)?;
+    if args.past.is_asked() { args.past.run(&checked).await } else { crate::print(&checked.text) }
 }
 
 /// Checks the configuration and the files it names.
@@ -47,8 +46,9 @@ fn check(args: &CheckArgs) -> Result<Checked, Failure> {
         if report.files == 0 {
             return Err(Failure::invalid(format!("there is no file to check:\n{}", report.text.trim_end())));
         }
-        let interval = collector::RulesConfig::default().interval.0;
-        return passed(String::new(), report, interval).map_err(|failure| with_config_tip(failure, &args.files));
+        let is_config_needed = args.past.is_asked() && args.config.config.is_some();
+        let config = is_config_needed.then(|| config::load(&args.config)).transpose()?.map(|loaded| loaded.config);
+        return passed(String::new(), report, config).map_err(|failure| with_config_tip(failure, &args.files));
     }
     let loaded = config::load(&args.config)?;
     let credentials = Credentials::open(&loaded.config)?;
@@ -61,7 +61,9 @@ fn check(args: &CheckArgs) -> Result<Checked, Failure> {
         text.push_str(&format!("{key}: {address}{tls}\n"));
     }
     let rules = &loaded.config.collector.rules;
-    passed(text, collector::check_rules(&rules.files), rules.interval.0)
+    text.extend(rules.warnings(&credentials.auth).iter().map(|warning| format!("warning: {warning}\n")));
+    let report = collector::check_rules(&rules.files);
+    passed(text, report, Some(loaded.config))
 }
 
 /// Suggests `--config` to users who named a configuration file without it.
@@ -74,9 +76,9 @@ fn with_config_tip(mut failure: Failure, files: &[PathBuf]) -> Failure {
     failure
 }
 
-fn passed(before: String, report: collector::RulesReport, interval: Duration) -> Result<Checked, Failure> {
+fn passed(before: String, report: collector::RulesReport, config: Option<OutriggerConfig>) -> Result<Checked, Failure> {
     let found = match report.mistakes {
-        0 => return Ok(Checked { text: before + &report.text, rule_files: report.texts, interval }),
+        0 => return Ok(Checked { text: before + &report.text, rule_files: report.texts, config }),
         1 => "1 mistake or failed test".to_owned(),
         count => format!("{count} mistakes or failed tests"),
     };

@@ -3,9 +3,11 @@
 //! Options take precedence over the environment, and an empty variable counts as unset. An option that cannot apply is
 //! refused; a variable is not, since it may be meant for other calls.
 
+use crate::config::OutriggerConfig;
 use crate::failure::Failure;
 use service::tls::{ClientTlsFiles, IdentityFiles, TlsError};
 use std::ffi::OsString;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 /// The default URL of a collector's HTTP API.
@@ -60,6 +62,16 @@ impl ConnectionArgs {
     /// Fills in missing options from the environment.
     pub(crate) fn resolve(&self) -> Connection {
         self.resolve_with(|variable| std::env::var_os(variable))
+    }
+
+    /// Like [`ConnectionArgs::resolve`], but the default URL is that of the collector with this configuration.
+    pub(crate) fn resolve_for(&self, config: &OutriggerConfig) -> Connection {
+        let is_named = self.url.is_some() || std::env::var_os(URL_VARIABLE).is_some_and(|url| !url.is_empty());
+        let connection = self.resolve();
+        match url_of(config) {
+            Some(url) if !is_named => Connection { url, ..connection },
+            Some(_) | None => connection,
+        }
     }
 
     fn resolve_with(&self, environment: impl Fn(&str) -> Option<OsString>) -> Connection {
@@ -122,6 +134,18 @@ impl Connection {
             ))),
         }
     }
+}
+
+/// Where this machine reaches the HTTP API of a configuration; `None` if the system chooses the port.
+fn url_of(config: &OutriggerConfig) -> Option<String> {
+    let listen = &config.collector.http.listen;
+    let scheme = if config.tls.certificate_file.is_some() { "https" } else { "http" };
+    let address = match listen.to_string().parse::<SocketAddr>() {
+        Ok(SocketAddr::V4(any)) if any.ip().is_unspecified() => format!("127.0.0.1:{}", any.port()),
+        Ok(SocketAddr::V6(any)) if any.ip().is_unspecified() => format!("[::1]:{}", any.port()),
+        Ok(_) | Err(_) => listen.to_string(),
+    };
+    (listen.port() != 0).then(|| format!("{scheme}://{address}"))
 }
 
 fn lacks(given: &str, missing: &str, option: &str, variable: &str) -> Failure {

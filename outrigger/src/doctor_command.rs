@@ -3,6 +3,7 @@
 //!
 //! Nothing is changed, except that a small file is written beside the data and removed again.
 
+mod alerts;
 mod machine;
 mod retention;
 mod telemetry;
@@ -61,9 +62,14 @@ pub(crate) async fn run(args: DoctorArgs) -> Result<(), Failure> {
     let loaded = config::load(&args.config)?;
     let mut worst = section("machine", &machine::look(&loaded.config))?;
     worst |= section("addresses", &machine::addresses(&loaded.config))?;
-    let found = telemetry::look(&args.connection.resolve(), &args.since).await;
+    let connection = args.connection.resolve_for(&loaded.config);
+    let found = telemetry::look(&connection, &args.since).await;
     worst |= section(&format!("what services sent within {}", args.since), &found)?;
-    let retention = retention::look(&args.connection.resolve()).await;
+    let alerts = alerts::look(&loaded.config, &connection).await;
+    if !alerts.is_empty() {
+        worst |= section("rules and alerts", &alerts)?;
+    }
+    let retention = retention::look(&connection).await;
     if !retention.is_empty() {
         section("retention", &retention)?;
     }

@@ -96,6 +96,9 @@ async fn serve(
     telemetry.report(&registry);
     if let Some(collector) = &services.collector {
         telemetry.export_home(collector.own_endpoint(), credentials.auth.own_token());
+        for problem in config.collector.rules.warnings(&credentials.auth) {
+            tracing::warn!(problem = &*problem, "rules may not work as intended");
+        }
     }
 
     let (tasks, shutdown) = (Tasks::new(), Shutdown::new());

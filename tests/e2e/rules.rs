@@ -212,7 +212,10 @@ fn an_alert_that_is_refused_for_good_is_kept_with_the_reason_and_sent_again() {
     process.wait_until("kept the alert", PATIENCE, || Ok(shown()["kept"] == 1)).unwrap();
     assert_eq!(shown()["kept_alerts"][0]["reason"], "400 Bad Request odd");
     let metrics = get(web, "/metrics", NETWORK_DEADLINE).unwrap().text();
-    assert!(metrics.contains(&format!("outrigger_kept_alerts{{receiver=\"1 http://{hook}\"}} 1")), "{metrics}");
+    assert!(
+        metrics.contains(&format!("outrigger_kept_alerts{{receiver=\"webhooks[0] http://{hook}\"}} 1")),
+        "{metrics}"
+    );
     let mut connection = HttpConnection::connect(web, NETWORK_DEADLINE).unwrap();
     assert_eq!(connection.request("POST", "/api/v1/alerts/retry", &[], &[]).unwrap().json().unwrap()["retried"], 1);
     assert_eq!(received.recv_timeout(PATIENCE).unwrap()["alerts"][0]["labels"]["alertname"], "Always");
@@ -404,4 +407,70 @@ fn the_alerts_of_a_folder_that_cannot_be_listed_go_on() {
     fs::remove_dir_all(&folder).unwrap();
     std::os::unix::fs::symlink(&folder, &folder).unwrap();
     assert_eq!(first_status(), "firing");
+}
+
+#[test]
+fn check_and_doctor_say_why_no_alert_arrives() {
+    use std::os::unix::fs::PermissionsExt;
+    let dir = tempfile::tempdir().unwrap();
+    let run = |args: &[&str]| {
+        let output = Command::new(binary_path()).args(args).current_dir(dir.path()).output().unwrap();
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
+    };
+    let write = |name: &str, text: &str| {
+        let path = dir.path().join(name);
+        fs::write(&path, text).unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).unwrap();
+        path
+    };
+    let rules = "[{ alert: Always, expr: vector(1) }, { alert: Typo, expr: qeue > 1 }]";
+    let rules = write("rules.yml", &format!("groups: [{{ name: g, interval: 1s, rules: {rules} }}]"));
+    let broken = write("broken.yml", "groups: [{ name: g, rules: [{ alert: Broken, expr: 'sum(' }] }]");
+    // The server of OTLP answers 404 to any other path.
+    let other_dir = tempfile::tempdir().unwrap();
+    let tenant_yaml = format!("  rules: {}\n", json!({ "files": [rules], "tenant": "shop" }));
+    let other = ProcessPlan { collector_yaml: tenant_yaml, ..ProcessPlan::in_dir(other_dir.path()) };
+    let other = OutriggerProcess::start_accepting(&other, PATIENCE).unwrap();
+    let chats = json!([{ "format": "discord", "url": format!("http://{}/hooks/T0SECRET", other.otlp_http) }]);
+    let collector_yaml = format!("  rules: {}\n", json!({ "files": [rules, broken], "chats": chats }));
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let web = process.web;
+    let is_failing =
+        || Ok(get(web, "/api/v1/alerts/receivers", NETWORK_DEADLINE)?.text().contains(r#""failing":true"#));
+    process.wait_until("failed to deliver", PATIENCE, is_failing).unwrap();
+    let no_sender = "the rules read the tenant `shop`, but no token or certificate may send to it";
+    let warned = || Ok(other.printed().contains(no_sender));
+    process.wait_until("saw the other one warn", PATIENCE, warned).unwrap();
+    assert!(!process.printed().contains("may send to it"), "{}", process.printed());
+
+    // Both commands take the address from the configuration.
+    let config = json!({ "collector": { "http": { "listen": web }, "rules": { "files": [rules], "tenant": "shop" } } });
+    write("shop.yaml", &config.to_string());
+    let told =
+        [run(&["doctor", "-c", "shop.yaml"]), run(&["check", "--since", "1m", "-c", "shop.yaml"])].concat().concat();
+    for expected in [
+        &format!("BAD   chats[0] (discord) http://{} takes no alerts: 404 Not Found", other.otlp_http),
+        "BAD   the rule Broken fails: ",
+        &format!("warning: collector.rules.tenant: {no_sender}"),
+        "this check reads the tenant `default`, but the running rules read `shop`",
+        "note: qeue matched no series in this range",
+    ] {
+        assert!(told.contains(expected), "{expected} is not in {told}");
+    }
+    assert!(!told.contains("SECRET"), "{told}");
+
+    // Only a token that may send counts.
+    let token = |name, digit: &str, scope, tenant| json!({ "name": name, "hashes": [format!("sha256:{}", digit.repeat(64))], "scopes": [scope], "tenants": [tenant] });
+    let tokens = [token("sender", "a", "ingest", "shop"), token("reader", "b", "query", "default")];
+    let tokens = write("tokens.yaml", &json!({ "tokens": tokens }).to_string());
+    for (tenant, warns) in [("default", true), ("shop", false), ("_self", false)] {
+        let collector = json!({ "rules": { "files": [rules], "tenant": tenant } });
+        write(
+            "tokens-of-shop.yaml",
+            &json!({ "security": { "token_file": tokens }, "collector": collector }).to_string(),
+        );
+        let told = run(&["check", "-c", "tokens-of-shop.yaml"]).concat();
+        assert!(told.starts_with("fine: ") && told.contains("may send to it") == warns, "{tenant}: {told}");
+    }
 }

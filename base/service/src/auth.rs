@@ -83,6 +83,16 @@ impl Auth {
         self.tokens.is_some() || !self.certificates.is_empty()
     }
 
+    /// Tells whether any sender can send telemetry as this tenant. The process itself sends as its own.
+    pub fn has_sender_for(&self, tenant: &TenantName) -> bool {
+        let permits =
+            |rule: &CertificateRule| rule.scopes.has(Scope::Ingest) && rule.tenants.choose(Some(tenant)).is_some();
+        *tenant == TenantName::self_tenant()
+            || (!self.is_configured() && *tenant == TenantName::default_tenant())
+            || self.tokens.as_ref().is_some_and(|file| file.any_permits(Scope::Ingest, tenant))
+            || self.certificates.iter().any(permits)
+    }
+
     /// The token with which this process sends telemetry to itself: as its own tenant or, for spans in callers' traces,
     /// as theirs. It is valid as long as the process runs.
     pub fn own_token(&self) -> &Secret<String> {

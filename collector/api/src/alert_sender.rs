@@ -133,6 +133,8 @@ struct UnsentAlerts {
     is_last: bool,
     /// The last message could not be delivered.
     is_away: bool,
+    /// When a message last failed or was refused, and why.
+    last_failure: Option<(Instant, String)>,
     /// How long the last response asked to wait.
     retry_after: Duration,
     /// Empty unless the receiver is a chat.
@@ -210,13 +212,18 @@ impl AlertSender {
         news: mpsc::Receiver<AlertNews>,
     ) -> AlertSender {
         let trimmed = |url: &str| url.trim_end_matches('/').to_owned();
-        let managers =
-            alertmanagers.iter().map(|url| (format!("{}/api/v2/alerts", trimmed(url)), ReceiverKind::Alertmanager));
-        let hooks = webhooks.iter().map(|url| (url.clone(), ReceiverKind::Webhook));
-        let chats = chats.iter().map(|chat| (chat.url.expose().clone(), ReceiverKind::Chat(chat.clone())));
-        let receivers = managers.chain(hooks).chain(chats).zip(1..).map(|((url, kind), number): (_, u32)| {
+        let managers = alertmanagers.iter().enumerate().map(|(index, url)| {
+            (format!("alertmanagers[{index}]"), format!("{}/api/v2/alerts", trimmed(url)), ReceiverKind::Alertmanager)
+        });
+        let hooks = webhooks.iter().enumerate();
+        let hooks = hooks.map(|(index, url)| (format!("webhooks[{index}]"), url.clone(), ReceiverKind::Webhook));
+        let chats = chats.iter().enumerate().map(|(index, chat)| {
+            let key = format!("chats[{index}] ({})", chat.body.name());
+            (key, chat.url.expose().clone(), ReceiverKind::Chat(chat.clone()))
+        });
+        let receivers = managers.chain(hooks).chain(chats).map(|(key, url, kind)| {
             let (client, unsent, changed) = (client(&url), Mutex::default(), Notify::new());
-            Arc::new(Receiver { name: format!("{number} {}", origin_of(&url)), url, kind, client, unsent, changed })
+            Arc::new(Receiver { name: format!("{key} {}", origin_of(&url)), url, kind, client, unsent, changed })
         });
         AlertSender { receivers: receivers.collect(), news }
     }
@@ -385,6 +392,14 @@ impl Receiver {
     }
 
     async fn send(&self, alerts: &[Alert], patience: Duration) -> SendOutcome {
+        let outcome = self.post(alerts, patience).await;
+        if let SendOutcome::Later(reason) | SendOutcome::Refused(reason) | SendOutcome::Failed(reason) = &outcome {
+            self.unsent().last_failure = Some((Instant::now(), without_secrets(reason.clone(), &self.url)));
+        }
+        outcome
+    }
+
+    async fn post(&self, alerts: &[Alert], patience: Duration) -> SendOutcome {
         let external_url = self.unsent().external_url.clone();
         let body = match &self.kind {
             ReceiverKind::Alertmanager => for_alertmanager(alerts, patience, &external_url).to_string(),

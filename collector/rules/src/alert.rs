@@ -61,6 +61,22 @@ const END_KEPT_MS: i64 = 24 * 3_600_000;
 pub(crate) const TOLD_AGAIN_MS: i64 = 60_000;
 
 impl Alert {
+    /// A firing alert with these labels, which are also its annotations, to try a template on.
+    pub fn sample(labels: LabelSet) -> Alert {
+        Alert {
+            annotations: labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
+            labels,
+            value: 1.0,
+            state: AlertState::Firing,
+            active_ms: 0,
+            fired_ms: Some(0),
+            link: None,
+            earliest_ms: 0,
+            missing_ms: None,
+            told_ms: None,
+        }
+    }
+
     /// When it was last sent, in milliseconds; when it became active if it never was.
     pub fn told_ms(&self) -> i64 {
         self.told_ms.unwrap_or(self.active_ms)

@@ -15,6 +15,7 @@ mod answers;
 use crate::alert::{AlertState, millis};
 use crate::file::RuleFile;
 use crate::group::{Asker, Group, History, with};
+use crate::limits::BACKTEST_UNMATCHED_MAX;
 use crate::limits::{BACKTEST_ALERTS_BYTES_MAX, BACKTEST_SUMMARY_CHARS_MAX, BACKTEST_WINDOW_STEPS_MAX};
 use crate::limits::{BACKTEST_ALERTS_MAX, BACKTEST_CHUNK_STEPS, BACKTEST_QUERIES_MAX, BACKTEST_STEPS_MAX};
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
@@ -82,6 +83,8 @@ pub struct RuleOutcome {
     pub fired: usize,
     /// How many were pending and did not fire.
     pub only_pending: usize,
+    /// The first selectors of its query that matched no series in the whole range. Empty after an error.
+    pub unmatched: Vec<String>,
     /// The first reason why an evaluation failed. The alerts are then incomplete.
     pub error: Option<String>,
 }
@@ -122,11 +125,16 @@ impl Backtest<'_> {
             // The times of the queries, which are earlier than the evaluations by the group's offset.
             let [start_ms, end_ms] = [self.start_ms, self.end_ms].map(|time_ms| time_ms - millis(group.offset));
             let mut first_ms = (start_ms.div_euclid(step_ms) + 1).saturating_mul(step_ms).min(end_ms);
+            let mut selectors = BTreeMap::<String, bool>::new();
             while first_ms <= end_ms {
                 let last_ms = end_ms.min(first_ms.saturating_add(step_ms.saturating_mul(BACKTEST_CHUNK_STEPS - 1)));
                 let steps = Steps { first_ms, last_ms, step_ms };
                 let done = archive.with_engine(&mut |engine| {
-                    let series = Answers::new(self.files, archive, engine).series(query, steps)?;
+                    let mut answers = Answers::new(self.files, archive, engine);
+                    let series = answers.series(query, steps)?;
+                    for (selector, has_matched) in answers.into_selectors() {
+                        *selectors.entry(selector).or_default() |= has_matched;
+                    }
                     run.follow(&series, steps, engine.watch)
                 });
                 if let Err(error) = done {
@@ -135,7 +143,8 @@ impl Backtest<'_> {
                 }
                 first_ms = last_ms.saturating_add(step_ms);
             }
-            run.finish()
+            selectors.retain(|_, has_matched| !*has_matched && run.outcome.error.is_none());
+            RuleOutcome { unmatched: selectors.into_keys().take(BACKTEST_UNMATCHED_MAX).collect(), ..run.finish() }
         })
     }
 

@@ -5,6 +5,8 @@
 //!
 //! Start at [`RuleFile::parse`].
 
+mod language;
+
 use crate::group::{Group, RuleState};
 use crate::limits::{PARSED_BYTES_PER_BYTE, QUOTED_NAME_CHARS_MAX, WINDOW_MAX, YAML_BYTES_MAX};
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
@@ -12,6 +14,7 @@ use crate::search::{Records, Search};
 use crate::template::Template;
 use crate::unit_test::store::Unwatched;
 use crate::yaml::{self, Mistake, Node};
+use language::LOGQL_EXAMPLE;
 use model::{QuestionWatch, Signal};
 use promql::Query;
 use std::collections::BTreeMap;
@@ -210,6 +213,13 @@ impl RuleFile {
             Ok(rule) => rule,
             Err(mistake) => return invalid(kind, text("expr").max(text("search")), self.note(&subject, mistake)),
         };
+        if matches!(&rule.query, Ok(RuleQuery::Metrics(query)) if query.has_range_without_name()) {
+            let message = format!(
+                "a range without a metric name reads the samples of all metrics with these labels, not log records. \
+                 For those use `search:`: {LOGQL_EXAMPLE}"
+            );
+            self.note(&subject, node.get("expr").unwrap_or(node).mistake(message)).is_warning = true;
+        }
         let RuleKind::Alert(alert) = &rule.kind else { return rule };
         if rule.search().is_some_and(Search::looks_for_silence) {
             let message =
@@ -314,7 +324,9 @@ fn expr_of(rule: &Node, expr: &Node, watch: &dyn QuestionWatch) -> Result<Query,
     if let Some(key) = rule.get("window").or(rule.get("signal")) {
         return Err(key.mistake("`window` and `signal` belong to a `search`"));
     }
-    let query = Query::parse_under(expr.text()?, watch).map_err(|error| expr.mistake(format!("expr: {error}")))?;
+    let text = expr.text()?;
+    let query = Query::parse_under(text, watch);
+    let query = query.map_err(|error| expr.mistake(format!("expr: {error}{}", language::hint_for_expr(text))))?;
     if !query.has_one_value_per_series() {
         return Err(expr.mistake("expr: a rule needs a number or one value for each series, not a range or a string"));
     }
@@ -331,6 +343,9 @@ fn search_of(rule: &Node, text: &Node, interval: Duration) -> Result<Search, Mis
     let window = rule.get("window").map_or(Ok(WINDOW_DEFAULT), |_| rule.duration_of("window"))?;
     if window.is_zero() || window > WINDOW_MAX {
         return Err(at("window").mistake("window: expected more than 0 and at most 31d"));
+    }
+    if language::is_logql(text.text()?) {
+        return Err(text.mistake(format!("search: a search is not LogQL; {LOGQL_EXAMPLE}")));
     }
     // A shorter window would leave gaps between the evaluations.
     let search = Search::parse(text.text()?, signal, window.max(interval));

@@ -73,3 +73,5 @@ pub(crate) const BACKTEST_ALERTS_MAX: usize = 500;
 pub(crate) const BACKTEST_ALERTS_BYTES_MAX: usize = 8 << 20;
 /// Characters of a listed alert's summary. The rest is cut off.
 pub(crate) const BACKTEST_SUMMARY_CHARS_MAX: usize = 300;
+/// Selectors without a match that are listed for one rule.
+pub(crate) const BACKTEST_UNMATCHED_MAX: usize = 5;

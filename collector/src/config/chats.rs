@@ -2,13 +2,14 @@
 
 use api::{Chat, ChatBody, ChatFormat};
 use model::LabelSet;
-use rules::Template;
+use rules::{Alert, Notification, Template};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::ConfigDuration;
 use service::secret::Secret;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// A chat that is told about alerts, or a webhook whose body is a template.
@@ -59,12 +60,57 @@ pub(super) type ChatMistake = (&'static str, String, &'static str);
 impl ChatConfig {
     /// The checked settings, or the mistakes in its address and in its body. No mistake shows the address.
     pub(super) fn settings(&self) -> Result<Chat, Vec<ChatMistake>> {
-        let labels = self.labels.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into()));
-        let (labels, repeat_interval) = (LabelSet::new(labels.collect()), self.repeat_interval.0);
+        let (labels, repeat_interval) = (LabelSet::new(self.label_pairs().collect()), self.repeat_interval.0);
         match (self.url(), self.body()) {
             (Ok(url), Ok(body)) => Ok(Chat { url, body, labels, repeat_interval, send_resolved: self.send_resolved }),
             (url, body) => Err(url.err().into_iter().chain(body.err()).collect()),
         }
+    }
+
+    /// Why its template fails for a sample alert. That is not a mistake, because it may work with the labels of real ones.
+    pub(super) fn warning(&self) -> Option<String> {
+        let reason = self.sample_body(&Template::parse(self.template.as_ref()?).ok()?).err()?;
+        Some(format!("it fails for a sample alert: {reason}"))
+    }
+
+    fn label_pairs(&self) -> impl Iterator<Item = (Arc<str>, Arc<str>)> {
+        self.labels.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into()))
+    }
+
+    fn is_json(&self) -> bool {
+        self.content_type.as_ref().is_none_or(|content_type| content_type.contains("json"))
+    }
+
+    /// The body for an alert that has the labels of `match`, and a `1` for every other label that the template may name.
+    fn sample_body(&self, template: &Template) -> Result<String, String> {
+        let words = template.text().split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+        let names = words.chain(template.text().split('"')).filter(|word| word.starts_with(char::is_lowercase));
+        let labels = names.chain(["alertname"]).map(|name| (name.into(), "1".into())).chain(self.label_pairs());
+        let alerts = [Alert::sample(LabelSet::new(labels.collect()))];
+        let external_url = "https://outrigger.example";
+        Notification { alerts: &alerts, shown: 1, external_url, is_json: self.is_json() }.expand(template)
+    }
+
+    /// Refuses a template whose body for a sample alert cannot be what was meant.
+    fn try_out(&self, template: &Template) -> Result<(), ChatMistake> {
+        const NO_VALUE: &str = "<no value>";
+        let body = self.sample_body(template).unwrap_or_default();
+        if body.contains(NO_VALUE) && !template.text().contains(NO_VALUE) {
+            let message =
+                format!("it prints {NO_VALUE} for a sample alert, so it names something that a message does not have");
+            let allowed = "fields such as .CommonLabels.service, or .Labels.service and .Value inside `range .Alerts`; \
+                           $labels and $value belong to the templates of rules";
+            return Err(("template", message, allowed));
+        }
+        // An empty body is the result of a condition that real alerts may meet.
+        if self.is_json()
+            && !body.trim().is_empty()
+            && let Err(error) = serde_json::from_str::<serde::de::IgnoredAny>(&body)
+        {
+            let allowed = r#"JSON such as {"text": "{{ .Status }}"}, or any text with `content_type: text/plain`"#;
+            return Err(("template", format!("its result for a sample alert is not JSON: {error}"), allowed));
+        }
+        Ok(())
     }
 
     fn url(&self) -> Result<Secret<String>, ChatMistake> {
@@ -101,6 +147,7 @@ impl ChatConfig {
             (None, Some(text), content_type) => {
                 let template =
                     Template::parse(text).map_err(|error| ("template", error.to_string(), "a Go template"))?;
+                self.try_out(&template)?;
                 Ok(ChatBody::Template { template, content_type: content_type.unwrap_or("application/json").to_owned() })
             }
             _ => mistake("format", "a chat needs one form of its messages", "either `format` or `template`"),

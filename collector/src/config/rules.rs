@@ -8,6 +8,7 @@ use model::LabelSet;
 use rules::External;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::auth::Auth;
 use service::config::{Check, ConfigDuration};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -62,6 +63,21 @@ impl RulesConfig {
         if self.tenant == own.as_str() { Some(own) } else { self.tenant.parse().ok() }
     }
 
+    /// Settings that are valid, but probably keep alerts from firing or from being sent. Each begins with its key.
+    pub fn warnings(&self, auth: &Auth) -> Vec<String> {
+        let unused = self.tenant().filter(|tenant| !self.files.is_empty() && !auth.has_sender_for(tenant));
+        let tenant = unused.map(|tenant| {
+            format!(
+                "{KEY}.tenant: the rules read the tenant `{tenant}`, but no token or certificate may send to it, so they \
+                 see no new data; set it to the tenant of your senders"
+            )
+        });
+        let chats = self.chats.iter().enumerate();
+        let chats =
+            chats.filter_map(|(index, chat)| Some(format!("{KEY}.chats[{index}].template: {}", chat.warning()?)));
+        tenant.into_iter().chain(chats).collect()
+    }
+
     /// The checked settings.
     pub(crate) fn settings(&self) -> RulesSettings {
         let labels = self.external_labels.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into()));
@@ -100,6 +116,10 @@ impl RulesConfig {
             for (name, message, allowed) in chat.settings().err().unwrap_or_default() {
                 check.refuse(&[&format!("{KEY}.chats[{index}].{name}")], message, allowed);
             }
+        }
+        if !self.external_url.is_empty() && !super::bridges::is_address(&self.external_url) {
+            let allowed = "an address that begins with http:// or https://, without a user or a query, such as https://outrigger.example";
+            check.refuse(&[&format!("{KEY}.external_url")], "a link cannot begin with this address", allowed);
         }
         if self.tenant().is_none() {
             let message = format!("{:?} is not a valid tenant name", self.tenant);

@@ -1,5 +1,6 @@
 //! `outrigger check --since`: asks a running collector when the alerts of rule files would have fired.
 
+use super::Checked;
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::logs_command::client::ApiClient;
@@ -37,30 +38,36 @@ impl PastArgs {
         self.since.is_some() || self.start.is_some()
     }
 
-    /// Prints the result of the check of the files, and then the alerts of each rule. `interval` is for groups that set
-    /// none.
-    pub(super) async fn run(
-        &self,
-        checked: &str,
-        files: &[(String, String)],
-        interval: Duration,
-    ) -> Result<(), Failure> {
+    /// Prints the result of the check of the files, and then the alerts of each rule.
+    pub(super) async fn run(&self, checked: &Checked) -> Result<(), Failure> {
+        let (files, config) = (&checked.rule_files, checked.config.as_ref());
         if files.is_empty() {
             let message =
                 "there are no rules to run; name their files, or a configuration that has collector.rules.files";
             return Err(Failure::usage(message.to_owned()));
         }
-        let client = ApiClient::of(&self.connection.resolve(), "/api/v1/rules/check")?;
+        let connection = config.map_or_else(|| self.connection.resolve(), |config| self.connection.resolve_for(config));
+        let rules = config.map(|config| &config.collector.rules);
+        let interval = rules.map_or_else(|| collector::RulesConfig::default().interval.0, |rules| rules.interval.0);
+        let mut live_tenant = rules.map(|rules| &rules.tenant);
+        let client = ApiClient::of(&connection, "/api/v1/rules/check")?;
         let files: Vec<Value> = files.iter().map(|(name, text)| json!({ "name": name, "text": text })).collect();
         let mut request = json!({
             "files": files, "since": self.since, "start": self.start, "end": self.end, "step": self.step,
             "interval": format!("{}ms", interval.as_millis()),
         });
         let text_only = |text: &str| if self.json { Ok(()) } else { crate::print(text) };
-        text_only(checked)?;
+        text_only(&checked.text)?;
         let (mut totals, mut took_ms) = ([0; 4], 0.0);
         loop {
             let answer = client.ask(&request, "").await?;
+            if let Some(live) = live_tenant.take().filter(|live| answer["tenant"] != **live) {
+                crate::logs_command::note(&format!(
+                    "warning: this check reads the tenant `{}`, but the running rules read `{live}`; set collector.rules.tenant, \
+                     or check with --tenant {live}",
+                    text(&answer["tenant"])
+                ));
+            }
             for rule in list(&answer, "rules") {
                 crate::print(&if self.json { format!("{rule}\n") } else { shown(rule) })?;
                 let own = [1, count(&rule["evaluations"]), count(&rule["fired"]), u64::from(rule["error"].is_string())];
@@ -113,6 +120,9 @@ pub(super) fn shown(rule: &Value) -> String {
     let (step, interval) = (duration(&rule["step_seconds"]), duration(&rule["interval_seconds"]));
     if step != interval {
         out += &format!("  note: evaluated every {step} instead of every {interval}, so short alerts may be missing\n");
+    }
+    for selector in list(rule, "unmatched") {
+        out += &format!("  note: {} matched no series in this range\n", text(selector));
     }
     if rule["error"].is_string() {
         out += &format!("  incomplete: {}\n", text(&rule["error"]));

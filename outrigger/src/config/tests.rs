@@ -215,3 +215,15 @@ fn a_retention_rule_behind_a_wildcard_for_all_is_refused() {
     let config = read(&text("resource: { shard: 7, audit: true }", "services: ['*']")).unwrap();
     assert_eq!(config.collector.logs.retention_rules[0].resource.values().collect::<Vec<_>>(), ["true", "7"]);
 }
+
+#[test]
+fn an_external_url_without_a_scheme_and_a_pattern_of_resource_labels_are_refused() {
+    for (section, expected) in [
+        ("rules: { external_url: 'outrigger.example:7070' }", "such as https://outrigger.example"),
+        ("metrics: { resource_labels: [service.name, 'k8s.*'] }", "resource_labels[1]"),
+    ] {
+        let mistakes = read(&format!("collector: {{ {section} }}")).unwrap_err().to_string();
+        assert!(mistakes.contains(expected), "{mistakes}");
+    }
+    read("collector: { rules: { external_url: 'https://example.org/outrigger/' } }").unwrap();
+}

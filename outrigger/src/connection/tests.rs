@@ -40,3 +40,19 @@ fn a_certificate_and_its_key_are_named_together() {
     let gone = ConnectionArgs { ca_file: Some("/nowhere/ca.pem".into()), ..ConnectionArgs::default() };
     assert!(told(gone).starts_with("cannot read an authority from /nowhere/ca.pem: "));
 }
+
+#[test]
+fn the_url_of_a_configuration_is_where_this_machine_reaches_its_listener() {
+    let mut config = OutriggerConfig::default();
+    for (listen, url) in [
+        ("0.0.0.0:8080", Some("http://127.0.0.1:8080")),
+        ("[::]:8080", Some("http://[::1]:8080")),
+        ("logs.example:80", Some("http://logs.example:80")),
+        ("127.0.0.1:0", None),
+    ] {
+        config.collector.http.listen = listen.parse().unwrap();
+        assert_eq!(url_of(&config).as_deref(), url);
+    }
+    (config.collector.http.listen, config.tls.certificate_file) = ("10.0.0.1:1".parse().unwrap(), Some("a.pem".into()));
+    assert_eq!(url_of(&config).unwrap(), "https://10.0.0.1:1");
+}

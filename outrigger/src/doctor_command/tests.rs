@@ -26,3 +26,12 @@ fn a_disk_is_timed_and_left_as_it_was() {
     assert!(found.iter().any(|finding| finding.what.contains("a sync takes")), "{found:?}");
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
 }
+
+#[test]
+fn a_receiver_that_refuses_every_alert_is_bad_and_one_that_refuses_some_is_weak() {
+    for (sent, kept, health) in [(0, 2, Health::Bad), (5, 2, Health::Weak), (5, 0, Health::Good)] {
+        let receiver = serde_json::json!({ "sent": sent, "kept": kept, "kept_alerts": [{ "reason": "400 odd" }] });
+        let found = alerts::of_receiver(&receiver);
+        assert_eq!((found.health, found.what.contains("400 odd")), (health, kept > 0), "{found:?}");
+    }
+}

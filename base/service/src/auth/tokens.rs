@@ -167,6 +167,11 @@ impl TokenFile {
         self.entries.load().len()
     }
 
+    /// Whether some token has this scope for this tenant.
+    pub(crate) fn any_permits(&self, scope: Scope, tenant: &basics::TenantName) -> bool {
+        self.entries.load().iter().any(|entry| entry.scopes.has(scope) && entry.tenants.choose(Some(tenant)).is_some())
+    }
+
     /// The token with this digest. All are compared in full, so that timing reveals nothing.
     pub(crate) fn find(&self, presented: &Digest) -> Option<Entry> {
         let entries = self.entries.load();

@@ -112,6 +112,14 @@ fn millis(duration: Duration) -> i64 {
 }
 
 impl ChatBody {
+    /// Its `format` as in the configuration, or `template`.
+    pub(super) fn name(&self) -> String {
+        match self {
+            ChatBody::Ready { format, .. } => serde_json::json!(format).as_str().unwrap_or_default().to_owned(),
+            ChatBody::Template { .. } => "template".to_owned(),
+        }
+    }
+
     /// The headers of a message.
     pub(super) fn headers(&self) -> Vec<(&'static str, &str)> {
         match self {

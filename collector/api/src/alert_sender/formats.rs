@@ -125,7 +125,7 @@ impl ChatFormat {
     fn text_of(self, alert: &Alert) -> String {
         let annotation = |key: &str| alert.annotations.iter().find(|(name, text)| name == key && !text.is_empty());
         let summary = ["summary", "description", "message"].into_iter().find_map(annotation);
-        let summary = summary.map_or_else(|| format!("value {}", alert.value), |(_, text)| text.clone());
+        let summary = summary.map_or_else(|| format!("value {}", rounded(alert.value)), |(_, text)| text.clone());
         let labels = alert.labels.iter().filter(|(name, _)| &**name != "alertname");
         let labels = labels.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ");
         let state = if alert.state == AlertState::Firing { "🔴" } else { "✅" };
@@ -201,4 +201,9 @@ fn card_of(lines: &[Line]) -> Value {
         "type": "message",
         "attachments": [{ "contentType": "application/vnd.microsoft.card.adaptive", "content": card }],
     })
+}
+
+/// To four significant digits, or to a whole number if that has more.
+fn rounded(value: f64) -> f64 {
+    if value.abs() >= 1_000.0 { value.round() } else { format!("{value:.3e}").parse().unwrap_or(value) }
 }

@@ -92,8 +92,12 @@ struct AlertReceiverList {
 
 #[derive(Serialize, JsonSchema)]
 struct AlertReceiver {
-    /// Its number, counting Alertmanagers, then webhooks, then chats, and its address without the path.
+    /// Its key in `collector.rules` and its address without the path: `chats[2] (discord) https://discord.com`.
     receiver: String,
+    /// Whether the last message could not be delivered, and is tried again.
+    failing: bool,
+    /// The last message that failed or was refused, even if later ones were delivered.
+    last_failure: Option<ReceiverFailure>,
     /// Alerts that are not sent yet.
     waiting: u64,
     /// Since the start of the process, like `refused`, `dropped` and `expired`.
@@ -107,6 +111,12 @@ struct AlertReceiver {
     kept: u64,
     /// The newest 100 of them.
     kept_alerts: Vec<RefusedAlert>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct ReceiverFailure {
+    seconds_ago: u64,
+    reason: String,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -160,5 +170,8 @@ fn shown(receiver: &Receiver) -> AlertReceiver {
     let mut unsent = receiver.unsent();
     let AlertCounts { sent, refused, dropped, expired, waiting, kept } = unsent.counts();
     let kept_alerts = unsent.refused.0.iter().rev().take(SHOWN_MAX).map(one).collect();
-    AlertReceiver { receiver: receiver.name.clone(), waiting, sent, refused, dropped, expired, kept, kept_alerts }
+    let last_failure = unsent.last_failure.clone();
+    let last_failure = last_failure.map(|(at, reason)| ReceiverFailure { seconds_ago: at.elapsed().as_secs(), reason });
+    let (receiver, failing) = (receiver.name.clone(), unsent.is_away);
+    AlertReceiver { receiver, failing, last_failure, waiting, sent, refused, dropped, expired, kept, kept_alerts }
 }

@@ -57,6 +57,8 @@ struct RulesCheck<'a> {
     /// Mistakes and warnings in the files. A rule with a mistake is not run.
     problems: Vec<String>,
     range: Range,
+    /// The caller's tenant, whose data was read.
+    tenant: &'a str,
     rules: Vec<CheckedRule<'a>>,
     /// Where to continue; `null` after the last rule.
     next: Option<usize>,
@@ -77,6 +79,8 @@ struct CheckedRule<'a> {
     /// How many were pending and did not fire. The first 500 are listed.
     only_pending: usize,
     alerts: Vec<CheckedAlert<'a>>,
+    /// Up to five selectors that matched no series in the whole range.
+    unmatched: &'a [String],
     /// Why the alerts are incomplete.
     error: Option<&'a str>,
 }
@@ -110,10 +114,12 @@ async fn check(State(state): State<ApiState>, access: Access, request: Request) 
     let body = state.read_body(&access, request.into_body(), BACKTEST_BODY_BYTES_MAX).await?;
     let params = serde_json::from_slice(&body)
         .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not a check of rules: {error}")))?;
-    state.ask(&access, "rules check", params, answer).await
+    let tenant = access.tenant().clone();
+    let work = move |question: &Question<'_>, params| answer(question, params, tenant.as_str());
+    state.ask(&access, "rules check", params, work).await
 }
 
-fn answer(question: &Question<'_>, params: RulesCheckParams) -> Result<Answer, ApiError> {
+fn answer(question: &Question<'_>, params: RulesCheckParams, tenant: &str) -> Result<Answer, ApiError> {
     if question.state.ingest.is_replaying() {
         let message = "data from before a restart is still being read back; try again shortly";
         return Err(ApiError::new(ErrorClass::Overloaded, message));
@@ -161,6 +167,7 @@ fn answer(question: &Question<'_>, params: RulesCheckParams) -> Result<Answer, A
     question.json(&RulesCheck {
         problems: files.iter().flat_map(|file| &file.problems).map(ToString::to_string).collect(),
         range: Range::of(range),
+        tenant,
         rules: outcomes.iter().map(shown).collect(),
         next: Some(params.first + outcomes.len()).filter(|next| *next < backtest.rule_count()),
         took_ms: question.took_ms(),
@@ -200,6 +207,7 @@ fn shown(outcome: &RuleOutcome) -> CheckedRule<'_> {
         fired: outcome.fired,
         only_pending: outcome.only_pending,
         alerts: outcome.alerts.iter().map(alert).collect(),
+        unmatched: &outcome.unmatched,
         error: outcome.error.as_deref(),
     }
 }

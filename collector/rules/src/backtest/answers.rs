@@ -7,10 +7,10 @@
 use super::{Archive, rules_of, times_of};
 use crate::alert::millis;
 use crate::file::RuleFile;
-use crate::limits::{BACKTEST_DEPTH_MAX, BACKTEST_RECORDING_LEVELS};
+use crate::limits::{BACKTEST_DEPTH_MAX, BACKTEST_RECORDING_LEVELS, BACKTEST_SUMMARY_CHARS_MAX};
 use crate::rule::{RuleKind, RuleQuery};
 use crate::search::{Search, Table};
-use model::{FoundSeries, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, STALE, Samples, SeriesError};
+use model::{FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, STALE, Samples, SeriesError};
 use model::{SeriesSelection, SeriesSource};
 use promql::{Alone, Engine, LEVELS_MAX, Series, Steps, Value};
 use std::collections::BTreeMap;
@@ -32,15 +32,30 @@ pub(super) struct Answers<'a> {
     levels: usize,
     /// The recorded series that were found, by their places.
     computed: Mutex<Vec<Arc<Samples>>>,
+    /// The selectors that were looked up, and whether each matched a series.
+    selectors: Mutex<BTreeMap<String, bool>>,
 }
 
 impl<'a> Answers<'a> {
     pub(super) fn new(files: &'a [RuleFile], archive: &'a dyn Archive, stored: Engine<'a>) -> Answers<'a> {
-        Answers { files, archive, stored, within: Vec::new(), levels: 0, computed: Mutex::default() }
+        Answers {
+            files,
+            archive,
+            stored,
+            within: Vec::new(),
+            levels: 0,
+            computed: Mutex::default(),
+            selectors: Mutex::default(),
+        }
+    }
+
+    /// The selectors of the query, and whether each matched a series.
+    pub(super) fn into_selectors(self) -> BTreeMap<String, bool> {
+        self.selectors.into_inner().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The series of a query, each with its samples at these steps.
-    pub(super) fn series(mut self, query: &RuleQuery, steps: Steps) -> Result<Vec<Series>, String> {
+    pub(super) fn series(&mut self, query: &RuleQuery, steps: Steps) -> Result<Vec<Series>, String> {
         let query = match query {
             RuleQuery::Records(search) => return self.rows(search, steps),
             RuleQuery::Metrics(query) => query,
@@ -51,7 +66,7 @@ impl<'a> Answers<'a> {
                 "with its recording rules, a query has more than {LEVELS_MAX} operations inside each other"
             ));
         }
-        match (Engine { source: &self, ..self.stored }).range(query, steps).map_err(|error| error.to_string())?.value {
+        match (Engine { source: &*self, ..self.stored }).range(query, steps).map_err(|error| error.to_string())?.value {
             Value::Matrix(series) => Ok(series),
             Value::Scalar { .. } | Value::Text { .. } | Value::Vector(_) => {
                 unreachable!("a range query gives a matrix")
@@ -153,8 +168,26 @@ fn joined(pieces: &[(Samples, i64)]) -> Samples {
     samples
 }
 
-impl SeriesSource for Answers<'_> {
-    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+/// A selector for people. Its regular expressions are left out, because only their compiled form is known.
+fn text_of(selection: &SeriesSelection) -> String {
+    let (mut metric, mut tests) = ("", Vec::new());
+    for LabelMatcher { name, test, is_negated } in &selection.matchers {
+        match test {
+            LabelTest::Equal(value) if &**name == NAME_LABEL && !is_negated => metric = value,
+            LabelTest::Equal(value) => tests.push(format!("{name}{}={value:?}", if *is_negated { "!" } else { "" })),
+            LabelTest::Pattern(_) => tests.push(format!("{name}{}~…", if *is_negated { "!" } else { "=" })),
+        }
+    }
+    let text = if tests.is_empty() { metric.to_owned() } else { format!("{metric}{{{}}}", tests.join(", ")) };
+    text.chars().take(BACKTEST_SUMMARY_CHARS_MAX).collect()
+}
+
+impl Answers<'_> {
+    fn find_any(
+        &self,
+        selection: &SeriesSelection,
+        watch: &dyn QuestionWatch,
+    ) -> Result<Vec<FoundSeries>, SeriesError> {
         let Some(name) = self.recorded_name(selection) else { return self.stored.source.find(selection, watch) };
         let series = self.record(name, selection);
         let series = series.map_err(|error| SeriesError::Stopped(format!("recording rule {name:?}: {error}")))?;
@@ -164,6 +197,15 @@ impl SeriesSource for Answers<'_> {
             FoundSeries { labels, place: computed.len() as u64 - 1 }
         });
         Ok(found.collect())
+    }
+}
+
+impl SeriesSource for Answers<'_> {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+        let found = self.find_any(selection, watch)?;
+        let mut selectors = self.selectors.lock().unwrap_or_else(PoisonError::into_inner);
+        *selectors.entry(text_of(selection)).or_default() |= !found.is_empty();
+        Ok(found)
     }
 
     fn read(

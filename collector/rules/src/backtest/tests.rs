@@ -167,3 +167,11 @@ fn recording_rules_together_are_no_deeper_than_one_query() {
     assert_eq!(chain(BACKTEST_DEPTH_MAX, 4).fired, 1);
     assert!(chain(BACKTEST_DEPTH_MAX, 60).error.unwrap().contains("operations inside each other"));
 }
+
+#[test]
+fn selectors_that_match_nothing_in_the_whole_range_are_named() {
+    let stored = Stored::of(&[("early", vec![1.0; 3])]);
+    let group = r#"rules: [{ alert: A, expr: 'load > 1 or laod or load{job="erly", pod!~"a.*"}' }]"#;
+    let outcome = run(group, &stored, BACKTEST_CHUNK_STEPS + 100);
+    assert_eq!(outcome.unmatched, ["laod", r#"load{job="erly", pod!~…}"#]);
+}

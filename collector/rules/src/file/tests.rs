@@ -177,3 +177,30 @@ fn the_problems_of_a_file_stay_within_the_memory_that_was_granted() {
 fn the_corpus_of_the_fuzz_target_and_its_neighbours_are_read() {
     testkit::fuzz_corpus::replay("rule_file", testkit::fuzz_corpus::Effort::default(), crate::fuzz::rule_file);
 }
+
+#[test]
+fn a_query_in_another_language_is_told_what_to_write() {
+    let found = |query: &str| problems(&format!("groups:\n- name: g\n  rules:\n  - alert: A\n    {query}")).join("\n");
+    for (query, expected) in [
+        (r#"expr: count_over_time({level="error"}[5m]) > 10"#, r#"warning: alert "A": a range without a metric name"#),
+        ("expr: level>=error service:cart | stats count() as n", "use `search:` in its place"),
+        ("expr: level>=error service:cart", "use `search:` in its place"),
+        (r#"expr: sum(rate({app="a"} |= "x" [5m])) > 1"#, "this looks like LogQL"),
+        (r#"expr: rate({app="a"} != "x" [5m]) > 1"#, "this looks like LogQL"),
+        (r#"search: '{app="a"} |= "x"'"#, "a search is not LogQL; "),
+        (r#"search: sum(count_over_time( {app="a"}[5m])) > 1"#, "a search is not LogQL; "),
+    ] {
+        assert!(found(query).contains(expected), "{query}: {}", found(query));
+    }
+    for query in [
+        r#"expr: rate({__name__=~"a|b"}[5m]) > rate(c[5m])"#,
+        r#"expr: absent({job="a"})"#,
+        r#"search: '"rate({a=\"b\"}[5m])"'"#,
+        "search: level:error timeout | stats count() as n by service | where n > 10",
+    ] {
+        assert_eq!(found(query), "", "{query}");
+    }
+    for query in [r#"expr: sum(up{job=~"a|b"}"#, "expr: up == 0 || down", "expr: up >"] {
+        assert!(found(query).contains("expr: ") && !found(query).contains("search"), "{query}: {}", found(query));
+    }
+}

@@ -22,3 +22,29 @@ fn each_mistake_of_a_chat_names_its_key_and_not_its_address() {
         assert!(!format!("{found:?}").contains("SECRET"), "{found:?}");
     }
 }
+
+#[test]
+fn a_template_is_tried_on_a_sample_alert() {
+    let config = |template| json!({ "url": "https://chat.example", "template": template });
+    for (template, expected) in [
+        ("Alert {{ .Status }}", "is not JSON"),
+        (r#"{"text": "{{ $labels.service }}"}"#, "prints <no value>"),
+        (r#"{"text": "{{ range .Alerts }}{{ .Summary }}{{ end }}"}"#, "prints <no value>"),
+    ] {
+        let found = mistakes(config(template));
+        assert!(
+            matches!(&found[..], [("template", message, _)] if message.contains(expected)),
+            "{template}: {found:?}"
+        );
+    }
+    for (template, has_warning) in [
+        (r#"{"text": "{{ range .Alerts.Firing }}{{ .Labels.pod }} {{ .Value }} {{ .GeneratorURL }}{{ end }}"}"#, false),
+        (r#"{"n": {{ printf "%s" (index .CommonLabels "a.b") }}, "m": "{{ humanize .CommonAnnotations.n }}"}"#, false),
+        (r#"{{ if eq .CommonLabels.severity "page" }}{{ toJson .CommonLabels }}{{ end }}"#, false),
+        (r#"{"text": "{{ query "up" }}"}"#, true),
+    ] {
+        assert_eq!(mistakes(config(template)), [], "{template}");
+        let warning = serde_json::from_value::<ChatConfig>(config(template)).unwrap().warning();
+        assert_eq!(warning.is_some(), has_warning, "{template}: {warning:?}");
+    }
+}

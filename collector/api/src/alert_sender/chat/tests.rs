@@ -162,3 +162,19 @@ fn a_response_says_how_long_to_wait_and_loses_the_key_that_it_repeats() {
         "no /hooks/…?key=… at chat.example"
     );
 }
+
+#[test]
+fn an_alert_without_a_summary_shows_its_value_rounded() {
+    for (value, shown) in [
+        (1.021_016_051_629_985, "1.021"),
+        (-0.000_123_456, "-0.0001235"),
+        (123_456.7, "123457"),
+        (3.0, "3"),
+        (f64::NAN, "NaN"),
+    ] {
+        let mut alert = alert("cart");
+        (alert.value, alert.annotations) = (value, Vec::new());
+        let body = ready("slack").1.of(&[alert], URL).unwrap();
+        assert!(body.contains(&format!("`value {shown}`")), "{body}");
+    }
+}

@@ -9193,6 +9193,8 @@ export interface components {
              * @description Refused alerts that were removed for their age or their memory.
              */
             expired: number;
+            /** @description Whether the last message could not be delivered, and is tried again. */
+            failing: boolean;
             /**
              * Format: uint64
              * @description Refused alerts that are kept now.
@@ -9200,7 +9202,9 @@ export interface components {
             kept: number;
             /** @description The newest 100 of them. */
             kept_alerts: components["schemas"]["RefusedAlert"][];
-            /** @description Its number, counting Alertmanagers, then webhooks, then chats, and its address without the path. */
+            /** @description The last message that failed or was refused, even if later ones were delivered. */
+            last_failure: components["schemas"]["ReceiverFailure"] | null;
+            /** @description Its key in `collector.rules` and its address without the path: `chats[2] (discord) https://discord.com`. */
             receiver: string;
             /** Format: uint64 */
             refused: number;
@@ -9309,6 +9313,8 @@ export interface components {
              * @description More than the interval if evaluations were left out.
              */
             step_seconds: number;
+            /** @description Up to five selectors that matched no series in the whole range. */
+            unmatched: string[];
         };
         ClockSkew: {
             /** @description Such as "the clock of stock is 5 s behind". */
@@ -10363,6 +10369,11 @@ export interface components {
                 string
             ][];
         };
+        ReceiverFailure: {
+            reason: string;
+            /** Format: uint64 */
+            seconds_ago: number;
+        };
         /** @description A log record. */
         Record: {
             attributes?: {
@@ -10629,6 +10640,8 @@ export interface components {
             problems: string[];
             range: components["schemas"]["Range"];
             rules: components["schemas"]["CheckedRule"][];
+            /** @description The caller's tenant, whose data was read. */
+            tenant: string;
             /** Format: double */
             took_ms: number;
         };

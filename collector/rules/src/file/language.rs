@@ -1,0 +1,46 @@
+//! Recognizes a query that is written in another language than its key takes, and says what to write.
+
+/// How a rule of Loki is written as a search.
+pub(super) const LOGQL_EXAMPLE: &str = "`sum by (service_name) (count_over_time({level=\"error\"} |= \"timeout\" [5m])) > 10` \
+    becomes `search: level:error timeout | stats count() as n by service | where n > 10` with `window: 5m`";
+
+/// What to add to the error of an `expr` that is not PromQL; empty unless it looks like a search or like LogQL.
+pub(super) fn hint_for_expr(text: &str) -> String {
+    let outline = outline(text);
+    let has_pipe = outline.replace("||", "").contains('|');
+    if has_selector(&outline) && (has_pipe || outline.contains("}!=\"") || outline.contains("}!~\"")) {
+        return format!(
+            "; this looks like LogQL, and `expr` takes PromQL. For log records use `search:`: {LOGQL_EXAMPLE}"
+        );
+    }
+    if has_pipe || (outline.contains([':', '=']) && !outline.contains(['(', '{', '[']) && !outline.contains("==")) {
+        return "; `expr` takes PromQL. If this is a search of logs or spans, use `search:` in its place".to_owned();
+    }
+    String::new()
+}
+
+/// Whether a `search` is LogQL or PromQL. Read as a search, it would look for the words of that query.
+pub(super) fn is_logql(text: &str) -> bool {
+    has_selector(&outline(text))
+}
+
+fn has_selector(outline: &str) -> bool {
+    (outline.starts_with('{') && !outline.starts_with("{\":")) || (outline.contains("({") && outline.contains('['))
+}
+
+/// The text without white space, and with one `"` for each quoted string.
+fn outline(text: &str) -> String {
+    let (mut out, mut quote, mut letters) = (String::new(), None, text.chars());
+    while let Some(letter) = letters.next() {
+        match (quote, letter) {
+            (Some('"' | '\''), '\\') => drop(letters.next()),
+            (Some(open), _) => quote = (letter != open).then_some(open),
+            (None, '"' | '\'' | '`') => {
+                quote = Some(letter);
+                out.push('"');
+            }
+            (None, _) => out.extend((!letter.is_whitespace()).then_some(letter)),
+        }
+    }
+    out
+}

@@ -1,0 +1,58 @@
+//! Finds rules that cannot be evaluated, and receivers that do not take their alerts.
+
+use super::Finding;
+use crate::config::OutriggerConfig;
+use crate::connection::Connection;
+use crate::credentials::Credentials;
+use crate::logs_command::view::escaped;
+use crate::traces_command::{get, list};
+use serde_json::Value;
+
+/// Failing rules that are listed. The others are counted.
+const RULES_SHOWN_MAX: usize = 10;
+
+/// Leaves out what the collector does not answer, or the token may not read.
+pub(super) async fn look(config: &OutriggerConfig, connection: &Connection) -> Vec<Finding> {
+    let warnings = Credentials::open(config).map(|credentials| config.collector.rules.warnings(&credentials.auth));
+    let mut found: Vec<_> = warnings.unwrap_or_default().into_iter().map(|what| Finding::weak(what, "")).collect();
+    let rules = get(connection, "/api/v1/rules", &[("exclude_alerts", "true".to_owned())], "").await;
+    found.extend(of_rules(&rules.unwrap_or_default()["data"]));
+    let receivers = get(connection, "/api/v1/alerts/receivers", &[], "").await.unwrap_or_default();
+    found.extend(list(&receivers, "receivers").iter().map(of_receiver));
+    found
+}
+
+fn text(value: &Value) -> String {
+    escaped(value.as_str().unwrap_or_default())
+}
+
+fn of_rules(data: &Value) -> Vec<Finding> {
+    let rules = || list(data, "groups").iter().flat_map(|group| list(group, "rules"));
+    let failing: Vec<&Value> = rules().filter(|rule| rule["health"] == "err").collect();
+    let advice = "`outrigger check` finds mistakes in rule files; /api/v1/rules lists all errors";
+    let finding = |rule: &&Value| {
+        Finding::bad(format!("the rule {} fails: {}", text(&rule["name"]), text(&rule["lastError"])), advice)
+    };
+    let mut found: Vec<Finding> = failing.iter().take(RULES_SHOWN_MAX).map(finding).collect();
+    let (more, working) = (failing.len() - found.len(), rules().count() - failing.len());
+    found.extend((more > 0).then(|| Finding::bad(format!("more rules that fail: {more}"), advice)));
+    found.extend((working > 0).then(|| Finding::good(format!("rules without an error: {working}"))));
+    found
+}
+
+pub(super) fn of_receiver(receiver: &Value) -> Finding {
+    let [sent, waiting, kept] = ["sent", "waiting", "kept"].map(|key| receiver[key].as_u64().unwrap_or(0));
+    let name = text(&receiver["receiver"]);
+    if receiver["failing"] == true {
+        let reason = text(&receiver["last_failure"]["reason"]);
+        let advice =
+            "check its address in collector.rules, and that it is running; the alerts are sent once it accepts them";
+        Finding::bad(format!("{name} takes no alerts: {reason}; waiting: {waiting}"), advice)
+    } else if kept > 0 {
+        let what = format!("{name} refused alerts: {}; kept: {kept}", text(&receiver["kept_alerts"][0]["reason"]));
+        let advice = "/api/v1/alerts/receivers lists them, and POST /api/v1/alerts/retry sends them again";
+        if sent == 0 { Finding::bad(what, advice) } else { Finding::weak(what, advice) }
+    } else {
+        Finding::good(format!("{name}: alerts sent: {sent}, waiting: {waiting}"))
+    }
+}
