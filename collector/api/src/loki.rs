@@ -2,7 +2,7 @@
 //!
 //! Always true:
 //! - an error is plain text, as Loki's clients print it;
-//! - an incomplete answer says so in `warnings`;
+//! - an incomplete answer says so in `warnings`, and that of a metric query is an error;
 //! - a query runs under the same turns, deadline and memory as those of the native API.
 //!
 //! Start at [`declare`]. `logql` defines which labels a record has.

@@ -16,7 +16,7 @@ fn open_that_pass(test: &impl ValueTest, slice: Slice<'_>, open: Mask, guard: &Q
         let passed = open.try_retain(|row| match page.text(rows.start + row).filter(|_| is_whole) {
             Some(text) => {
                 guard.spend(WORK_PER_VALUE + text.len())?;
-                Ok(test.text(text))
+                test.guarded_text(text, guard)
             }
             None => {
                 is_whole = false;

@@ -56,7 +56,7 @@ pub(crate) fn body_path(
                 None => Ok(false),
             };
         }
-        Ok(logfmt::find(text, path.text).is_some_and(|word| word_passes(test, &word)))
+        logfmt::find(text, path.text).map_or(Ok(false), |word| word_passes(test, &word, guard))
     })
 }
 
@@ -160,7 +160,7 @@ fn json_passes(test: &impl ValueTest, found: JsonValue<'_>, syntax: Syntax, guar
     Ok(match found {
         JsonValue::Null => test.empty(),
         JsonValue::Bool(flag) => test.bool(flag),
-        JsonValue::Str(text) => test.text(&text),
+        JsonValue::Str(text) => test.guarded_text(&text, guard)?,
         JsonValue::Number(text) => return value_passes(test, &number(text), guard),
         JsonValue::Within(values) => {
             for value in &values {
@@ -178,7 +178,7 @@ fn json_passes(test: &impl ValueTest, found: JsonValue<'_>, syntax: Syntax, guar
                     let text_form = build(text).map(|value| value.to_string()).unwrap_or_default();
                     return stored_passes(test, kind, &text_form, guard);
                 }
-                Syntax::TextForm if text.starts_with("{\"$bytes\":") => test.bytes(text),
+                Syntax::TextForm if text.starts_with("{\"$bytes\":") => test.bytes(text, guard)?,
                 Syntax::TextForm if text.starts_with("{\"$double\":") => {
                     // The three doubles that JSON cannot express.
                     let number = if text.contains("NaN") { f64::NAN } else { f64::INFINITY };
@@ -190,11 +190,11 @@ fn json_passes(test: &impl ValueTest, found: JsonValue<'_>, syntax: Syntax, guar
     })
 }
 
-fn word_passes(test: &impl ValueTest, word: &Word<'_>) -> bool {
+fn word_passes(test: &impl ValueTest, word: &Word<'_>, guard: &QueryGuard) -> Result<bool, Stop> {
     match word {
-        Word::Bare => test.bool(true),
-        Word::Quoted(text) => test.text(text),
-        Word::Plain(text) => test.text(text),
+        Word::Bare => Ok(test.bool(true)),
+        Word::Quoted(text) => test.guarded_text(text, guard),
+        Word::Plain(text) => test.guarded_text(text, guard),
     }
 }
 

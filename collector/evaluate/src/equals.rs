@@ -6,6 +6,7 @@
 use super::memo::Memo;
 use super::number::Number;
 use super::value_test::ValueTest;
+use crate::guard::{QueryGuard, Stop};
 use std::cmp::Ordering;
 use text_index::{Needle, required_word_keys};
 
@@ -54,12 +55,12 @@ impl ValueTest for EqualsTest {
         self.is_number(Number::Double(number))
     }
 
-    fn bytes(&self, text_form: &str) -> bool {
-        *text_form == *self.text || base64_of(text_form) == Some(&*self.text)
+    fn bytes(&self, text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(*text_form == *self.text || base64_of(text_form) == Some(&*self.text))
     }
 
-    fn structured(&self, text_form: &str) -> bool {
-        *text_form == *self.text
+    fn structured(&self, text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(*text_form == *self.text)
     }
 
     fn id(&self, id: &[u8]) -> bool {

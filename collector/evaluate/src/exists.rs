@@ -1,6 +1,7 @@
 //! `field:*`: whether a record has a field at all.
 
 use super::value_test::ValueTest;
+use crate::guard::{QueryGuard, Stop};
 
 /// Passes any value.
 #[derive(Debug, Clone, Copy)]
@@ -23,12 +24,12 @@ impl ValueTest for ExistsTest {
         true
     }
 
-    fn bytes(&self, _text_form: &str) -> bool {
-        true
+    fn bytes(&self, _text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(true)
     }
 
-    fn structured(&self, _text_form: &str) -> bool {
-        true
+    fn structured(&self, _text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(true)
     }
 
     fn empty(&self) -> bool {

@@ -5,6 +5,7 @@
 use super::exact::is_word;
 use super::strings::any_string;
 use super::value_test::ValueTest;
+use crate::guard::{QueryGuard, Stop};
 use core::net::{IpAddr, Ipv4Addr};
 use model::IpRange;
 use std::str::FromStr;
@@ -93,8 +94,8 @@ macro_rules! strings_only {
                 self.is_in(text)
             }
 
-            fn structured(&self, text_form: &str) -> bool {
-                any_string(text_form, |text| self.is_in(text))
+            fn structured(&self, text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
+                Ok(any_string(text_form, |text| self.is_in(text)))
             }
         }
     };

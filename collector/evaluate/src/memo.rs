@@ -69,7 +69,7 @@ impl Passing {
                 Sight::Possible => {
                     let text = strings.value(number);
                     guard.spend(WORK_PER_VALUE + text.len())?;
-                    test.text(text)
+                    test.guarded_text(text, guard)?
                 }
             };
             if passes {

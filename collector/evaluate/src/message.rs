@@ -20,7 +20,7 @@ pub(crate) fn message(
     let passed = candidates.try_retain(|row| {
         guard.spend(WORK_PER_VALUE + columns.body().value(start + row).len())?;
         let message = columns.message(start + row);
-        Ok(!message.is_empty() && test.text(&message))
+        Ok(!message.is_empty() && test.guarded_text(&message, guard)?)
     })?;
     Ok(passed.or(attribute(RecordField::Message.name(), test, slice, candidates.and_not(passed), guard)?))
 }

@@ -6,6 +6,7 @@ use super::equals::{base64_of, bytes_of};
 use super::memo::Memo;
 use super::number::Number;
 use super::value_test::ValueTest;
+use crate::guard::{QueryGuard, Stop};
 use std::collections::HashSet;
 
 /// The values.
@@ -73,12 +74,12 @@ impl ValueTest for OneOfTest {
         self.number(Number::Double(number))
     }
 
-    fn bytes(&self, text_form: &str) -> bool {
-        self.texts.contains(text_form) || base64_of(text_form).is_some_and(|printed| self.texts.contains(printed))
+    fn bytes(&self, text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(self.texts.contains(text_form) || base64_of(text_form).is_some_and(|printed| self.texts.contains(printed)))
     }
 
-    fn structured(&self, text_form: &str) -> bool {
-        self.texts.contains(text_form)
+    fn structured(&self, text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(self.texts.contains(text_form))
     }
 
     fn id(&self, id: &[u8]) -> bool {

@@ -104,6 +104,6 @@ fn texts_that_pass(
     candidates.try_retain(|row| {
         let text = text(row);
         guard.spend(text.len())?;
-        Ok(test.text(&text))
+        test.guarded_text(&text, guard)
     })
 }

@@ -1,6 +1,7 @@
 //! `/regex/`: a regular expression in a text as it was sent.
 //!
-//! Time is linear in the text whatever the expression; how large it becomes is limited where it is compiled.
+//! Time is linear in the text and in the size of the expression, which is limited where it is compiled. A long search
+//! checks the guard on its way: see [`model::InterruptibleRegex`].
 
 mod automaton;
 mod literal;

@@ -22,7 +22,7 @@ use crate::error::QueryError;
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::SPARSE_CANDIDATES;
 use arrow_array::{Array, StringArray};
-use model::{Term, Value, Wildcard};
+use model::{InterruptibleRegex, Term, Value, Wildcard};
 use std::cmp::Ordering;
 use std::sync::Arc;
 use text_index::{Matcher, Needle, compose, part_kept_by_folding};
@@ -45,7 +45,7 @@ enum TextMatcher {
     Term(Box<Matcher>),
     Exact(ExactMatcher),
     Wildcard(WildcardMatcher),
-    Regex(::regex::Regex),
+    Regex(InterruptibleRegex),
 }
 
 impl TextMatcher {
@@ -54,7 +54,7 @@ impl TextMatcher {
             TextMatcher::Term(matcher) => matcher.is_match(text),
             TextMatcher::Exact(matcher) => matcher.is_match(text),
             TextMatcher::Wildcard(matcher) => matcher.is_match(text),
-            TextMatcher::Regex(matcher) => matcher.is_match(text),
+            TextMatcher::Regex(matcher) => matcher.plain().is_match(text),
         }
     }
 }
@@ -83,7 +83,7 @@ impl TextTest {
     }
 
     pub(crate) fn regex(text: &str) -> Result<TextTest, QueryError> {
-        let regex = regex::compile(text)?;
+        let regex = InterruptibleRegex::new(regex::compile(text)?);
         let required = Required::of(text);
         let prefilter = Prefilter::of_text_as_written(required.longest());
         let needles = required.needles();
@@ -136,6 +136,11 @@ impl ValueTest for TextTest {
         self.matcher.is_match(text)
     }
 
+    fn guarded_text(&self, text: &str, guard: &QueryGuard) -> Result<bool, Stop> {
+        let TextMatcher::Regex(regex) = &self.matcher else { return Ok(self.text(text)) };
+        regex.is_match(text, &|work| guard.spend(work))
+    }
+
     fn bool(&self, flag: bool) -> bool {
         self.in_bools[usize::from(flag)]
     }
@@ -148,16 +153,21 @@ impl ValueTest for TextTest {
         self.is_number(Number::Double(number)) || self.matcher.is_match(&Value::Double(number).to_string())
     }
 
-    fn bytes(&self, text_form: &str) -> bool {
+    fn bytes(&self, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
         let printed = if self.is_of_text_form { Some(text_form) } else { base64_of(text_form) };
-        printed.is_some_and(|printed| self.matcher.is_match(printed))
+        printed.map_or(Ok(false), |printed| self.guarded_text(printed, guard))
     }
 
-    fn structured(&self, text_form: &str) -> bool {
+    fn structured(&self, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
         if self.is_of_text_form {
-            return self.matcher.is_match(text_form);
+            return self.guarded_text(text_form, guard);
         }
-        any_string(text_form, |text| self.matcher.is_match(text))
+        let mut last = Ok(false);
+        any_string(text_form, |text| {
+            last = self.guarded_text(text, guard);
+            last != Ok(false)
+        });
+        last
     }
 
     fn id(&self, id: &[u8]) -> bool {

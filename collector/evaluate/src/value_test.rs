@@ -13,8 +13,13 @@ use parts::{StringColumn, Strings, Texts};
 /// An operator with its right-hand side. It is never applied to absent fields. A value fails unless the operator
 /// implements the method for its type.
 pub(crate) trait ValueTest {
-    /// A string.
+    /// A string that is known to be short, such as the name of a level.
     fn text(&self, text: &str) -> bool;
+
+    /// Any string. The caller has counted its bytes; an operator that may take much longer reports the rest.
+    fn guarded_text(&self, text: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(self.text(text))
+    }
 
     /// A bool.
     fn bool(&self, _flag: bool) -> bool {
@@ -32,13 +37,13 @@ pub(crate) trait ValueTest {
     }
 
     /// Bytes, in their text form.
-    fn bytes(&self, _text_form: &str) -> bool {
-        false
+    fn bytes(&self, _text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(false)
     }
 
     /// An array or map, in its text form.
-    fn structured(&self, _text_form: &str) -> bool {
-        false
+    fn structured(&self, _text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(false)
     }
 
     /// An attribute that was sent without a value.
@@ -126,7 +131,7 @@ pub(crate) fn texts_that_pass(
     let others = open.try_retain(|row| {
         let text = column.value(start + row);
         guard.spend(WORK_PER_VALUE + text.len())?;
-        Ok(test.text(text))
+        test.guarded_text(text, guard)
     })?;
     Ok(passed.or(others))
 }
@@ -158,7 +163,7 @@ pub(crate) fn typed_strings_that_pass(
         None => candidates.try_retain(|row| {
             let text = column.value(start + row);
             guard.spend(WORK_PER_VALUE + text.len())?;
-            Ok(test.text(text))
+            test.guarded_text(text, guard)
         }),
     }
 }
@@ -198,15 +203,15 @@ pub(crate) fn stored_passes(
     guard.spend(WORK_PER_VALUE + text.len())?;
     Ok(match kind {
         ValueKind::Empty => test.empty(),
-        ValueKind::Str => test.text(text),
-        ValueKind::Bytes => test.bytes(text),
-        ValueKind::Array | ValueKind::Map => test.structured(text),
+        ValueKind::Str => test.guarded_text(text, guard)?,
+        ValueKind::Bytes => test.bytes(text, guard)?,
+        ValueKind::Array | ValueKind::Map => test.structured(text, guard)?,
         ValueKind::Bool | ValueKind::Int | ValueKind::Double => match Value::parse_text_form(text) {
             Some(Value::Bool(flag)) => test.bool(flag),
             Some(Value::Int(number)) => test.int(number),
             Some(Value::Double(number)) => test.double(number),
             // What the store shows as text is searched as text.
-            _ => test.text(text),
+            _ => test.guarded_text(text, guard)?,
         },
     })
 }
@@ -220,7 +225,7 @@ pub(crate) fn value_passes(test: &impl ValueTest, value: &Value, guard: &QueryGu
         Value::Double(number) => test.double(*number),
         Value::Str(text) => {
             guard.spend(text.len())?;
-            test.text(text)
+            test.guarded_text(text, guard)?
         }
         Value::Bytes(_) | Value::Array(_) | Value::Map(_) => {
             let text = value.to_string();

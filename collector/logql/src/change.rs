@@ -13,8 +13,7 @@ pub(crate) use template::Template;
 
 use crate::entry::{ERROR, Entry};
 use crate::query::Test;
-use model::{Amount, AmountKind};
-use regex::Regex;
+use model::{Amount, AmountKind, InterruptibleRegex, Spend};
 
 /// A stage other than a filter.
 #[derive(Debug, Clone)]
@@ -29,7 +28,7 @@ pub(crate) enum Action {
         /// Labels and their keys; without any, all keys.
         chosen: Vec<(Box<str>, Box<str>)>,
     },
-    Regexp(Regex),
+    Regexp(InterruptibleRegex),
     Pattern(Pattern),
     LineFormat(Template),
     LabelFormat(Vec<LabelFormat>),
@@ -68,8 +67,9 @@ impl Change {
         Change(Action::Logfmt { is_strict: true, chosen: Vec::new() })
     }
 
-    /// Applies the stage. A failure sets the label `__error__`, and keeps the entry.
-    pub fn apply(&self, entry: &mut Entry<'_>) {
+    /// Applies the stage. A failure sets the label `__error__`, and keeps the entry. Regular expressions report their work
+    /// to `spend`; after its error the entry is incomplete.
+    pub fn apply<E>(&self, entry: &mut Entry<'_>, spend: Spend<'_, E>) -> Result<(), E> {
         // Taken out, so that a parser can read it while it adds labels.
         let line = std::mem::take(&mut entry.line);
         let mut new_line = None;
@@ -80,9 +80,10 @@ impl Change {
             }
             Action::Logfmt { chosen, .. } => logfmt::extract(&line, chosen, entry),
             Action::Regexp(regex) => {
-                let found = regex.captures(&line);
-                for name in regex.capture_names().flatten() {
-                    entry.extract(name, found.as_ref().and_then(|found| found.name(name)).map_or("", Into::into));
+                let groups = regex.groups(&line, spend)?;
+                for (number, name) in regex.plain().capture_names().enumerate() {
+                    let Some(name) = name else { continue };
+                    entry.extract(name, groups.get(number).copied().flatten().unwrap_or_default());
                 }
             }
             Action::Pattern(pattern) => pattern.extract(&line, entry),
@@ -100,9 +101,14 @@ impl Change {
                     }
                 }
             }
-            Action::Drop(choices) => entry.labels.retain(|name, (value, _)| !is_chosen(choices, name, value)),
+            Action::Drop(choices) => {
+                for name in chosen(choices, entry, spend)? {
+                    entry.labels.remove(name);
+                }
+            }
             Action::Keep(choices) => {
-                entry.labels.retain(|name, (value, _)| name.starts_with("__error") || is_chosen(choices, name, value));
+                let kept = chosen(choices, entry, spend)?;
+                entry.labels.retain(|name, _| name.starts_with("__error") || kept.contains(&&**name));
             }
             Action::Decolorize => new_line = line.contains('\x1b').then(|| without_colors(&line)),
             Action::Unwrap(name, conversion) => {
@@ -115,6 +121,7 @@ impl Change {
             }
         }
         entry.line = new_line.map_or(line, Into::into);
+        Ok(())
     }
 
     pub(crate) fn may_change_line(&self) -> bool {
@@ -141,9 +148,18 @@ impl Change {
     }
 }
 
-fn is_chosen(choices: &[LabelChoice], name: &str, value: &str) -> bool {
-    let passes = |(test, is_negated): &(Test, bool)| test.passes(value) != *is_negated;
-    choices.iter().any(|choice| *choice.name == *name && choice.test.as_ref().is_none_or(passes))
+/// The names of the choices that the entry's labels meet.
+fn chosen<'c, E>(choices: &'c [LabelChoice], entry: &Entry<'_>, spend: Spend<'_, E>) -> Result<Vec<&'c str>, E> {
+    let mut names = Vec::new();
+    for LabelChoice { name, test } in choices {
+        let is_chosen = match test {
+            Some((Test::Regex(regex), is_negated)) => regex.is_match(entry.label(name), spend)? != *is_negated,
+            Some((test, is_negated)) => test.passes(entry.label(name)) != *is_negated,
+            None => true,
+        };
+        names.extend(is_chosen.then_some(&**name));
+    }
+    Ok(names)
 }
 
 /// Removes sequences such as `ESC[31m`.

@@ -22,7 +22,7 @@ fn apply(logs: &LogQuery, line: &str) {
     let before = entry.bytes();
     for step in logs.plan(&Keys::of(logs.stored_labels())).steps {
         if let Step::Change(change) = step {
-            change.apply(&mut entry);
+            let Ok(()) = change.apply::<std::convert::Infallible>(&mut entry, &|_| Ok(()));
         }
     }
     // The labels of an error are added even without room.

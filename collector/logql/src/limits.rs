@@ -21,8 +21,8 @@ const _: () = assert!(REGEXES_MAX * (REGEX_CACHE_BYTES + 2 * REGEX_USUAL_BYTES) 
 pub const KEYS_PER_LABEL_MAX: usize = 64;
 /// The labels and lines that stages make for one entry. Beyond it nothing is added, and the entry gets `__error__`.
 pub const MADE_BYTES_MAX: usize = 1024 * 1024;
-/// A template makes at most twice the bytes of its record and this many more, with the same outcome beyond. A regular
-/// expression cannot be interrupted, so a query must not turn a short line into a long text for it.
+/// A template makes at most twice the bytes of its record and this many more, with the same outcome beyond. So a query
+/// cannot turn a short line into a long text for the stages that follow.
 pub(crate) const TEMPLATE_MORE_BYTES_MAX: usize = 8 * 1024;
 /// The memory of a label beside its name and value.
 pub(crate) const LABEL_BYTES: usize = 96;

@@ -142,7 +142,9 @@ fn field_filter(field: &Field, test: &Test) -> Option<Filter> {
                 _ => Filter::OneOf { field, values },
             }
         }
-        Test::Regex(regex) => Filter::Regex { target: TextTarget::Printed(field), regex: regex.as_str().into() },
+        Test::Regex(regex) => {
+            Filter::Regex { target: TextTarget::Printed(field), regex: regex.plain().as_str().into() }
+        }
         Test::Compare(comparison, literal) => {
             Filter::Compare { field, comparison: *comparison, literal: literal.clone() }
         }

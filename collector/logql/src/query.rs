@@ -1,8 +1,7 @@
 //! A query as it was read.
 
 use crate::change::Change;
-use model::{Comparison, IpRange, Literal};
-use regex::Regex;
+use model::{Comparison, InterruptibleRegex, IpRange, Literal};
 use std::time::Duration;
 
 /// A query, and what its regular expressions cost.
@@ -138,7 +137,7 @@ pub(crate) enum Condition {
 pub(crate) enum Test {
     OneOf(Vec<Box<str>>),
     /// Anchored at both ends.
-    Regex(Regex),
+    Regex(InterruptibleRegex),
     Compare(Comparison, Literal),
     Ip(IpRange),
 }
@@ -148,7 +147,7 @@ impl Test {
     pub(crate) fn passes(&self, value: &str) -> bool {
         match self {
             Test::OneOf(values) => values.iter().any(|wanted| **wanted == *value),
-            Test::Regex(regex) => regex.is_match(value),
+            Test::Regex(regex) => regex.plain().is_match(value),
             Test::Compare(..) | Test::Ip(_) => false,
         }
     }

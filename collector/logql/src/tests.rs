@@ -26,7 +26,7 @@ fn check(stages: &str, line: &str, want: &str) {
     let mut entry = Entry::of(&record);
     for step in logs(&format!("{{}} {stages}")).plan(&Keys::default()).steps {
         let Step::Change(change) = step else { panic!("{stages} has a filter") };
-        change.apply(&mut entry);
+        change.apply::<()>(&mut entry, &|_| Ok(())).unwrap();
     }
     let parsed = entry.labels().filter(|(name, _, kind)| *kind == LabelKind::Parsed && *name != "__error_details__");
     let mut got: Vec<String> = parsed.map(|(name, value, _)| format!("{name}={value}")).collect();
@@ -164,4 +164,25 @@ fn a_mistake_has_its_position_and_says_what_to_do() {
 #[test]
 fn the_seeds_of_the_fuzz_target_and_their_neighbours_are_handled() {
     replay("logql", Effort::default(), crate::fuzz::logql);
+}
+
+#[test]
+fn a_range_may_have_years() {
+    let range = |text| metric(&format!("rate({{}}[{text}])")).ranges[0].range;
+    assert_eq!((range("1y"), range("2y1w")), (range("365d"), range("737d")));
+    assert!(parse("rate({}[1y1y])").is_err());
+}
+
+#[test]
+fn a_stage_with_a_costly_regular_expression_can_be_stopped() {
+    let record = record(&format!("a={}", "ab".repeat(50_000)));
+    for stage in ["regexp `(?P<x>a)[ab]{1000}c`", "drop a=~`.*a[ab]{1000}c`", "keep a!~`.*a[ab]{1000}c`"] {
+        let mut entry = Entry::of(&record);
+        let steps = logs(&format!("{{}} | logfmt | {stage}")).plan(&Keys::default()).steps;
+        let applied = steps.iter().map(|step| {
+            let Step::Change(change) = step else { panic!("{stage} is a filter") };
+            change.apply(&mut entry, &|_| Err(()))
+        });
+        assert_eq!(applied.collect::<Vec<_>>(), [Ok(()), Err(())], "{stage}");
+    }
 }

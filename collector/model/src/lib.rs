@@ -13,6 +13,7 @@ mod decoded_records;
 mod filter;
 mod histogram;
 mod ids;
+mod interruptible_regex;
 pub mod json;
 pub mod limits;
 pub mod logfmt;
@@ -50,6 +51,7 @@ pub use histogram::{
     coarser_index, exponential_bound, exponential_index,
 };
 pub use ids::{CollectorId, IdError, SpanId, TraceId};
+pub use interruptible_regex::{InterruptibleRegex, Spend};
 pub use message::{LineSyntax, MESSAGE_KEYS, WRAPPERS_MAX, message_in_body};
 pub use peer::{PEER_KEYS, Peer, PeerKind};
 pub use pipe::{ChosenField, GroupColumn, ParseSyntax, Pipe, SortKey, StatColumn, StatFunction, StatGroup};

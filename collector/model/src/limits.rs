@@ -11,6 +11,9 @@ pub const REGEX_PROGRAM_BYTES_MAX: usize = 1024 * 1024;
 /// Highest [`regex_cost`](crate::regex_cost) that is compiled: a few hundredths of a second that cannot be interrupted.
 /// More is refused.
 pub const REGEX_COST_MAX: u64 = 10_000_000;
+/// Most steps of a search that is not interrupted: positions of the expression times bytes of the text. They take about a
+/// tenth of a second. Beyond them [`InterruptibleRegex`](crate::InterruptibleRegex) reads the text in pieces.
+pub const REGEX_STEPS_MAX: usize = 1 << 24;
 /// Most regular expressions of a filter: each may take its program and a cache of the same size.
 pub const REGEXES_MAX: usize = 16;
 

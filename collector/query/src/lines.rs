@@ -125,7 +125,7 @@ impl LineSteps {
                 LineStep::Filter(question) if !question.matches(&EntryRow(&entry), guard)? => return Ok(None),
                 LineStep::Filter(_) => {}
                 LineStep::Change(change) => {
-                    change.apply(&mut entry);
+                    change.apply(&mut entry, &|work| guard.spend(work))?;
                     guard.spend(entry.bytes())?;
                 }
             }

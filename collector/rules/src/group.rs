@@ -30,6 +30,14 @@ pub trait Asker {
     /// A clock that never goes back, for the time limit of templates.
     fn monotonic(&self) -> Duration;
 
+    /// Lets other queries run if it is their turn.
+    ///
+    /// # Errors
+    /// Why templates must end before their own time limit.
+    fn check_limits(&self) -> Result<(), String> {
+        Ok(())
+    }
+
     /// The log records and spans. Where there are none, as in a unit test, every search has no rows.
     fn records(&self) -> Option<&dyn Records> {
         None

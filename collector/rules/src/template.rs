@@ -22,8 +22,7 @@ mod time;
 
 use crate::group::Asker;
 use crate::limits::{QUOTED_NAME_CHARS_MAX, REASON_CHARS_MAX, RULE_TEXT_BYTES_MAX, RULE_TEXT_TIME_MAX};
-use model::LabelSet;
-use regex::Regex;
+use model::{InterruptibleRegex, LabelSet};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -96,7 +95,7 @@ pub(crate) struct Expander<'a> {
     time_ms: i64,
     deadline: Duration,
     bytes_left: usize,
-    regexes: BTreeMap<String, Regex>,
+    regexes: BTreeMap<String, InterruptibleRegex>,
     /// The template is JSON, and what it prints inside a string is escaped.
     is_json: bool,
     /// The first failure.
@@ -123,7 +122,7 @@ impl<'a> Expander<'a> {
     pub(crate) fn expand(&mut self, name: &str, template: &Template, labels: &LabelSet, value: f64) -> String {
         let Some(program) = &template.program else { return template.text.to_string() };
         let data = Value::Data(Arc::new(Data { labels: labels.clone(), external: self.external.clone(), value }));
-        let expanded = execute::run(program, &data, self).and_then(|text| {
+        let expanded = self.asker.check_limits().and_then(|()| execute::run(program, &data, self)).and_then(|text| {
             let left = self.bytes_left.checked_sub(text.len());
             self.bytes_left = left.ok_or(format!("the texts of this rule exceed {RULE_TEXT_BYTES_MAX} bytes"))?;
             Ok(text)
@@ -141,7 +140,7 @@ impl<'a> Expander<'a> {
         if self.asker.monotonic() > self.deadline {
             return Err(format!("the templates of this rule take more than {} s", RULE_TEXT_TIME_MAX.as_secs()));
         }
-        Ok(())
+        self.asker.check_limits()
     }
 }
 

@@ -147,7 +147,7 @@ fn sample(
             true => ("json", Change::json()),
             false => ("logfmt", Change::strict_logfmt()),
         };
-        change.apply(&mut entry);
+        change.apply(&mut entry, &|work| guard.spend(work)).map_err(stopped)?;
         guard.spend(entry.bytes()).map_err(stopped)?;
         for (name, value, kind) in entry.labels() {
             if name.starts_with("__error") || !is_wanted(name, kind) {

@@ -3,16 +3,17 @@
 //! The engine sees each range aggregation as a metric with one sample at every step whose window has lines.
 
 use super::params::invalid;
-use super::selection::Reader;
+use super::selection::{Reader, stopped};
 use crate::answer_text::Answer;
 use crate::error::ApiError;
-use crate::limits::{LOKI_SERIES_MAX, LOKI_WRITING_GRACE};
+use crate::limits::LOKI_SERIES_MAX;
 use crate::prometheus::{PrometheusError, answer};
 use crate::question::Question;
 use basics::Timestamp;
 use logql::{LogqlError, MetricQuery, RangeQuery};
 use model::{FoundSeries, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource, TimeRange};
 use promql::{Engine, PromqlError, Settings, Steps, Value};
+use query::engine::Stop;
 use query::{CountAnswer, SeriesGuard, Windows};
 use std::time::Duration;
 
@@ -58,15 +59,17 @@ fn answered(
     let count = |range: &RangeQuery| {
         let first_end = Timestamp(steps.first_end.0.saturating_sub(range.offset_nanos));
         let windows = Windows { first_end, length: range.range, ..steps };
-        reader.count(&range.logs, range.function, &range.grouping, windows, TimeRange::ALL)
+        let counted = reader.count(&range.logs, range.function, &range.grouping, windows, TimeRange::ALL)?;
+        // An alert would judge partial counts, whatever warning came with them.
+        counted.cut_short.map_or(Ok(counted), |reason| Err(stopped(Stop::CutShort(reason))))
     };
     let ranges = metric.ranges.iter().map(count).collect::<Result<_, _>>()?;
     let (first_ms, step_ms) =
         (steps.first_end.0.div_euclid(1_000_000), i64::try_from(steps.step.as_millis()).unwrap_or(1));
     let steps = Steps { first_ms, last_ms: first_ms + step_ms * i64::from(steps.count - 1), step_ms };
-    // A value must not outlast its step, and counts that were cut short by the deadline are still evaluated.
+    // A value must not outlast its step.
     let settings = Settings { lookback_ms: 1, ..Settings::default() };
-    let watch = question.guard.later(LOKI_WRITING_GRACE).for_series();
+    let watch = question.guard.for_series();
     let engine = Engine { source: &Counted { ranges, steps }, watch: &watch, workers: &watch, settings: &settings };
     let evaluated = evaluate(&engine, &query, steps).map_err(refused)?;
     let series = match &evaluated.value {
@@ -81,7 +84,7 @@ fn answered(
              sum by (…), or fewer series with topk"
         )));
     }
-    answer::write(&promql::Answer { warnings: reader.warnings, infos: Vec::new(), ..evaluated }, question.text())
+    answer::write(&promql::Answer { warnings: Vec::new(), infos: Vec::new(), ..evaluated }, question.text())
 }
 
 /// The results of the range aggregations, as the metrics `_0`, `_1` and so on. Their series carry no name.

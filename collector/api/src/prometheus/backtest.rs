@@ -238,6 +238,10 @@ impl Asker for Stored<'_> {
         self.state.clock.monotonic()
     }
 
+    fn check_limits(&self) -> Result<(), String> {
+        (self.records.guard)().for_series().worked(0).map_err(|error| error.to_string())
+    }
+
     fn records(&self) -> Option<&dyn Records> {
         Some(&self.records)
     }

@@ -7,8 +7,8 @@ use crate::limits::{REGEX_CACHE_BYTES, REGEX_USUAL_BYTES, REGEXES_BYTES_MAX, REG
 use crate::query::{Condition, Test};
 use crate::tokens::Kind;
 use model::limits::{REGEX_BYTES_MAX, REGEX_COST_MAX, REGEX_PROGRAM_BYTES_MAX};
-use model::{Amount, AmountKind, Comparison, IpRange, Literal};
-use regex::{Regex, RegexBuilder};
+use model::{Amount, AmountKind, Comparison, InterruptibleRegex, IpRange, Literal};
+use regex::RegexBuilder;
 
 /// [`Condition::And`] or [`Condition::Or`].
 type Join = fn(Vec<Condition>) -> Condition;
@@ -65,7 +65,7 @@ impl Parser<'_> {
                     return Ok(Condition::Line(expression.into()));
                 }
             };
-            Ok(Condition::Line(parser.regex(expression)?.as_str().into()))
+            Ok(Condition::Line(parser.regex(expression)?.plain().as_str().into()))
         })
     }
 
@@ -188,11 +188,13 @@ impl Parser<'_> {
     }
 
     /// Compiles an expression in the syntax of the crate `regex`.
-    pub(super) fn regex(&mut self, expression: String) -> Result<Regex, String> {
+    pub(super) fn regex(&mut self, expression: String) -> Result<InterruptibleRegex, String> {
         self.count_regex(&expression)?;
         for bytes in [REGEX_USUAL_BYTES, REGEX_PROGRAM_BYTES_MAX] {
             match RegexBuilder::new(&expression).size_limit(bytes).dfa_size_limit(REGEX_CACHE_BYTES).build() {
-                Ok(regex) => return self.hold_regex(bytes, regex.captures_len()).map(|()| regex),
+                Ok(regex) => {
+                    return self.hold_regex(bytes, regex.captures_len()).map(|()| InterruptibleRegex::new(regex));
+                }
                 Err(regex::Error::CompiledTooBig(_)) => {}
                 Err(error) => {
                     let error = error.to_string();

@@ -289,3 +289,28 @@ proptest! {
         prop_assert_eq!(found(&dataset.snapshot, &format!("{{}} |= \"{escaped}\""), 10_000, true), want);
     }
 }
+
+#[test]
+fn a_costly_regular_expression_is_ended_within_one_line() {
+    let long = "ab".repeat(100_000) + "-c";
+    let attributes = vec![("v".into(), text(&long))];
+    let records = [Record { attributes, ..record(&long) }];
+    for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
+        for stage in ["|~ `a[ab]{3000}c`", "| v=~`.*a[ab]{3000}c`", "| regexp `(?P<x>a)[ab]{3000}c` | x=`a`"] {
+            for query in [format!("{{}} {stage}"), format!("{{}} {BARRIER} {stage}")] {
+                let plan = plan_of(&snapshot, &query);
+                let request = LinesRequest { plan: &plan, range: TimeRange::ALL, limit: 1, is_forward: false };
+                // All else that the query does takes fewer looks at the clock.
+                let answer = lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap();
+                assert_eq!(answer.cut_short, Some(CutShort::Deadline), "{query}");
+            }
+        }
+        let request = LinesRequest {
+            plan: &plan_of(&snapshot, &format!("{{}} {BARRIER} |~ `a[ab]c`")),
+            range: TimeRange::ALL,
+            limit: 1,
+            is_forward: false,
+        };
+        assert_eq!(lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap().cut_short, None);
+    }
+}

@@ -9,8 +9,7 @@ use super::cell::Cell;
 use super::view::View;
 use crate::limits::PARSED_FIELDS_MAX;
 use evaluate::{QueryError, QueryGuard, Stop, compile_regex, json_fields, logfmt_fields};
-use model::{Attributes, Field, ParseSyntax, Value};
-use regex::Regex;
+use model::{Attributes, Field, InterruptibleRegex, ParseSyntax, Value};
 use std::sync::Arc;
 
 /// A pipe that makes fields.
@@ -23,7 +22,7 @@ pub(crate) struct Parse {
 #[derive(Debug)]
 enum How {
     /// An expression and its named groups by their numbers.
-    Regex(Regex, Vec<(usize, Arc<Field>)>),
+    Regex(InterruptibleRegex, Vec<(usize, Arc<Field>)>),
     Json,
     Logfmt,
 }
@@ -37,7 +36,7 @@ impl Parse {
                 let regex = compile_regex(text)?;
                 let names = regex.capture_names().enumerate();
                 let named = names.filter_map(|(number, name)| Some((number, named(name?)))).collect();
-                How::Regex(regex, named)
+                How::Regex(InterruptibleRegex::new(regex), named)
             }
         };
         Ok(Parse { from: from.cloned().unwrap_or(Field::Body), how })
@@ -59,10 +58,10 @@ impl Parse {
         guard.spend(text.len())?;
         match &self.how {
             How::Regex(regex, named) => {
-                let Some(found) = regex.captures(&text) else { return Ok(()) };
+                let groups = regex.groups(&text, &|work| guard.spend(work))?;
                 for (number, field) in named {
-                    if let Some(piece) = found.get(*number) {
-                        view.make(field.clone(), Cell::Value(Value::Str(piece.as_str().into())));
+                    if let Some(&Some(piece)) = groups.get(*number) {
+                        view.make(field.clone(), Cell::Value(Value::Str(piece.into())));
                     }
                 }
             }

@@ -7,6 +7,8 @@ use crate::limits::{DEPTH_MAX, EXPANSION_BYTES_MAX, EXPANSION_QUERIES_MAX, EXPAN
 
 /// Steps between two looks at the clock. Templates with fewer steps are expanded even after the deadline.
 const STEPS_PER_CHECK: usize = 1_024;
+/// The same for the bytes that a template handles.
+const BYTES_PER_CHECK: usize = 64 * 1_024;
 
 /// How a list of nodes ended.
 #[derive(PartialEq)]
@@ -75,11 +77,12 @@ impl<'p> Machine<'p, '_> {
     }
 
     fn charge(&mut self, bytes: usize) -> Result<(), String> {
+        let checks = self.bytes / BYTES_PER_CHECK;
         self.bytes = self.bytes.saturating_add(bytes);
         if self.bytes > EXPANSION_BYTES_MAX {
             return Err(format!("the template handles more than {EXPANSION_BYTES_MAX} bytes"));
         }
-        Ok(())
+        if self.bytes / BYTES_PER_CHECK > checks { self.expander.check_deadline() } else { Ok(()) }
     }
 
     fn nested<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T, String>) -> Result<T, String> {

@@ -7,14 +7,16 @@ use super::{Expander, humanize, notification, time};
 use crate::group::{number_of, points_of};
 use crate::limits::{DEPTH_MAX, REGEXES_MAX, TEXT_BYTES_MAX};
 use core::net::IpAddr;
-use model::LabelSet;
-use model::limits::REGEX_PROGRAM_BYTES_MAX;
+use model::limits::{REGEX_COST_MAX, REGEX_PROGRAM_BYTES_MAX, REGEX_STEPS_MAX};
+use model::{InterruptibleRegex, LabelSet};
 use promql::Query;
-use regex::{Regex, RegexBuilder};
+use regex::RegexBuilder;
 use std::sync::Arc;
 
 /// Matches of `reReplaceAll` between two looks at the clock.
 const MATCHES_PER_CHECK: usize = 64;
+/// A search that may take more steps than this is preceded by a look at the clock.
+const CHEAP_SEARCH_STEPS: usize = 64 * 1_024;
 
 #[rustfmt::skip]
 pub(super) const NAMES: &[&str] = &[
@@ -39,7 +41,10 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
         }
         ("value", [of]) => return Ok(Value::Float(sample(of)?.1)),
         ("args", _) => return args(arguments),
-        ("match", [pattern, text]) => return Ok(Value::Bool(regex(pattern, expander)?.is_match(text.as_text()?))),
+        ("match", [pattern, text]) => {
+            let text = text.as_text()?;
+            return Ok(Value::Bool(regex(pattern, text, expander)?.plain().is_match(text)));
+        }
         ("now", []) => return Ok(Value::Float(expander.time_ms as f64 / 1e3)),
         ("toTime", [seconds]) => return time::of_seconds(number(seconds)?),
         ("toDuration", [seconds]) => return Ok(Value::Duration(time::nanos(number(seconds)?)?)),
@@ -52,7 +57,7 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
         ("label", [label, of]) => sample(of)?.0.get(label.as_text()?).to_owned(),
         ("strvalue", [of]) => sample(of)?.0.get("__value__").to_owned(),
         ("reReplaceAll", [pattern, replacement, text]) => {
-            regex(pattern, expander)?;
+            regex(pattern, text.as_text()?, expander)?;
             replaced(&expander.regexes[pattern.as_text()?], text.as_text()?, replacement.as_text()?, expander)?
         }
         ("join", [separator, list]) => {
@@ -133,27 +138,42 @@ fn args(values: &[Value]) -> Result<Value, String> {
     Ok(Value::Arguments(entries.into()))
 }
 
-fn regex<'e>(pattern: &Value, expander: &'e mut Expander<'_>) -> Result<&'e Regex, String> {
+/// Refuses a pattern whose search in this text could not be ended in time.
+fn regex<'e>(pattern: &Value, text: &str, expander: &'e mut Expander<'_>) -> Result<&'e InterruptibleRegex, String> {
     let pattern = pattern.as_text()?;
     if !expander.regexes.contains_key(pattern) {
         expander.check_deadline()?;
-        let compiled = RegexBuilder::new(pattern).size_limit(REGEX_PROGRAM_BYTES_MAX).build();
+        let compile = || RegexBuilder::new(pattern).size_limit(REGEX_PROGRAM_BYTES_MAX).build().ok();
+        let compiled = (model::regex_cost(pattern) <= REGEX_COST_MAX).then(compile).flatten();
         let compiled =
-            compiled.map_err(|_| format!("{pattern:?} is not a valid regular expression, or is too large"))?;
+            compiled.ok_or_else(|| format!("{pattern:?} is not a valid regular expression, or is too large"))?;
         if expander.regexes.len() == REGEXES_MAX {
             expander.regexes.clear();
         }
-        expander.regexes.insert(pattern.to_owned(), compiled);
+        expander.regexes.insert(pattern.to_owned(), InterruptibleRegex::new(compiled));
     }
-    Ok(&expander.regexes[pattern])
+    let regex = &expander.regexes[pattern];
+    let steps = regex.steps_with_groups(text);
+    if steps > REGEX_STEPS_MAX {
+        return Err(format!("the regular expression is too large for a text of {} bytes; repeat less", text.len()));
+    }
+    if steps > CHEAP_SEARCH_STEPS {
+        expander.check_deadline()?;
+    }
+    Ok(regex)
 }
 
 /// Each match may be replaced by several copies of the whole text, and the result may be replaced again.
-fn replaced(regex: &Regex, text: &str, replacement: &str, expander: &Expander<'_>) -> Result<String, String> {
+fn replaced(
+    regex: &InterruptibleRegex,
+    text: &str,
+    replacement: &str,
+    expander: &Expander<'_>,
+) -> Result<String, String> {
     let (mut out, mut behind, references) = (String::new(), 0, replacement.matches('$').count());
-    for (count, found) in (1usize..).zip(regex.captures_iter(text)) {
+    for (count, found) in (1usize..).zip(regex.plain().captures_iter(text)) {
         // The search for each match may read all of the remaining text.
-        if count.is_multiple_of(MATCHES_PER_CHECK) {
+        if count.is_multiple_of(MATCHES_PER_CHECK) || regex.steps_with_groups(text) > CHEAP_SEARCH_STEPS {
             expander.check_deadline()?;
         }
         let whole = found.get_match();

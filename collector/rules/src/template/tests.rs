@@ -8,6 +8,8 @@ use std::cell::Cell;
 struct NoSeries {
     query_time: Duration,
     now: Cell<Duration>,
+    /// The limit of the caller.
+    timeout: Option<Duration>,
 }
 
 impl Asker for NoSeries {
@@ -18,6 +20,10 @@ impl Asker for NoSeries {
 
     fn monotonic(&self) -> Duration {
         self.now.get()
+    }
+
+    fn check_limits(&self) -> Result<(), String> {
+        if self.timeout.is_some_and(|timeout| self.now.get() > timeout) { Err("timed out".to_owned()) } else { Ok(()) }
     }
 }
 
@@ -127,4 +133,28 @@ fn a_replacement_with_many_matches_ends_at_the_deadline() {
     let slow = NoSeries { query_time: Duration::from_secs(11), ..NoSeries::default() };
     let text = "{{ reReplaceAll ` ` `` `a b` }}{{ $x := query `1` }}{{ printf `%999s` `` | reReplaceAll ` ` `` }}";
     assert!(expanded_by(&slow, text).contains("more than 10 s"));
+}
+
+#[test]
+fn every_kind_of_long_work_ends_at_the_timeout_of_the_caller() {
+    for work in [
+        "{{ range 2000 }}{{ end }}",
+        "{{ range 9 }}{{ $x := printf `%9999s` `` }}{{ end }}",
+        "{{ printf `%999s` `` | match `a{900}` }}",
+    ] {
+        let text = "{{ match `a{900}` `` }}{{ $x := query `1` }}".to_owned() + work;
+        let after = |seconds| {
+            let (query_time, timeout) = (Duration::from_secs(seconds), Some(Duration::from_secs(3)));
+            expanded_by(&NoSeries { query_time, timeout, ..NoSeries::default() }, &text)
+        };
+        assert!(after(2).starts_with("false") && after(4).contains("timed out"), "{work}");
+    }
+    let late = NoSeries { now: Duration::from_secs(1).into(), timeout: Some(Duration::ZERO), ..NoSeries::default() };
+    assert!(expanded_by(&late, "{{ 1 }}").contains("timed out"));
+}
+
+#[test]
+fn a_regular_expression_that_would_take_seconds_is_refused() {
+    assert!(expanded("{{ printf `%9999s` `` | match `a[ab]{3000}c` }}").contains("too large for a text of 9999 bytes"));
+    assert!(expanded(&format!("{{{{ match `(?i){}` `` }}}}", r"[\s\S]".repeat(20))).contains("<error"));
 }

@@ -3,7 +3,7 @@
 //! As in Tempo, a regular expression must match the whole value, and `!=` and `!~` need the attribute to exist.
 
 use super::attribute::Subject;
-use super::token::Token;
+use super::token::{Token, with_leading_zero};
 use super::{only_or, unsupported};
 use crate::error::SearchLangError;
 use crate::regex::{self, Cost};
@@ -116,6 +116,8 @@ pub(super) fn compare(
     (value, span): (Token<'_>, Range<usize>),
     cost: &mut Cost,
 ) -> Result<Condition, SearchLangError> {
+    let number = if let Token::Word(word) = value { with_leading_zero(word) } else { None };
+    let value = number.as_deref().map_or(value, Token::Word);
     if !value.is_value() {
         return Err(unsupported(span, "comparisons of two attributes (texts are in quotes)"));
     }

@@ -29,6 +29,7 @@ fn selectors_are_the_filters_of_our_own_search() {
         "status=error OR (kind=server duration>=1.5s)",
     );
     check("{ !(span.http.status_code < 500) && -1.5 < .x }", "NOT http.status_code<500 x>-1.5");
+    check("{ duration > .5s && -.25 < .x && .5xx = .5 }", r#"duration>0.5s x>-0.25 "5xx"=0.5"#);
     check("{ status != error && kind = unspecified }", "NOT status=error NOT kind:*");
     check(r#"{ span."my \"key\"".b = "a\\b" }"#, r#""my \"key\".b"="a\\b""#);
     check("{ .a != 1 } | { .b = nil } | { resource.c/d != nil }", "a:* NOT a=1 NOT b:* c/d:*");

@@ -1,6 +1,7 @@
 //! Splits TraceQL into signs, words and texts.
 
 use crate::error::SearchLangError;
+use model::Amount;
 use std::ops::Range;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,14 +39,23 @@ impl Token<'_> {
     pub(super) fn is_value(&self) -> bool {
         match self {
             Token::Sign(_) => false,
-            Token::Word(word) => KEYWORDS.contains(word) || is_numeric(word),
+            Token::Word(word) => KEYWORDS.contains(word) || is_numeric(word) || with_leading_zero(word).is_some(),
             Token::Text(_) => true,
         }
     }
 }
 
 fn is_numeric(text: &str) -> bool {
-    text.strip_prefix('-').unwrap_or(text).starts_with(|first: char| first.is_ascii_digit())
+    let unsigned = text.strip_prefix("-.").or(text.strip_prefix('-')).unwrap_or(text);
+    unsigned.starts_with(|first: char| first.is_ascii_digit())
+}
+
+/// `0.5s` for `.5s`. `None` for any other word, such as the attribute `.5xx`.
+pub(super) fn with_leading_zero(word: &str) -> Option<String> {
+    let (sign, fraction) = word.split_once('.').filter(|(sign, _)| matches!(*sign, "" | "-"))?;
+    let is_fraction = fraction.starts_with(|first: char| first.is_ascii_digit());
+    let whole = is_fraction.then(|| format!("{sign}0.{fraction}"))?;
+    (whole.parse::<f64>().is_ok() || Amount::parse(&whole).is_some()).then_some(whole)
 }
 
 pub(super) fn tokens(text: &str) -> Result<Vec<(Token<'_>, Range<usize>)>, SearchLangError> {
