@@ -178,9 +178,11 @@ fn is_of_another(series: &Series, point: Interval, (has_fallen, has_instance): (
         return false;
     }
     let moved_ms = point.start_ms - before.start_ms;
-    // Replicas often start within the jitter of each other, but the total of one writer does not fall.
+    // Replicas often start within the jitter of each other, but then they also send together. One writer does not,
+    // and its total does not fall.
     if moved_ms.abs() <= START_JITTER_MS {
-        return has_fallen && moved_ms != 0 && point.time_ms >= before.time_ms;
+        let sends_together = (point.time_ms - before.time_ms).abs() <= START_JITTER_MS;
+        return moved_ms != 0 && (sends_together || (has_fallen && point.time_ms >= before.time_ms));
     }
     let moves_along = (moved_ms - (point.time_ms - before.time_ms)).abs() <= START_JITTER_MS;
     if moved_ms < 0 {

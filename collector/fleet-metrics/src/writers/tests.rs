@@ -59,6 +59,19 @@ fn two_replicas_count_what_each_has_added_whichever_comes_first() {
 }
 
 #[test]
+fn replicas_that_start_and_send_together_are_told_apart_under_an_even_load() {
+    let fleet = Fleet::new();
+    for total in 1..=6 {
+        for pause_ms in [200, 9_800] {
+            let sent = point(0, PointValue::Int(total)).since(Duration::from_secs(10 * total.unsigned_abs()));
+            fleet.send(&[head("orders", "", COUNTER)], vec![sent]);
+            fleet.pass(Duration::from_millis(pause_ms));
+        }
+    }
+    assert_eq!(counted(&fleet, "orders_total"), (2, 12.0));
+}
+
+#[test]
 fn replicas_that_have_just_started_count_from_0() {
     check(&rounds(&[(-30_000, 7), (-10_000, 9), (-50_000, 3)], 3), 3, 19.0 + 6.0);
 }
