@@ -34,8 +34,8 @@ use service::openapi::Operation;
 pub(crate) use backtest::declare as declare_rules_check;
 pub(crate) use delete::declare as declare_delete;
 pub(crate) use error::PrometheusError;
-pub(crate) use params::Params;
 pub(crate) use otel_names::names_of as otlp_names_of;
+pub(crate) use params::Params;
 
 /// Answers a query of this API, with errors in Prometheus' envelope too.
 async fn ask(

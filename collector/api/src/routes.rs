@@ -18,8 +18,8 @@ use crate::slots::Slots;
 use crate::view_store::ViewStore;
 use crate::{
     advice, backup, bridges, findings, fleet, ingest_page, jaeger, journey, logs_context, logs_delete, logs_export,
-    logs_field_values, logs_fields, logs_histogram, logs_patterns, logs_query, logs_search, logs_tail, loki, prometheus,
-    refused_requests, saved_views, services, traces,
+    logs_field_values, logs_fields, logs_histogram, logs_patterns, logs_query, logs_search, logs_tail, loki,
+    prometheus, refused_requests, saved_views, services, traces,
 };
 use axum::Router;
 use axum::extract::FromRequestParts;
