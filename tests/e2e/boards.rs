@@ -42,6 +42,13 @@ pub(crate) struct Question {
     links: Vec<String>,
 }
 
+impl Question {
+    /// True for LogQL, which Prometheus' API does not answer.
+    pub(crate) fn is_of_logs(&self) -> bool {
+        self.source == LOGS
+    }
+}
+
 /// All questions of a board, with every variable at "All".
 pub(crate) fn questions(path: &Path) -> Vec<Question> {
     let board: Value = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
@@ -457,7 +464,7 @@ fn prometheus_counts_each_request_of_the_fleet_and_every_panel_has_data() {
     for path in board_files() {
         let is_of_fleet = ["services.json", "gateway.json"].iter().any(|name| path.ends_with(name));
         for question in questions(&path) {
-            if question.source == LOGS {
+            if question.is_of_logs() {
                 finds_lines(&process, &question);
                 continue;
             }
@@ -473,7 +480,7 @@ fn prometheus_counts_each_request_of_the_fleet_and_every_panel_has_data() {
     let traced =
         get(process.web, "/api/v1/logs/search?q=trace_id:*&limit=1", NETWORK_DEADLINE).unwrap().json().unwrap();
     for question in questions_of_spans(traced["records"][0]["trace_id"].as_str().unwrap()) {
-        if question.source == LOGS {
+        if question.is_of_logs() {
             finds_lines(&process, &question);
             continue;
         }

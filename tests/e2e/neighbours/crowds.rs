@@ -34,9 +34,10 @@ pub(super) fn send_spans(place: &Place) {
     }
 }
 
-/// Twenty people open the board of services. Their time ranges differ, so they share no answer.
+/// Twenty people open the charts of the board of services. Their time ranges differ, so they share no answer.
 pub(super) fn open_board(place: &Place) -> Served {
-    let questions = questions(&repository().join("dashboards/services.json"));
+    let mut questions = questions(&repository().join("dashboards/services.json"));
+    questions.retain(|question| !question.is_of_logs());
     let now = UNIX_EPOCH.elapsed().unwrap().as_secs();
     let bodies = (0..PEOPLE * CONNECTIONS_PER_PERSON).map(|number| {
         let start = now - 3_600 - 15 * (number / CONNECTIONS_PER_PERSON) as u64;
