@@ -4,7 +4,6 @@
 //! cannot rule that out. These bits can: variables are mostly numbers and ids, and attributes are names of few words,
 //! so they seldom hold all trigrams of another word.
 
-use crate::ascii_block::{AsciiBlock, BLOCK_BYTES, bits_from, first_run};
 use crate::error::{StoredError, number_at};
 use crate::fold::fold;
 use crate::matcher::Needle;
@@ -39,15 +38,28 @@ impl LetterTrigrams {
 
     /// Adds the trigrams of a text.
     pub fn insert(&mut self, text: &str) {
-        let mut take = |trigram: u16| {
-            let (byte, bit) = (usize::from(trigram / 8), trigram % 8);
-            self.bits[byte] |= 1 << bit;
-        };
         match text.is_ascii() {
-            true if text.len() <= BLOCK_BYTES => for_each_trigram_of_block(text.as_bytes(), &mut take),
-            true => for_each_trigram(text.as_bytes(), &mut take),
-            false => for_each_trigram(fold(text).as_bytes(), &mut take),
+            true => for_each_trigram(text.as_bytes(), &mut |trigram| self.set(trigram)),
+            false => for_each_trigram(fold(text).as_bytes(), &mut |trigram| self.set(trigram)),
         }
+    }
+
+    /// Adds the trigrams of a word of lower-case ASCII letters and digits, given as a little-endian number.
+    #[inline]
+    pub(crate) fn insert_short_word(&mut self, word: u128) {
+        // Letters have this bit, and digits lack it.
+        let letters = word & u128::from_le_bytes([0x40; 16]);
+        let mut starts = letters & (letters >> 8) & (letters >> 16);
+        while starts != 0 {
+            let three = &word.to_le_bytes()[starts.trailing_zeros() as usize / 8..][..3];
+            self.set(three.iter().fold(0, |number, letter| number * 26 + u16::from(letter - b'a')));
+            starts &= starts - 1;
+        }
+    }
+
+    #[inline]
+    fn set(&mut self, trigram: u16) {
+        self.bits[usize::from(trigram / 8)] |= 1 << (trigram % 8);
     }
 
     /// False when one of the trigrams is in no text that was added.
@@ -97,20 +109,7 @@ pub(crate) fn trigrams_of(folded: &str) -> Vec<u16> {
     trigrams
 }
 
-/// The trigrams of a short ASCII text. Most variables have no three letters in a row, which is quick to check.
-fn for_each_trigram_of_block(text: &[u8], each: &mut dyn FnMut(u16)) {
-    let block = AsciiBlock::of(text);
-    let mut places = block.three_letters();
-    while let Some(run) = first_run(places) {
-        places = bits_from(places, run.end);
-        for place in run {
-            let letters = text[place..place + 3].iter();
-            each(letters.fold(0, |number, letter| number * 26 + NUMBERS[usize::from(*letter)]));
-        }
-    }
-}
-
-fn for_each_trigram(text: &[u8], each: &mut dyn FnMut(u16)) {
+fn for_each_trigram(text: &[u8], each: &mut impl FnMut(u16)) {
     // The last letters as a number in base 26, and how many there were in a row.
     let (mut number, mut row) = (0, 0);
     for byte in text {

@@ -26,7 +26,6 @@
 //!
 //! Start at [`Matcher`], then [`Splitter`].
 
-mod ascii_block;
 mod character;
 mod compose;
 mod error;
@@ -38,6 +37,7 @@ pub mod limits;
 mod matcher;
 mod name_index;
 mod name_key;
+mod plain_text;
 mod readings;
 mod shape_forms;
 mod shape_index;
@@ -46,6 +46,7 @@ mod shape_table;
 mod shape_text;
 mod splitter;
 mod variable_form;
+mod word_collector;
 mod word_index;
 mod word_keys;
 mod word_set;
@@ -61,13 +62,14 @@ pub use name_index::{NameIndex, NameIndexBuilder, NameIndexError, NameMatch};
 pub use readings::{any_reading, has_escapes};
 pub use shape_forms::ShapeForms;
 pub use shape_index::{ShapeAnswer, ShapeIndex, ShapeList};
-pub use shape_matcher::{NEEDLES_MAX, NeedleSet, ShapeMatcher, ShapeNeedle, ShapeVerdict};
+pub use shape_matcher::{EscapedWords, NEEDLES_MAX, NeedleSet, ShapeMatcher, ShapeNeedle, ShapeVerdict};
 pub use shape_table::{ShapeTable, SortedShapes};
 pub use shape_text::{ShapePiece, ShapeText};
 pub use splitter::{PLACEHOLDER, SPLITTER_VERSION, Split, Splitter};
 pub use variable_form::{CharacterSet, VariableForm};
+pub use word_collector::WordCollector;
 pub use word_keys::{
-    for_each_key_in_variables, for_each_word_key, for_each_word_key_as_written, key_of_plain_word, required_word_keys,
+    for_each_key_behind_escapes, for_each_key_in_variables, for_each_word_key, for_each_word_key_as_written, key_of_plain_word, required_word_keys,
 };
 pub use word_set::WordSet;
 pub use words::words;

@@ -34,7 +34,7 @@ pub(crate) enum Readings {
 /// Most readings of a text.
 const READINGS_MAX: usize = 4;
 
-const ESCAPE: u8 = 0x1b;
+pub(crate) const ESCAPE: u8 = 0x1b;
 /// The combining class that only U+0345 has.
 const IOTA_BELOW: u8 = 240;
 

@@ -6,7 +6,7 @@
 
 use crate::error::{StoredError, length_at, number_at};
 use crate::limits::{FORMS_MAX, FORMS_PER_SHAPE_MAX, MERGED_SHAPES};
-use crate::splitter::{PLACEHOLDER_BYTE, SPLITTER_VERSION};
+use crate::splitter::{PLACEHOLDER_BYTE, SPLITTER_VERSION, Split};
 use crate::variable_form::{CharacterSet, KNOWN_BYTES_MAX, VariableForm};
 use memchr::memchr_iter;
 
@@ -36,6 +36,22 @@ impl ShapeForms {
             }
             None if self.is_new(shape) => self.put(shape, variables.map(VariableForm::of)),
             None => {}
+        }
+    }
+
+    /// Like [`ShapeForms::widen`]. Nearly all variables are short and covered already, which is quick to see.
+    pub(crate) fn widen_by(&mut self, shape: u32, split: Split<'_>) {
+        let (Some(plain), Some(range)) = (split.plain, self.range(shape)) else {
+            return self.widen(shape, split.variables());
+        };
+        for (form, variable) in self.forms[range].iter_mut().zip(split.ranges) {
+            let is_covered = variable.len() <= KNOWN_BYTES_MAX && {
+                let value = u64::try_from(plain.short(variable.clone())).unwrap_or_default();
+                form.covers_short(value, variable.len())
+            };
+            if !is_covered {
+                form.widen(&split.text()[variable.clone()]);
+            }
         }
     }
 

@@ -78,7 +78,7 @@ impl ShapeTable {
     /// Like [`ShapeTable::number`] for a text's shape; if it gets a number, its variables are added to the forms.
     pub fn take(&mut self, split: Split<'_>) -> Option<u32> {
         let number = self.number(split.shape)?;
-        self.forms.widen(number, split.variables());
+        self.forms.widen_by(number, split);
         Some(number)
     }
 

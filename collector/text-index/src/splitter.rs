@@ -11,15 +11,12 @@
 //!
 //! A shape never leaves the text's words out: each is a word of the shape or of a variable.
 //!
-//! Most texts are plain ASCII. Their words are found eight bytes at a time ([`word_masks`]), with the same outcome.
-
-mod word_masks;
+//! Most texts are plain ASCII. Their words are found by [`PlainText`], with the same outcome.
 
 use crate::character::{CharacterKind, character_kind, is_settled};
-use memchr::memchr_iter;
+use crate::plain_text::PlainText;
 use std::ops::Range;
 use unicode_normalization::char::canonical_combining_class;
-use word_masks::WordMasks;
 
 /// The stored version of the rules for splitting, words and folding. It changes when any text is split differently.
 pub const SPLITTER_VERSION: u32 = 1;
@@ -34,14 +31,19 @@ pub(crate) const PLACEHOLDER_BYTE: u8 = 0x1a;
 pub struct Splitter {
     shape: String,
     variables: Vec<Range<usize>>,
-    masks: WordMasks,
+    plain: PlainText,
+    /// The shape of a plain text, followed by leftovers.
+    plain_shape: Vec<u8>,
 }
 
 /// A text with its shape and its variables.
 #[derive(Debug, Clone, Copy)]
 pub struct Split<'a> {
     text: &'a str,
-    variables: &'a [Range<usize>],
+    /// Where the variables are.
+    pub(crate) ranges: &'a [Range<usize>],
+    /// The text again, if it is plain.
+    pub(crate) plain: Option<&'a PlainText>,
     /// The text with [`PLACEHOLDER`] for each variable.
     pub shape: &'a str,
 }
@@ -55,7 +57,7 @@ impl<'a> Split<'a> {
     /// The variables in their order.
     pub fn variables(&self) -> impl ExactSizeIterator<Item = &'a str> + use<'a> {
         let text = self.text;
-        self.variables.iter().map(move |range| &text[range.clone()])
+        self.ranges.iter().map(move |range| &text[range.clone()])
     }
 }
 
@@ -68,20 +70,15 @@ impl Splitter {
     /// Splits a text. `None` when a variable is bordered by a character that may compose or change places with its
     /// neighbours: such a text is kept without a shape. A text of ASCII always has one.
     pub fn split<'a>(&'a mut self, text: &'a str) -> Option<Split<'a>> {
-        self.shape.clear();
-        self.variables.clear();
-        if !self.masks.read(text.as_bytes()) {
-            return self.split_any(text);
+        match self.plain.read(text.as_bytes()) {
+            true => Some(self.split_plain(text)),
+            false => self.split_any(text),
         }
-        // Without four hyphens there is no UUID, and all variables have a digit.
-        match memchr_iter(b'-', text.as_bytes()).nth(3).is_some() {
-            true => self.split_plain(text),
-            false => self.split_at_digits(text),
-        }
-        Some(Split { text, variables: &self.variables, shape: &self.shape })
     }
 
     fn split_any<'a>(&'a mut self, text: &'a str) -> Option<Split<'a>> {
+        self.shape.clear();
+        self.variables.clear();
         let bytes = text.as_bytes();
         let (mut at, mut copied) = (0, 0);
         while let Some(byte) = bytes.get(at) {
@@ -105,53 +102,51 @@ impl Splitter {
                 if !is_free {
                     return None;
                 }
-                self.take(text, copied, at..found.end);
+                self.shape.push_str(&text[copied..at]);
+                self.shape.push(PLACEHOLDER);
+                self.variables.push(at..found.end);
                 copied = found.end;
             }
             at = found.end;
         }
         self.shape.push_str(&text[copied..]);
-        Some(Split { text, variables: &self.variables, shape: &self.shape })
+        Some(Split { text, ranges: &self.variables, plain: None, shape: &self.shape })
     }
 
-    /// Splits a text of ASCII without the placeholder, using the masks of its words.
-    fn split_plain(&mut self, text: &str) {
-        let (mut at, mut copied) = (0, 0);
-        while let Some(start) = self.masks.next_word(at) {
-            let mut end = self.masks.end_of_word(start);
-            let is_variable = match is_uuid_at(text, start) {
-                true => {
-                    end = start + UUID_BYTES;
-                    true
-                }
-                false => self.masks.has_digit(start..end),
-            };
-            if is_variable {
-                self.take(text, copied, start..end);
-                copied = end;
-            }
-            at = end;
+    /// Splits the text that `self.plain` has read.
+    fn split_plain<'a>(&'a mut self, text: &'a str) -> Split<'a> {
+        self.variables.clear();
+        if self.plain_shape.len() < text.len() + STEP_BYTES {
+            self.plain_shape.resize(text.len() + STEP_BYTES, 0);
         }
-        self.shape.push_str(&text[copied..]);
+        let shape = &mut self.plain_shape[..];
+        let (mut copied, mut length) = (0, 0);
+        self.plain.join_uuids();
+        self.plain.for_each_variable(|variable| {
+            length = copy_in_steps(self.plain.padded(), copied..variable.start, shape, length);
+            shape[length] = PLACEHOLDER_BYTE;
+            (copied, length) = (variable.end, length + 1);
+            self.variables.push(variable);
+        });
+        length = copy_in_steps(self.plain.padded(), copied..text.len(), shape, length);
+        let shape = str::from_utf8(&self.plain_shape[..length]).expect("a plain text is ASCII");
+        Split { text, ranges: &self.variables, plain: Some(&self.plain), shape }
     }
+}
 
-    /// Like `split_plain`, for a text without UUIDs: its words without digits can be skipped.
-    fn split_at_digits(&mut self, text: &str) {
-        let mut copied = 0;
-        while let Some(digit) = self.masks.next_digit(copied) {
-            let word = self.masks.start_of_word(digit)..self.masks.end_of_word(digit);
-            self.take(text, copied, word.clone());
-            copied = word.end;
+/// Bytes that are copied at once. Most pieces between two variables take one step.
+const STEP_BYTES: usize = 32;
+
+/// Copies a piece to `at`, and returns where it ends there. Up to [`STEP_BYTES`] behind it are read and overwritten too.
+#[inline(always)]
+fn copy_in_steps(from: &[u8], piece: Range<usize>, to: &mut [u8], at: usize) -> usize {
+    let mut done = 0;
+    loop {
+        to[at + done..][..STEP_BYTES].copy_from_slice(&from[piece.start + done..][..STEP_BYTES]);
+        done += STEP_BYTES;
+        if done >= piece.len() {
+            return at + piece.len();
         }
-        self.shape.push_str(&text[copied..]);
-    }
-
-    /// Cuts a variable out of a text. The text before `copied` is already in the shape.
-    #[inline]
-    fn take(&mut self, text: &str, copied: usize, variable: Range<usize>) {
-        self.shape.push_str(&text[copied..variable.start]);
-        self.shape.push(PLACEHOLDER);
-        self.variables.push(variable);
     }
 }
 

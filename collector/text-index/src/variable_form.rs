@@ -45,6 +45,7 @@ const BITS: [u64; 256] = {
 
 impl CharacterSet {
     /// The characters of some bytes of UTF-8.
+    #[inline]
     pub fn of(bytes: &[u8]) -> CharacterSet {
         CharacterSet(bytes.iter().fold(0, |set, byte| set | BITS[usize::from(*byte)]))
     }
@@ -184,6 +185,22 @@ impl VariableForm {
         let (head, tail) = (self.head(), self.tail());
         let between = value.strip_prefix(head).and_then(|rest| rest.strip_suffix(tail));
         between.is_some_and(|between| between.len() >= self.shortest() && self.between.holds(CharacterSet::of(between)))
+    }
+
+    /// Like [`VariableForm::covers`] without a branch, for one to eight ASCII letters and digits as a little-endian number.
+    #[inline]
+    pub(crate) fn covers_short(&self, value: u64, length: usize) -> bool {
+        let known = self.known.as_chunks::<KNOWN_BYTES_MAX>().0;
+        let (head_bits, tail_at) =
+            (8 * u32::from(self.head_bytes), length.saturating_sub(usize::from(self.tail_bytes)));
+        let tail_at = 8 * u32::try_from(tail_at).unwrap_or(u32::MAX / 8);
+        let (behind_head, tail) = (u64::MAX.unbounded_shl(head_bits), u64::MAX.unbounded_shl(tail_at));
+        // The bytes that are masked out count as `OTHER`, which no letter or digit is.
+        let between = CharacterSet::of(&(value & behind_head & !tail).to_le_bytes());
+        (usize::from(self.head_bytes) + self.shortest() + usize::from(self.tail_bytes) <= length)
+            & (value & !behind_head == u64::from_le_bytes(known[0]))
+            & (value.unbounded_shr(tail_at) == u64::from_le_bytes(known[1]))
+            & self.between.holds(CharacterSet(between.0 & !OTHER))
     }
 
     /// The form of the values of both.

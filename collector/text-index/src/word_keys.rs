@@ -7,11 +7,11 @@
 //! Always true: when a needle occurs in a reading of a text, each word of [`required_word_keys`] is a key of that text. So a
 //! set that lacks one of them proves that the needle occurs nowhere.
 
-use crate::ascii_block::{AsciiBlock, BLOCK_BYTES, bits_from, first_run};
 use crate::character::{CharacterKind, character_kind};
 use crate::fold::fold;
 use crate::matcher::Needle;
-use crate::readings::for_each_other_reading;
+use crate::plain_text::{LANE_BYTES, PlainText};
+use crate::readings::{for_each_other_reading, has_escapes};
 use crate::splitter::Split;
 use std::ops::Range;
 use xxhash_rust::xxh3::xxh3_64;
@@ -23,19 +23,40 @@ pub fn for_each_word_key(text: &str, each: &mut dyn FnMut(u64)) {
     for_each_other_reading(text, &mut |reading| for_each_word_key_as_written(reading, each));
 }
 
-/// Like [`for_each_word_key`], for the words in variables of any reading of the text: `5abc` in `\n5abc`,
-/// whose variable as written is `n5abc`.
+/// Like [`for_each_word_key`], for the words that the text's shape lacks: those of its variables, and
+/// [`for_each_key_behind_escapes`].
 pub fn for_each_key_in_variables(split: Split<'_>, each: &mut dyn FnMut(u64)) {
     split.variables().for_each(|variable| for_each_word_key_as_written(variable, each));
+    for_each_key_behind_escapes(split, each);
+}
+
+/// Calls `each` with two keys for every word that only another reading of the text has, such as `error` in `\nERROR`: its own,
+/// and a marked one. A search for a word of letters tests both ([`crate::EscapedWords`]), so false positives are rare.
+pub fn for_each_key_behind_escapes(split: Split<'_>, each: &mut dyn FnMut(u64)) {
+    if !has_escapes(split.shape.as_bytes()) {
+        return;
+    }
+    let mut written = Vec::with_capacity(split.shape.len() / 2);
+    for_each_word_key_as_written(split.shape, &mut |key| written.push(key));
+    // A group of a UUID may have no digit. A search may then expect that word in the shape, so it counts as new.
+    let pieces = split.variables().flat_map(|variable| variable.split('-'));
+    for piece in pieces.filter(|piece| piece.bytes().any(|byte| byte.is_ascii_digit())) {
+        for_each_word_key_as_written(piece, &mut |key| written.push(key));
+    }
+    written.sort_unstable();
     for_each_other_reading(split.text(), &mut |reading| {
-        let folded = fold(reading);
-        for_each_indexed_word(&folded, &mut |word| {
-            let word = &folded[word.range];
-            if word.bytes().any(|byte| byte.is_ascii_digit()) {
-                each(key_of(word));
+        for_each_word_key_as_written(reading, &mut |key| {
+            if written.binary_search(&key).is_err() {
+                each(key);
+                each(marked_as_escaped(key));
             }
         });
     });
+}
+
+/// The second key of a word behind an escape. A word set uses the high bits of a key, so the two collide independently.
+pub(crate) fn marked_as_escaped(key: u64) -> u64 {
+    key.rotate_left(u64::BITS / 2)
 }
 
 /// Like [`for_each_word_key`], only for the text as written.
@@ -62,12 +83,29 @@ pub fn required_word_keys(needle: Needle<'_>) -> Vec<u64> {
 /// The key of a word of lower-case ASCII letters and digits.
 pub fn key_of_plain_word(word: &[u8]) -> u64 {
     debug_assert!(word.iter().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9')), "such a word is folded as it is");
-    xxh3_64(word)
+    key_of_bytes(word)
 }
 
 /// The key of a folded word.
 pub(crate) fn key_of(word: &str) -> u64 {
-    xxh3_64(word.as_bytes())
+    key_of_bytes(word.as_bytes())
+}
+
+/// A short word is padded with zeros, so that hashing it does not branch on its length.
+#[inline]
+fn key_of_bytes(word: &[u8]) -> u64 {
+    if word.len() > LANE_BYTES {
+        return xxh3_64(word);
+    }
+    let mut padded = [0; LANE_BYTES];
+    padded[..word.len()].copy_from_slice(word);
+    xxh3_64(&padded)
+}
+
+/// The key of a folded word of at most 16 bytes, given as a little-endian number.
+#[inline]
+pub(crate) fn key_of_short_word(word: u128) -> u64 {
+    xxh3_64(&word.to_le_bytes())
 }
 
 /// At which ends the words of a needle may continue.
@@ -140,44 +178,20 @@ pub(crate) fn for_each_indexed_word(folded: &str, each: &mut dyn FnMut(IndexedWo
 }
 
 fn for_each_ascii_key(text: &[u8], each: &mut dyn FnMut(u64)) {
-    let mut rest = text;
-    while !rest.is_empty() {
-        let (bytes, behind) = rest.split_at(rest.len().min(BLOCK_BYTES));
-        let block = AsciiBlock::of(bytes);
-        let (mut words, mut taken) = (block.words, bytes.len());
-        while let Some(word) = first_run(words) {
-            if word.end == BLOCK_BYTES && !behind.is_empty() {
-                taken = match word.start {
-                    0 => long_word(rest, each),
-                    // The word may continue, so it is read again from its beginning.
-                    start => start,
-                };
-                break;
-            }
-            words = bits_from(words, word.end);
-            each(match block.capitals != 0 {
-                true => xxh3_64(folded(&bytes[word], &mut [0; BLOCK_BYTES])),
-                false => xxh3_64(&bytes[word]),
-            });
-        }
-        rest = &rest[taken..];
+    let mut plain = PlainText::default();
+    plain.read(text);
+    plain.for_each_word(|word| match word.len() <= LANE_BYTES {
+        true => each(key_of_short_word(plain.short_folded(word))),
+        false => each(key_of_ascii_word(&text[word])),
+    });
+}
+
+/// The key of a word of ASCII letters and digits in any case.
+pub(crate) fn key_of_ascii_word(word: &[u8]) -> u64 {
+    match word.iter().fold(false, |has_capital, byte| has_capital | byte.is_ascii_uppercase()) {
+        true => key_of_bytes(&word.to_ascii_lowercase()),
+        false => key_of_bytes(word),
     }
-}
-
-/// A word of ASCII that is not longer than a block, in lower case.
-fn folded<'a>(word: &[u8], buffer: &'a mut [u8; BLOCK_BYTES]) -> &'a [u8] {
-    let folded = &mut buffer[..word.len()];
-    folded.copy_from_slice(word);
-    folded.make_ascii_lowercase();
-    folded
-}
-
-/// The key of the word that a text begins with, whose length it returns.
-#[cold]
-fn long_word(text: &[u8], each: &mut dyn FnMut(u64)) -> usize {
-    let length = text.iter().position(|byte| !byte.is_ascii_alphanumeric()).unwrap_or(text.len());
-    each(xxh3_64(&text[..length].to_ascii_lowercase()));
-    length
 }
 
 #[cfg(test)]

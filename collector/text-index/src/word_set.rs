@@ -15,7 +15,7 @@ use crate::error::{StoredError, length_at, number_at};
 
 const WHAT: &str = "word set";
 const MAGIC: &[u8; 8] = b"OTRWORDS";
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 const HEADER_BYTES: usize = 24;
 const START_BYTES: usize = 4;
 /// Padding after the last code, so that eight bytes can be read from any code.

@@ -1,6 +1,6 @@
 //! What the index keeps of a row group's texts: shapes of messages, words that are in no shape, words of attributes.
 
-use crate::attributes::downcast;
+use crate::attributes::{Strings, downcast};
 use crate::batch::Batch;
 use crate::layout::{Layout, Storage};
 use crate::part::text_numbers::TextNumbers;
@@ -10,8 +10,8 @@ use model::{Value, ValueKind};
 use std::sync::Arc;
 use text_index::limits::{MESSAGE_WORD_ODDS, VALUE_WORD_ODDS, WORD_SET_BYTES_MAX};
 use text_index::{
-    CharacterSet, LetterTrigrams, ShapeForms, ShapeTable, Splitter, VariableForm, WordSet, for_each_key_in_variables,
-    for_each_word_key, key_of_plain_word,
+    CharacterSet, LetterTrigrams, ShapeForms, ShapeTable, Splitter, VariableForm, WordCollector, WordSet,
+    key_of_plain_word,
 };
 
 /// No shape: the message is not a string, or the table refused its shape.
@@ -67,8 +67,8 @@ impl Lettered {
     }
 
     /// Moves the records with such a shape, or without a shape, after the others. The order within both sets is
-    /// preserved.
-    pub(crate) fn behind_others(&self, rows: Vec<RowAt>, words: &mut GroupWords) -> Vec<RowAt> {
+    /// preserved, unless the layout groups its records by shape.
+    pub(crate) fn behind_others(&self, layout: &Layout, rows: Vec<RowAt>, words: &mut GroupWords) -> Vec<RowAt> {
         if words.shapes.is_empty() {
             return rows;
         }
@@ -77,7 +77,11 @@ impl Lettered {
             let pairs = rows.iter().zip(&words.shapes);
             pairs.filter(move |(_, shape)| is_lettered(**shape) == class).map(|(row, shape)| (*row, *shape))
         };
-        let (rows, shapes) = of_class(false).chain(of_class(true)).unzip();
+        let mut pairs: Vec<(RowAt, u32)> = of_class(false).chain(of_class(true)).collect();
+        if layout.is_grouped_by_shape() {
+            pairs.sort_by_key(|(_, shape)| (is_lettered(*shape), *shape));
+        }
+        let (rows, shapes) = pairs.into_iter().unzip();
         words.shapes = shapes;
         rows
     }
@@ -88,13 +92,12 @@ impl Lettered {
 pub(crate) struct WordReader {
     splitter: Splitter,
     digits: Vec<u8>,
-    /// The keys of the current row group in order of appearance, with many duplicates.
-    keys: Vec<u64>,
+    collector: WordCollector,
 }
 
 impl WordReader {
     pub(crate) fn new() -> WordReader {
-        WordReader { splitter: Splitter::new(), digits: Vec::new(), keys: Vec::new() }
+        WordReader { splitter: Splitter::new(), digits: Vec::new(), collector: WordCollector::new() }
     }
 
     pub(crate) fn read(
@@ -115,18 +118,17 @@ impl WordReader {
         };
         self.messages(layout, batches, rows, table, &mut words);
         words.message_words = self.take_words(MESSAGE_WORD_ODDS);
-        self.values(layout, batches, rows, &mut words.value_letters);
+        words.letters = self.collector.take_letters();
+        self.values(layout, batches, rows);
+        words.value_letters = self.collector.take_letters();
         words.value_words = self.take_words(VALUE_WORD_ODDS);
         words
     }
 
     /// Packs the keys that were collected.
     fn take_words(&mut self, odds: u16) -> PackedWords {
-        self.keys.sort_unstable();
-        self.keys.dedup();
-        let words = PackedWords { count: self.keys.len(), bytes: WordSet::pack(&self.keys, odds, WORD_SET_BYTES_MAX) };
-        self.keys.clear();
-        words
+        let keys = self.collector.take_keys();
+        PackedWords { count: keys.len(), bytes: WordSet::pack(keys, odds, WORD_SET_BYTES_MAX) }
     }
 
     fn messages(
@@ -157,13 +159,10 @@ impl WordReader {
             let split = self.splitter.split(text);
             let number = split.and_then(|split| table.take(split));
             match (split, number) {
-                (Some(split), Some(_)) => {
-                    for_each_key_in_variables(split, &mut |key| self.keys.push(key));
-                    split.variables().for_each(|variable| words.letters.insert(variable));
-                }
+                (Some(split), Some(_)) => self.collector.add_variables(split),
                 _ => {
                     words.has_unshaped = true;
-                    for_each_word_key(text, &mut |key| self.keys.push(key));
+                    self.collector.add_words(text);
                 }
             }
             words.shapes.push(number.unwrap_or(UNSHAPED));
@@ -171,16 +170,21 @@ impl WordReader {
     }
 
     /// Words of all strings that a term is looked for in besides the message, and the digits of ids.
-    fn values(&mut self, layout: &Layout, batches: &[Arc<Batch>], rows: &[RowAt], letters: &mut LetterTrigrams) {
-        let keys = &mut self.keys;
-        let mut take = |text: &str| {
-            letters.insert(text);
-            for_each_word_key(text, &mut |key| keys.push(key));
-        };
+    fn values(&mut self, layout: &Layout, batches: &[Arc<Batch>], rows: &[RowAt]) {
+        let mut take = |text: &str| self.collector.add_text(text);
         let mut seen = TextNumbers::default();
-        for (batch, rows) in batches.iter().zip(by_batch(batches.len(), rows)) {
+        for (batch, rows) in batches.iter().zip(by_batch(batches.len(), rows)).filter(|(_, rows)| !rows.is_empty()) {
             // Column by column, since the values of a column are contiguous.
             for column in batch.string_attribute_columns() {
+                if let Strings::Distinct { numbers, values } = column {
+                    let mut is_used = vec![false; values.len()];
+                    for row in rows.iter().filter(|row| column.is_valid(**row)) {
+                        is_used[numbers.values()[*row].cast_unsigned() as usize] = true;
+                    }
+                    let used = (0..values.len()).filter(|number| is_used[*number]).map(|number| values.value(number));
+                    used.filter(|text| seen.number(text.as_bytes()).1).for_each(&mut take);
+                    continue;
+                }
                 let (mut looked_at, mut new) = (0, 0);
                 for row in rows.iter().filter(|row| column.is_valid(**row)) {
                     let text = column.value(*row);
@@ -220,12 +224,24 @@ impl WordReader {
                     for (digits, byte) in self.digits.as_chunks_mut::<2>().0.iter_mut().zip(id) {
                         *digits = [HEX[usize::from(byte >> 4)], HEX[usize::from(byte & 15)]];
                     }
-                    keys.push(key_of_plain_word(&self.digits));
+                    let key = key_of_plain_word(&self.digits);
+                    self.collector.add_key(key);
+                    if id.len() == TRACE_ID_BYTES {
+                        self.collector.add_key(second_key(key));
+                    }
                 }
             }
         }
     }
 }
+
+/// A trace id has a second key in the words of values. It is looked for in all row groups of a day, and each false positive
+/// costs reading a column of ids; with two keys, the odds of one are squared.
+pub(crate) fn second_key(key: u64) -> u64 {
+    key.rotate_left(32)
+}
+
+const TRACE_ID_BYTES: usize = 16;
 
 /// The rows of each batch, as they come.
 fn by_batch(batches: usize, rows: &[RowAt]) -> Vec<Vec<usize>> {

@@ -75,9 +75,9 @@ fn each_flipped_bit_is_found_and_any_bytes_are_survived() {
 #[test]
 fn a_later_version_is_named() {
     let mut bytes = WordSet::pack(&[7], 80, usize::MAX).unwrap();
-    bytes[8] = 2;
+    bytes[8] = 3;
     assert_eq!(
         WordSet::read(bytes).unwrap_err().to_string(),
-        "word set has version 2; this program reads versions up to 1"
+        "word set has version 3; this program reads versions up to 2"
     );
 }
