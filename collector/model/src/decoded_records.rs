@@ -88,6 +88,7 @@ impl DecodedRecords {
 
 impl AttributeRows {
     /// The entries of a record, as a range of indexes into the entry columns.
+    #[inline]
     pub fn entries(&self, record: usize) -> std::ops::Range<usize> {
         let start = if record == 0 { 0 } else { self.ends[record - 1] as usize };
         start..self.ends[record] as usize

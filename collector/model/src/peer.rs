@@ -86,7 +86,7 @@ impl Peer {
 }
 
 fn joined(system: &str, name: Option<Box<str>>) -> Box<str> {
-    name.map_or_else(|| system.into(), |name| format!("{system}/{name}").into())
+    name.map_or_else(|| system.into(), |name| [system, "/", &name].concat().into())
 }
 
 fn host_of(url: &str) -> Option<Box<str>> {

@@ -13,7 +13,26 @@ impl TextColumn {
         TextColumn { text: String::with_capacity(bytes), ends: Vec::with_capacity(rows) }
     }
 
+    /// A column of the texts in one buffer, which end at these ascending bytes. Gives the parts back unless each text is UTF-8.
+    pub fn from_utf8(bytes: Vec<u8>, ends: Vec<u32>) -> Result<TextColumn, (Vec<u8>, Vec<u32>)> {
+        debug_assert!(ends.is_sorted() && ends.last().map_or(0, |end| *end as usize) == bytes.len());
+        match String::from_utf8(bytes) {
+            Ok(text) if ends.iter().all(|end| text.is_char_boundary(*end as usize)) => Ok(TextColumn { text, ends }),
+            Ok(text) => Err((text.into_bytes(), ends)),
+            Err(error) => Err((error.into_bytes(), ends)),
+        }
+    }
+
+    /// Appends some texts of another column.
+    pub fn extend_from(&mut self, other: &TextColumn, rows: std::ops::Range<usize>) {
+        let (start, before) = (other.start_of(rows.start), self.text.len());
+        self.text.push_str(&other.text[start..other.start_of(rows.end)]);
+        let moved = |end: &u32| u32::try_from(*end as usize - start + before).expect("a column stays under 4 GiB");
+        self.ends.extend(other.ends[rows].iter().map(moved));
+    }
+
     /// Appends a text.
+    #[inline]
     pub fn push(&mut self, text: &str) {
         self.text.push_str(text);
         self.end_row();
@@ -28,9 +47,9 @@ impl TextColumn {
     }
 
     /// The text of a row. Panics beyond the end.
+    #[inline]
     pub fn get(&self, row: usize) -> &str {
-        let start = if row == 0 { 0 } else { self.ends[row - 1] as usize };
-        &self.text[start..self.ends[row] as usize]
+        &self.text[self.start_of(row)..self.ends[row] as usize]
     }
 
     /// Number of texts.
@@ -63,6 +82,12 @@ impl TextColumn {
         self.text.capacity() + self.ends.capacity() * size_of::<u32>()
     }
 
+    #[inline]
+    fn start_of(&self, row: usize) -> usize {
+        row.checked_sub(1).map_or(0, |before| self.ends[before] as usize)
+    }
+
+    #[inline]
     fn end_row(&mut self) {
         self.ends.push(u32::try_from(self.text.len()).expect("request limits keep a column under 4 GiB"));
     }

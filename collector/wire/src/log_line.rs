@@ -47,6 +47,7 @@ pub struct Bounds {
 pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
     let names: Vec<_> = batch.attributes.keys.iter().map(|key| names::of(key)).collect();
     let has_names = names.iter().flatten().any(|name| !name.meaning.is_only_a_clue());
+    let has_names_for_all = names.iter().flatten().any(|name| !name.meaning.is_only_for_lines());
     let mut room = Room(bounds.head_bytes.saturating_sub(charged_bytes(batch)));
     let mut severity_texts = batch.severity.contains(&0).then(|| TextColumn::with_capacity(batch.len(), 0));
     let (mut reader, mut exceptions, mut resources) = (Reader::default(), Exceptions::default(), Resources::default());
@@ -57,7 +58,7 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
         let body = if matches!(kind, ValueKind::Str | ValueKind::Map) { batch.body.get(row) } else { "" };
         let is_line = *severity == 0 || LineSyntax::of(body.as_bytes()) != LineSyntax::Plain;
         let mut severity_text = batch.severity_text.get(row);
-        if is_line || has_names {
+        if is_line || has_names_for_all || (has_names && *time == 0) {
             let sent = Sent {
                 is_line,
                 has_severity: *severity != 0,

@@ -141,6 +141,9 @@ fn add_buckets(own: &mut Vec<Bucket>, other: &[Bucket], factor: f64) {
         own.retain(|bucket| bucket.count != 0.0);
         return;
     }
+    if other.len() <= IN_PLACE_BUCKETS_MAX && other.len() < own.len() {
+        return other.iter().for_each(|bucket| add_in_place(own, bucket.index, bucket.count * factor));
+    }
     let mut merged = Vec::with_capacity(own.len().max(other.len()));
     let mut rest = own.iter().copied().peekable();
     for bucket in other {
@@ -153,4 +156,18 @@ fn add_buckets(own: &mut Vec<Bucket>, other: &[Bucket], factor: f64) {
     }
     merged.extend(rest);
     *own = merged;
+}
+
+/// Up to this many buckets are searched one by one, which costs less than copying all of a larger histogram.
+const IN_PLACE_BUCKETS_MAX: usize = 16;
+
+fn add_in_place(own: &mut Vec<Bucket>, index: i32, count: f64) {
+    match own.binary_search_by_key(&index, |bucket| bucket.index) {
+        Ok(place) if own[place].count + count == 0.0 => {
+            own.remove(place);
+        }
+        Ok(place) => own[place].count += count,
+        Err(_) if count == 0.0 => {}
+        Err(place) => own.insert(place, Bucket { index, count }),
+    }
 }

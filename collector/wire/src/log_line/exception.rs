@@ -6,6 +6,7 @@ use super::reader::Texts;
 use crate::limits::{ATTRIBUTE_CHARGE_BYTES, EXCEPTION_KEYS_CHARGE_BYTES};
 use model::{AttributeRows, TextColumn, ValueKind, json};
 use std::mem::take;
+use std::ops::Range;
 
 /// The attributes of an exception.
 pub(super) const KEYS: [&str; 3] = ["exception.type", "exception.message", "exception.stacktrace"];
@@ -55,28 +56,35 @@ impl Exceptions {
             text: TextColumn::with_capacity(entries, text_bytes),
         };
         let mut numbers = [None; KEYS.len()];
-        let (mut rows, mut texts) = (self.rows.iter().peekable(), self.texts.iter());
-        for row in 0..old.ends.len() {
-            let own = old.entries(row);
-            attributes.key.extend(old.key.get(own.clone()).unwrap_or_default());
-            attributes.kind.extend(old.kind.get(own.clone()).unwrap_or_default());
-            attributes.bits.extend(old.bits.get(own.clone()).unwrap_or_default());
-            own.for_each(|entry| attributes.text.push(old.text.get(entry)));
-            if rows.next_if_eq(&&row).is_some() {
-                for ((key, number), text) in
-                    KEYS.iter().zip(&mut numbers).zip(&mut texts).filter(|(_, text)| !text.is_empty())
-                {
-                    attributes.key.push(*number.get_or_insert_with(|| number_of(key, &mut attributes.keys)));
-                    attributes.kind.push(ValueKind::Str);
-                    attributes.bits.push(0);
-                    attributes.text.push(text);
-                }
+        let (mut texts, mut copied) = (self.texts.iter(), 0);
+        for row in self.rows {
+            copy_records(&old, std::mem::replace(&mut copied, row + 1)..row + 1, attributes);
+            for ((key, number), text) in
+                KEYS.iter().zip(&mut numbers).zip(&mut texts).filter(|(_, text)| !text.is_empty())
+            {
+                attributes.key.push(*number.get_or_insert_with(|| number_of(key, &mut attributes.keys)));
+                attributes.kind.push(ValueKind::Str);
+                attributes.bits.push(0);
+                attributes.text.push(text);
+                attributes.ends.last_mut().into_iter().for_each(|end| *end += 1);
             }
-            attributes
-                .ends
-                .push(u32::try_from(attributes.key.len()).expect("a request is too short to hold 2^32 attributes"));
         }
+        copy_records(&old, copied..old.ends.len(), attributes);
     }
+}
+
+/// Copies the attributes of the next records.
+fn copy_records(from: &AttributeRows, records: Range<usize>, to: &mut AttributeRows) {
+    if records.is_empty() {
+        return;
+    }
+    let entries = from.entries(records.start).start..from.entries(records.end - 1).end;
+    let added = u32::try_from(to.key.len() - entries.start).expect("a request is too short to hold 2^32 attributes");
+    to.ends.extend(from.ends.get(records).unwrap_or_default().iter().map(|end| end + added));
+    to.key.extend(from.key.get(entries.clone()).unwrap_or_default());
+    to.kind.extend(from.kind.get(entries.clone()).unwrap_or_default());
+    to.bits.extend(from.bits.get(entries.clone()).unwrap_or_default());
+    to.text.extend_from(&from.text, entries);
 }
 
 fn number_of(key: &str, keys: &mut Vec<Box<str>>) -> u32 {

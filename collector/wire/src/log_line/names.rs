@@ -55,6 +55,16 @@ impl Meaning {
     pub(super) fn is_only_a_clue(self) -> bool {
         matches!(self, Meaning::Msg | Meaning::Process)
     }
+
+    /// True when the field adds nothing to a record that a logging library gave a severity and a time.
+    pub(super) fn is_only_for_lines(self) -> bool {
+        use Meaning::{
+            Date, Message, MongoLevel, Request, ResponseFlags, SerilogTime, StartTime, Status, Stream, Time,
+        };
+        self.is_only_a_clue()
+            || matches!(self, Status | Request | ResponseFlags | MongoLevel | Message | Stream)
+            || matches!(self, Time | SerilogTime | StartTime | Date)
+    }
 }
 
 /// A field that is kept as text.

@@ -11,6 +11,7 @@
 //!
 //! Start at [`survey`].
 
+mod attributes;
 mod decode;
 mod exponential;
 mod keys;

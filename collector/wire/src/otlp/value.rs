@@ -48,8 +48,12 @@ impl Weight {
 
     #[inline]
     fn kept_bytes(&mut self, bytes: &[u8]) -> u64 {
+        if is_ascii(bytes) { bytes.len() as u64 } else { self.checked_bytes(bytes) }
+    }
+
+    fn checked_bytes(&mut self, bytes: &[u8]) -> u64 {
         let length = bytes.len() as u64;
-        if bytes.is_ascii() || text::checked(bytes).is_some() {
+        if text::checked(bytes).is_some() {
             return length;
         }
         self.replaced_texts = self.replaced_texts.saturating_add(1);
@@ -57,7 +61,20 @@ impl Weight {
     }
 
     /// Weighs the value in `message`, which is `depth` levels deep (1 = outermost).
+    #[inline(always)]
     pub(super) fn add_value(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformed> {
+        if depth == 1
+            && depth_max > 0
+            && let Some(text) = common_string(message)
+        {
+            self.nodes += 1;
+            self.add_text(text);
+            return Ok(());
+        }
+        self.walk_value(message, depth, depth_max)
+    }
+
+    fn walk_value(&mut self, message: &[u8], depth: u32, depth_max: u32) -> Result<(), Malformed> {
         if depth > depth_max.min(VALUE_DEPTH_MAX) {
             self.is_too_deep = true;
             return Ok(());
@@ -66,9 +83,6 @@ impl Weight {
         let is_nested = depth > 1;
         if is_nested {
             self.text_bytes += FRAME_TEXT_BYTES;
-        } else if let Some(text) = common_string(message) {
-            self.add_text(text);
-            return Ok(());
         }
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -130,7 +144,7 @@ impl Weight {
     }
 
     /// Weighs the value of a KeyValue; its key is returned unweighed, since keys of records are kept once.
-    #[inline]
+    #[inline(always)]
     pub(super) fn add_key_value<'a>(
         &mut self,
         message: &'a [u8],
@@ -141,6 +155,10 @@ impl Weight {
             self.add_value(value, depth, depth_max)?;
             return Ok(key);
         }
+        self.walk_key_value(message, depth, depth_max)
+    }
+
+    fn walk_key_value<'a>(&mut self, message: &'a [u8], depth: u32, depth_max: u32) -> Result<&'a [u8], Malformed> {
         let mut key: &[u8] = &[];
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -156,6 +174,14 @@ impl Weight {
         }
         Ok(key)
     }
+}
+
+/// Like the standard library's, which tests a short text byte by byte.
+#[inline]
+fn is_ascii(bytes: &[u8]) -> bool {
+    let Some(last) = bytes.last_chunk::<8>() else { return bytes.is_ascii() };
+    let all = bytes.as_chunks().0.iter().fold(u64::from_le_bytes(*last), |all, word| all | u64::from_le_bytes(*word));
+    all & 0x8080_8080_8080_8080 == 0
 }
 
 /// A KeyValue, borrowed from its request.

@@ -116,3 +116,16 @@ fn what_is_not_utf_8_is_replaced() {
     let long = [&[b'x'; 100][..], b"\xed\xa0\x80"].concat();
     assert!(text::checked(&long).is_none(), "half a surrogate pair is no UTF-8");
 }
+
+#[test]
+fn texts_that_are_checked_together_are_each_checked_on_their_own() {
+    let check = |sent: &[&[u8]], want: &[&str]| {
+        let mut texts = text::UncheckedTexts::default();
+        sent.iter().for_each(|text| texts.push(text));
+        assert_eq!(texts.finish().iter().collect::<Vec<_>>(), want);
+    };
+    check(&[b"a", b"", "\u{e9}".as_bytes()], &["a", "", "\u{e9}"]);
+    check(&[b"a\xff", b"b"], &["a\u{fffd}", "b"]);
+    // Together these two are valid.
+    check(&[b"\xc3", b"\xa9"], &["\u{fffd}", "\u{fffd}"]);
+}

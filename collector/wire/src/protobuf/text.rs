@@ -3,6 +3,7 @@
 //! A string that breaks the promise is kept with U+FFFD in the place of what cannot be read: one bad file name in
 //! one record is no reason to lose the batch, and refusing it would make its sender repeat it for ever.
 
+use model::TextColumn;
 use std::borrow::Cow;
 
 /// From this length on the vectorised check is faster than the standard library's.
@@ -30,4 +31,36 @@ pub(crate) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
 /// Like `lossy`, as an owned string.
 pub(crate) fn owned(bytes: &[u8]) -> Box<str> {
     lossy(bytes).into()
+}
+
+/// A column of texts that are checked together at the end. Checking a short text alone costs more than copying it.
+#[derive(Debug, Default)]
+pub(crate) struct UncheckedTexts {
+    bytes: Vec<u8>,
+    ends: Vec<u32>,
+}
+
+impl UncheckedTexts {
+    pub(crate) fn with_capacity(rows: usize) -> UncheckedTexts {
+        UncheckedTexts { bytes: Vec::new(), ends: Vec::with_capacity(rows) }
+    }
+
+    #[inline]
+    pub(crate) fn push(&mut self, text: &[u8]) {
+        if !text.is_empty() {
+            self.bytes.extend_from_slice(text);
+        }
+        self.ends.push(u32::try_from(self.bytes.len()).expect("request limits keep a column under 4 GiB"));
+    }
+
+    /// The texts, each as [`lossy`] reads it.
+    pub(crate) fn finish(self) -> TextColumn {
+        TextColumn::from_utf8(self.bytes, self.ends).unwrap_or_else(|(bytes, ends)| {
+            let (mut column, mut start) = (TextColumn::with_capacity(ends.len(), bytes.len()), 0);
+            for end in ends.into_iter().map(|end| end as usize) {
+                column.push(&lossy(bytes.get(std::mem::replace(&mut start, end)..end).unwrap_or_default()));
+            }
+            column
+        })
+    }
 }

@@ -89,11 +89,26 @@ impl<'a> Fields<'a> {
     }
 
     /// The next field; `None` at the end of the message.
-    #[inline]
+    ///
+    /// The common forms are read inline: a call and its large result cost more than reading such a field.
+    #[inline(always)]
     pub(crate) fn next(&mut self) -> Result<Option<Field<'a>>, Malformed> {
         if self.rest.is_empty() {
             return Ok(None);
         }
+        let (field, rest) = match common_field(self.rest) {
+            Some(found) => found,
+            None => {
+                let mut fields = *self;
+                (fields.any_field()?, fields.rest)
+            }
+        };
+        self.rest = rest;
+        Ok(Some(field))
+    }
+
+    #[inline(never)]
+    fn any_field(&mut self) -> Result<Field<'a>, Malformed> {
         let (number, wire_type) = self.key()?;
         let value = match wire_type {
             WIRE_GROUP_START => {
@@ -103,7 +118,7 @@ impl<'a> Fields<'a> {
             WIRE_GROUP_END => return Err(Malformed::UnbalancedGroup),
             _ => self.value(number, wire_type)?,
         };
-        Ok(Some(Field { number, value }))
+        Ok(Field { number, value })
     }
 
     /// The next field that has this number.
@@ -189,6 +204,33 @@ impl<'a> Fields<'a> {
     }
 }
 
+/// The first field and the bytes after it, if its key has one byte and its length or number at most two.
+#[inline(always)]
+fn common_field(message: &[u8]) -> Option<(Field<'_>, &[u8])> {
+    let (&key, rest) = message.split_first().filter(|(key, _)| (8..0x80).contains(*key))?;
+    let (value, rest) = match key & 7 {
+        WIRE_BYTES => {
+            let (length, rest) = split_short_varint(rest)?;
+            rest.split_at_checked(length.into()).map(|(bytes, rest)| (Raw::Bytes(bytes), rest))?
+        }
+        WIRE_VARINT => split_short_varint(rest).map(|(number, rest)| (Raw::Varint(number.into()), rest))?,
+        WIRE_FIXED64 => {
+            rest.split_first_chunk().map(|(bytes, rest)| (Raw::Fixed64(u64::from_le_bytes(*bytes)), rest))?
+        }
+        _ => return None,
+    };
+    Some((Field { number: u32::from(key >> 3), value }, rest))
+}
+
+#[inline(always)]
+fn split_short_varint(bytes: &[u8]) -> Option<(u16, &[u8])> {
+    match bytes {
+        [only @ ..0x80, rest @ ..] => Some((u16::from(*only), rest)),
+        [low, high @ ..0x80, rest @ ..] => Some((u16::from(*low & 0x7f) | u16::from(*high) << 7, rest)),
+        _ => None,
+    }
+}
+
 impl<'a> Field<'a> {
     /// A string, a byte string or a nested message.
     #[inline]
@@ -264,7 +306,7 @@ impl<'a> Field<'a> {
         }
     }
 
-    #[cold]
+    #[inline]
     fn wrong_wire_type(&self) -> Malformed {
         Malformed::WrongWireType { field: self.number }
     }

@@ -1,8 +1,10 @@
 //! The dictionary of attribute keys of a batch.
 //!
 //! Records of one program carry the same keys in the same order, so the key that followed last time is compared
-//! first; only when the guess fails is the index asked. The index is a tree: no choice of keys makes it slow.
+//! first; when the guess fails, a cache is asked, and then the index.
+//! The index is a tree: no choice of keys makes it slow.
 
+use crate::limits::KEYS_REMEMBERED;
 use crate::protobuf::text;
 use std::collections::BTreeMap;
 
@@ -12,6 +14,8 @@ pub(super) struct KeyTable {
     numbers: BTreeMap<Box<str>, u32>,
     /// The key that followed each key last time, by number of that key plus one; at 0 the first of a record.
     followers: Vec<u32>,
+    /// The numbers of recent keys, by [`key_place`]. Allocated when a key is first found in the index.
+    recent: Vec<u32>,
     /// The index in `followers` of the previous key.
     last_place: usize,
 }
@@ -31,7 +35,7 @@ impl KeyTable {
     pub(super) fn number_of(&mut self, key: &[u8], keys: &mut Vec<Box<str>>) -> u32 {
         let guess = self.followers.get(self.last_place).copied().unwrap_or(UNKNOWN);
         let place = guess as usize;
-        if keys.get(place).is_some_and(|known| known.as_bytes() == key) {
+        if keys.get(place).is_some_and(|known| is_same_key(known.as_bytes(), key)) {
             self.last_place = place + 1;
             return guess;
         }
@@ -39,17 +43,13 @@ impl KeyTable {
     }
 
     fn look_up(&mut self, key: &[u8], keys: &mut Vec<Box<str>>) -> u32 {
-        let key = text::lossy(key);
-        let number = match self.numbers.get(&*key) {
-            Some(number) => *number,
-            None => {
-                let number = u32::try_from(keys.len()).expect("a request is too short to hold 2^32 keys");
-                let key: Box<str> = key.into();
-                keys.push(key.clone());
-                self.numbers.insert(key, number);
-                number
-            }
-        };
+        let place = key_place(key);
+        let is_key = |number: &u32| keys.get(*number as usize).is_some_and(|known| is_same_key(known.as_bytes(), key));
+        let recent = self.recent.get(place).copied().filter(is_key);
+        let number = recent.unwrap_or_else(|| self.search(key, keys));
+        if let Some(recent) = self.recent.get_mut(place) {
+            *recent = number;
+        }
         if self.followers.len() <= keys.len() {
             self.followers.resize(keys.len() + 1, UNKNOWN);
         }
@@ -59,4 +59,47 @@ impl KeyTable {
         self.last_place = number as usize + 1;
         number
     }
+
+    fn search(&mut self, key: &[u8], keys: &mut Vec<Box<str>>) -> u32 {
+        let key = text::lossy(key);
+        if let Some(number) = self.numbers.get(&*key) {
+            self.recent.resize(KEYS_REMEMBERED, UNKNOWN);
+            return *number;
+        }
+        let number = u32::try_from(keys.len()).expect("a request is too short to hold 2^32 keys");
+        let key: Box<str> = key.into();
+        keys.push(key.clone());
+        self.numbers.insert(key, number);
+        number
+    }
+}
+
+/// The cache slot of a key. Mixes its length, its first and its last eight bytes, which tells real keys apart.
+#[inline]
+pub(super) fn key_place(key: &[u8]) -> usize {
+    let word = |bytes: Option<&[u8; 8]>| bytes.map_or(0, |bytes| u64::from_le_bytes(*bytes));
+    let (first, last) = if key.len() >= 8 {
+        (word(key.first_chunk()), word(key.last_chunk()))
+    } else {
+        (key.iter().fold(0u64, |word, byte| word << 8 | u64::from(*byte)), 0)
+    };
+    let mixed = (first ^ last.rotate_left(23) ^ key.len() as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let [high, low, ..] = mixed.to_be_bytes();
+    usize::from(u16::from_be_bytes([high, low])) % KEYS_REMEMBERED
+}
+
+/// Compares two keys. Those of usual lengths are compared inline, by two pieces that may overlap.
+#[inline(always)]
+pub(super) fn is_same_key(one: &[u8], other: &[u8]) -> bool {
+    #[inline(always)]
+    fn has_same_ends<const BYTES: usize>(one: &[u8], other: &[u8]) -> bool {
+        one.first_chunk::<BYTES>() == other.first_chunk() && one.last_chunk::<BYTES>() == other.last_chunk()
+    }
+    one.len() == other.len()
+        && match one.len() {
+            4..8 => has_same_ends::<4>(one, other),
+            8..16 => has_same_ends::<8>(one, other),
+            16..=32 => has_same_ends::<16>(one, other),
+            _ => one == other,
+        }
 }

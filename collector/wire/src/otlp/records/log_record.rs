@@ -121,12 +121,12 @@ impl<'a> Decoder<'a> {
         batch.time_unix_nano.push(record.time_unix_nano);
         batch.observed_time_unix_nano.push(record.observed_time_unix_nano);
         batch.severity.push(severity::number(record.severity.cast_signed(), record.severity_text));
-        batch.severity_text.push(&text::lossy(record.severity_text));
+        self.severity_texts.push(record.severity_text);
         // An id of another length is dropped, as the survey has told the sender.
         batch.trace_id.push(record.trace_id.try_into().unwrap_or_default());
         batch.span_id.push(record.span_id.try_into().unwrap_or_default());
         batch.flags.push(record.flags);
-        batch.event_name.push(&text::lossy(record.event_name));
+        self.event_names.push(record.event_name);
         batch.dropped_attributes.push(record.dropped_attributes);
         match record.merged_body {
             Some(body) => push_body(batch, &body),
@@ -145,7 +145,7 @@ impl<'a> Decoder<'a> {
                 log_record::SEVERITY_NUMBER => record.severity = field.varint_u32()?,
                 log_record::SEVERITY_TEXT => record.severity_text = field.bytes()?,
                 log_record::BODY => record.add_body(field.bytes()?)?,
-                log_record::ATTRIBUTES => self.attribute(field.bytes()?)?,
+                log_record::ATTRIBUTES => self.attributes.read(field.bytes()?)?,
                 log_record::DROPPED_ATTRIBUTES_COUNT => record.dropped_attributes = field.varint_u32()?,
                 log_record::FLAGS => record.flags = field.fixed32()?,
                 log_record::TRACE_ID => record.trace_id = field.bytes()?,

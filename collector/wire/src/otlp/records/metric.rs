@@ -3,7 +3,7 @@
 //! A point is treated like a record: it is counted, validated on its own and has an ordinal. A metric whose own bytes
 //! are broken counts as one point, which is rejected.
 
-use super::keys::KeyTable;
+use super::attributes::AttributeReader;
 use super::ordinals::Ordinals;
 use super::point::{PointKind, read_value};
 use super::streams::{RecordOrigin, each_record};
@@ -116,15 +116,18 @@ impl<'a> Surveyor<'a> {
 ///
 /// Never fails on a request that [`super::survey`] accepted, when `rejected` holds at least what it rejected.
 pub fn decode_metrics(body: &[u8], rejected: &[u32]) -> Result<DecodedMetrics, WireError> {
-    let mut decoder =
-        Decoder { batch: DecodedMetrics::default(), keys: KeyTable::default(), ordinals: Ordinals::new(rejected) };
+    let mut decoder = Decoder {
+        batch: DecodedMetrics::default(),
+        attributes: AttributeReader::default(),
+        ordinals: Ordinals::new(rejected),
+    };
     each_record(body, |message, place| decoder.metric(message, place))?;
-    Ok(decoder.batch)
+    Ok(DecodedMetrics { attributes: decoder.attributes.finish(), ..decoder.batch })
 }
 
 struct Decoder<'a> {
     batch: DecodedMetrics,
-    keys: KeyTable,
+    attributes: AttributeReader,
     ordinals: Ordinals<'a>,
 }
 
@@ -167,15 +170,14 @@ impl Decoder<'_> {
     }
 
     fn point(&mut self, message: &[u8], kind: PointKind, metric: u32) -> Result<(), WireError> {
-        self.keys.start_record();
         let batch = &mut self.batch;
         let place = column_end(batch.metric.len());
-        let point = read_value(message, kind, &mut batch.attributes, &mut self.keys)?;
+        let point = read_value(message, kind, &mut self.attributes)?;
         batch.metric.push(metric);
         batch.start_unix_nano.push(point.start_unix_nano);
         batch.time_unix_nano.push(point.time_unix_nano);
         batch.value.push(point.value);
-        batch.attributes.ends.push(column_end(batch.attributes.key.len()));
+        self.attributes.end_record();
         batch.exemplars.extend(point.exemplars.into_iter().map(|exemplar| (place, exemplar)));
         Ok(())
     }

@@ -3,16 +3,15 @@
 //! A survey and a decode read each field by the same function, so that what one accepts the other can read.
 
 use super::RejectReason;
-use super::decode::push_attribute;
+use super::attributes::AttributeReader;
 use super::exponential::read_exponential;
-use super::keys::KeyTable;
 use super::survey::{RecordFindings, Surveyor};
 use crate::limits::BUCKETS_MAX;
 use crate::otlp::schema::{
     exemplar, exponential_point, histogram_point, number_point, point, quantile_value, summary_point,
 };
 use crate::protobuf::{Field, Fields, Malformed};
-use model::{AttributeRows, HistogramPoint, PointExemplar, PointValue, SummaryPoint};
+use model::{HistogramPoint, PointExemplar, PointValue, SummaryPoint};
 
 /// How the bytes of a point are laid out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -155,8 +154,7 @@ pub(super) struct Point {
 pub(super) fn read_value(
     message: &[u8],
     kind: PointKind,
-    attributes: &mut AttributeRows,
-    keys: &mut KeyTable,
+    attributes: &mut AttributeReader,
 ) -> Result<Point, Malformed> {
     let shared = kind.shared_fields();
     let value = match kind {
@@ -171,7 +169,7 @@ pub(super) fn read_value(
         match field.number {
             point::START_TIME_UNIX_NANO => found.start_unix_nano = field.fixed64()?,
             point::TIME_UNIX_NANO => found.time_unix_nano = field.fixed64()?,
-            number if number == shared.attributes => push_attribute(attributes, keys, field.bytes()?)?,
+            number if number == shared.attributes => attributes.read(field.bytes()?)?,
             number if number == shared.flags => flags = field.varint_u32()?,
             number if number == shared.exemplars => found.exemplars.push(read_exemplar(field.bytes()?)?),
             _ if kind == PointKind::Exponential => {}

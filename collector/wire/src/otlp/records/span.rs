@@ -3,7 +3,7 @@
 //! What most spans lack (status message, trace state, events, links) becomes attributes after those that were sent,
 //! which [`AddedAttribute`] lists.
 
-use super::decode::{Decoder, push_value};
+use super::decode::Decoder;
 use super::survey::{RecordFindings, Surveyor};
 use crate::otlp::schema::{span, span_event, span_link, span_status};
 use crate::otlp::value::{Weight, read_key_value};
@@ -174,7 +174,7 @@ impl<'a> Decoder<'a> {
                 span::KIND => found.kind = field.varint_u32()?,
                 span::START_TIME_UNIX_NANO => found.start_time_unix_nano = field.fixed64()?,
                 span::END_TIME_UNIX_NANO => found.end_time_unix_nano = field.fixed64()?,
-                span::ATTRIBUTES => self.attribute(field.bytes()?)?,
+                span::ATTRIBUTES => self.attributes.read(field.bytes()?)?,
                 span::DROPPED_ATTRIBUTES_COUNT => found.dropped_attributes = field.varint_u32()?,
                 span::EVENTS => found.events.push(event(field.bytes()?)?),
                 span::DROPPED_EVENTS_COUNT => found.dropped_events = field.varint_u32()?,
@@ -201,9 +201,7 @@ impl<'a> Decoder<'a> {
                 AddedAttribute::DroppedLinks => sent_count(span.dropped_links),
             };
             if let Some(value) = value {
-                let rows = &mut self.batch.attributes;
-                rows.key.push(self.keys.number_of(attribute.key().as_bytes(), &mut rows.keys));
-                push_value(rows, &value);
+                self.attributes.push_value(attribute.key().as_bytes(), &value);
                 added = added.with(attribute);
             }
         }

@@ -4,6 +4,7 @@
 //! here, so one pass is enough. A record whose own bytes are broken is rejected alone, since its length is known;
 //! broken bytes around the records refuse the request.
 
+use super::keys::{is_same_key, key_place};
 use super::log_record::LineCharges;
 use super::point::PointKind;
 use super::{RecordLimits, RejectReason, Rejection, Survey};
@@ -222,7 +223,7 @@ impl<'a> Surveyor<'a> {
     }
 
     /// Weighs an attribute of a record.
-    #[inline]
+    #[inline(always)]
     pub(super) fn read_attribute(&mut self, message: &'a [u8], findings: &mut RecordFindings) -> Result<(), Malformed> {
         findings.attributes = findings.attributes.saturating_add(1);
         let weight = &mut findings.weight;
@@ -231,7 +232,7 @@ impl<'a> Surveyor<'a> {
         Ok(())
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn remember_key(&mut self, key: &'a [u8], weight: &mut Weight) -> u64 {
         let bytes = remember_key(&mut self.known_keys, key, weight);
         if bytes > 0 && self.limits.signal == Telemetry::Spans {
@@ -365,11 +366,11 @@ fn survey_entity_ref(message: &[u8], weight: &mut Weight) -> Result<(), Malforme
 /// What `key` costs the batch's dictionary of keys: nothing when it was seen lately.
 ///
 /// A key that was evicted in between is charged again, so the estimate errs upwards only.
-#[inline]
+#[inline(always)]
 fn remember_key<'a>(known_keys: &mut [&'a [u8]; KEYS_REMEMBERED], key: &'a [u8], weight: &mut Weight) -> u64 {
     let place = key_place(key);
     let Some(known) = known_keys.get_mut(place) else { return KEY_CHARGE_BYTES };
-    if *known == key {
+    if is_same_key(known, key) {
         return 0;
     }
     *known = key;
@@ -377,18 +378,4 @@ fn remember_key<'a>(known_keys: &mut [&'a [u8]; KEYS_REMEMBERED], key: &'a [u8],
     weight.add_text(key);
     // The dictionary and its index each hold the text.
     (weight.text_bytes - before).saturating_add(KEY_CHARGE_BYTES)
-}
-
-/// The cache slot of a key. Mixes its length, its first and its last eight bytes, which tells real keys apart.
-#[inline]
-fn key_place(key: &[u8]) -> usize {
-    let word = |bytes: Option<&[u8; 8]>| bytes.map_or(0, |bytes| u64::from_le_bytes(*bytes));
-    let (first, last) = if key.len() >= 8 {
-        (word(key.first_chunk()), word(key.last_chunk()))
-    } else {
-        (key.iter().fold(0u64, |word, byte| word << 8 | u64::from(*byte)), 0)
-    };
-    let mixed = (first ^ last.rotate_left(23) ^ key.len() as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    let [high, low, ..] = mixed.to_be_bytes();
-    usize::from(u16::from_be_bytes([high, low])) % KEYS_REMEMBERED
 }

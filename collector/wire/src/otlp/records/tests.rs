@@ -36,3 +36,15 @@ fn keys_that_are_not_utf_8_are_replaced_and_found_again() {
     }
     assert_eq!(&*keys[0], "k\u{fffd}");
 }
+
+#[test]
+fn keys_of_any_length_differ_by_any_byte() {
+    for length in 0..40 {
+        let key = vec![b'k'; length];
+        assert!(super::keys::is_same_key(&key, &key.clone()));
+        for place in 0..length {
+            let other: Vec<u8> = (0..length).map(|at| if at == place { b'x' } else { b'k' }).collect();
+            assert!(!super::keys::is_same_key(&key, &other), "byte {place} of {length}");
+        }
+    }
+}
