@@ -6,6 +6,7 @@ use service::{Access, Body, Health, Registry, RequestMetrics, ResponseBody, Scop
 use std::convert::Infallible;
 use std::future::Future;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Instant;
 use tower_service::Service;
@@ -21,27 +22,25 @@ pub(crate) fn access(_method: &Method, path: &str) -> Access {
 }
 
 /// The API, health and metrics.
-#[derive(Clone)]
-pub(crate) struct HttpApp {
+pub(crate) struct Pages {
     pub(crate) api: Api,
     pub(crate) health: Health,
     pub(crate) registry: Registry,
     pub(crate) metrics: RequestMetrics,
 }
 
-impl HttpApp {
-    async fn answer(self, request: Request<Body>) -> Response<ResponseBody> {
-        let (health, registry, path) = (self.health, self.registry, request.uri().path().to_owned());
-        // Rendering the metrics of thousands of subscriptions is slow.
-        let page = if path == "/metrics" {
-            tokio::task::spawn_blocking(move || status_page(&health, &registry, &path)).await.unwrap_or_default()
-        } else {
-            status_page(&health, &registry, &path)
-        };
-        match page {
-            Some(page) => page,
-            None => self.api.answer(request).await,
+/// Serves the pages. It is cloned for each request.
+#[derive(Clone)]
+pub(crate) struct HttpApp(pub(crate) Arc<Pages>);
+
+impl Pages {
+    async fn status(&self, path: &str) -> Option<Response<ResponseBody>> {
+        if path != "/metrics" {
+            return status_page(&self.health, &self.registry, path);
         }
+        // Rendering the metrics of thousands of subscriptions is slow.
+        let (health, registry) = (self.health.clone(), self.registry.clone());
+        tokio::task::spawn_blocking(move || status_page(&health, &registry, "/metrics")).await.unwrap_or_default()
     }
 }
 
@@ -55,12 +54,15 @@ impl Service<Request<Body>> for HttpApp {
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let app = self.clone();
+        let pages = Arc::clone(&self.0);
         Box::pin(async move {
             let begun = Instant::now();
-            let metrics = app.metrics.clone();
-            let response = app.answer(request).await;
-            metrics.note(response.status(), response.headers(), begun.elapsed());
+            let status = pages.status(request.uri().path()).await;
+            let response = match status {
+                Some(page) => page,
+                None => pages.api.answer(request).await,
+            };
+            pages.metrics.note(response.status(), response.headers(), begun.elapsed());
             Ok(response)
         })
     }

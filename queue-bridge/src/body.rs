@@ -8,9 +8,11 @@ use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, MemoryBudget, Reservation};
 use bytes::Bytes;
 use http::header;
+use http_body::Body as HttpBody;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use service::{BodyLimits, CollectError, collect, paid};
+use std::fmt::Display;
 
 /// A body is in memory three times: as received, parsed and stored.
 const COPIES: u64 = 3;
@@ -48,15 +50,22 @@ pub(crate) async fn read(body: Body, budget: &MemoryBudget) -> Result<WholeBody,
 }
 
 /// Reads a body of messages or receipts, and reserves memory for its copies.
-pub(crate) async fn read_long(body: Body, budget: &MemoryBudget, bytes_max: u64) -> Result<WholeBody, ApiError> {
+pub(crate) async fn read_long(
+    body: impl HttpBody<Data = Bytes, Error: Display> + Unpin,
+    budget: &MemoryBudget,
+    bytes_max: u64,
+) -> Result<WholeBody, ApiError> {
     let bytes_max = bytes_max.min(budget.limit_bytes() / COPIES);
     let mut whole = read_within(body, BodyLimits { budget: budget.clone(), bytes_max }).await?;
     whole.limits.grow(&mut whole.memory, whole.bytes.len() as u64 * COPIES).await?;
     Ok(whole)
 }
 
-async fn read_within(body: Body, limits: BodyLimits) -> Result<WholeBody, ApiError> {
-    let announced = http_body::Body::size_hint(&body).exact();
+async fn read_within(
+    body: impl HttpBody<Data = Bytes, Error: Display> + Unpin,
+    limits: BodyLimits,
+) -> Result<WholeBody, ApiError> {
+    let announced = body.size_hint().exact();
     let (bytes, memory) = collect(body, announced, &limits).await?;
     Ok(WholeBody { bytes, limits, memory })
 }

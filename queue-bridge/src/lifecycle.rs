@@ -3,7 +3,7 @@
 //! Start: bind the port, recover the data on disk, start the threads, serve. Stop: answer waiting pulls, then stop the
 //! listener, maintenance and the log.
 
-use crate::app::{self, HttpApp};
+use crate::app::{self, HttpApp, Pages};
 use crate::config::{HTTP_KEY, QueueBridgeConfig};
 use crate::error::QueueBridgeError;
 use crate::metrics::{self, BrokerCounts, PushCounts};
@@ -139,7 +139,7 @@ impl Prepared {
         listeners.spawn("push of messages", |_| pusher.run());
         let rabbitmq = RabbitMq { state: state.clone(), counts: BrokerCounts::new(&registry) };
         listeners.spawn("routes to RabbitMQ", |_| rabbitmq.run());
-        let app = HttpApp { api: Api::new(state), health, registry, metrics };
+        let app = HttpApp(Arc::new(Pages { api: Api::new(state), health, registry, metrics }));
         listeners.serve("listener of queue-bridge", http, server, front, app);
         QueueBridge { listeners, waiters, threads, addresses, _lock: lock }
     }

@@ -1,18 +1,17 @@
 //! Publishing: one message as a plain request body or as a CloudEvent, or many at once.
 
-use crate::answers::off_loop;
+use crate::answers::{off_loop, unwritable};
 use crate::api_error::{ApiError, Reason};
 use crate::body::{self, WholeBody};
 use crate::bounded_json::{List, Object};
 use crate::cloud_events::{self, BinaryEvent, PREFIX};
-use crate::durable::wait_for;
-use crate::limits::BODY_BYTES_MAX;
+use crate::durable::{blocking, wait_for};
+use crate::limits::{BODY_BYTES_MAX, INLINE_BYTES_MAX};
 use crate::message_json::is_json;
-use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_topic};
+use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, boxed, on_topic};
 use crate::trace_headers::{TRACE_HEADERS, trace_name};
-use axum::Json;
 use axum::extract::{Request, State};
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use basics::{TenantName, Timestamp, carry_on};
@@ -26,10 +25,15 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use service::clock::random_u64;
 use service::config::ConfigDuration;
+use service::openapi::JSON;
+use service::{Body, ResponseBody, full};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
+
+/// The path of a publish, below its topic.
+pub(crate) const PATH: &str = "/messages";
 
 /// The prefix of other request headers that travel with the message.
 const HEADER_PREFIX: &str = "outrigger-header-";
@@ -38,6 +42,8 @@ const HEADER_PREFIX: &str = "outrigger-header-";
 const MESSAGE_BYTES: usize = 256;
 /// The memory of a parsed header without its texts.
 const HEADER_BYTES: usize = 64;
+/// Up to this many request headers are searched one by one.
+const SCANNED_HEADERS_MAX: usize = 12;
 
 /// A message that was stored.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -76,12 +82,12 @@ enum RepeatedOrBatch {
 
 /// The content of a publish request: one message, or a batch of events.
 enum PublishContent {
-    One(Box<NewMessage>),
+    One(Arc<[NewMessage; 1]>),
     Many(Vec<NewMessage>),
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = on_topic(Method::POST, "/messages", "Publishes a message")
+    let operation = on_topic(Method::POST, PATH, "Publishes a message")
         .description("The body is the payload. With `ce-…` headers it is a CloudEvent in binary form.")
         .header("idempotency-key", "A second message with this key within ten minutes is a duplicate.")
         .header("outrigger-ordering-key", "Messages with the same key are in flight one at a time.")
@@ -97,7 +103,7 @@ pub(crate) fn declare(routes: &mut Routes) {
         .json::<Stored>(201, "It is on disk.")
         .json::<Stored>(202, "It is on disk, and waits for RabbitMQ, which is unreachable.")
         .json::<RepeatedOrBatch>(200, "It was stored before; or the results for a batch of CloudEvents.");
-    routes.add(operation.errors(WRITE_ERRORS).errors(&[409]), one);
+    routes.add(operation.errors(WRITE_ERRORS).errors(&[409]), routed_one);
 
     let operation = on_topic(Method::POST, "/messages/batch", "Publishes many messages at once")
         .body::<Batch<'_>>()
@@ -106,19 +112,34 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation.errors(WRITE_ERRORS), batch);
 }
 
-/// `POST …/messages`.
-async fn one(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
+/// `POST …/messages` as the router calls it, for names that are percent-encoded.
+async fn routed_one(
+    State(state): State<ApiState>,
+    target: Target,
+    request: Request,
+) -> Result<Response<ResponseBody>, ApiError> {
     let (parts, incoming) = request.into_parts();
+    one(&state, target, parts.headers, Body::new(incoming)).await
+}
+
+/// `POST …/messages`.
+pub(crate) async fn one(
+    state: &ApiState,
+    target: Target,
+    headers: HeaderMap,
+    incoming: Body,
+) -> Result<Response<ResponseBody>, ApiError> {
     let mut whole = body::read_long(incoming, &state.shares.of(&target.tenant).memory, BODY_BYTES_MAX).await?;
-    let (now, work) = (state.clock.now(), parsing_work(&parts.headers, &whole));
-    let read = move || PublishContent::read(&parts.headers, &mut whole, now).map(|asked| (asked, whole));
+    let (now, work) = (state.clock.now(), parsing_work(&headers, &whole));
+    let read = move || PublishContent::read(&headers, &mut whole, now).map(|asked| (asked, whole));
     let (asked, whole) = off_loop(work, read).await??;
     let message = match asked {
-        PublishContent::Many(messages) => return publish_many(&state, &target, messages, whole).await,
+        PublishContent::Many(messages) => {
+            return Box::pin(publish_many(state, &target, messages, whole)).await.map(boxed);
+        }
         PublishContent::One(message) => message,
     };
-    let id = message.id.clone();
-    let verdict = publish_durably(&state, &target.tenant, &target.topic, Arc::new(vec![*message])).await?.pop();
+    let verdict = publish_durably(state, &target.tenant, &target.topic, message.clone()).await?.pop();
     let Published { sequence, is_duplicate } = verdict.ok_or_else(|| ApiError::invalid("no message was sent"))??;
     let spooled = state.broker_routes.is_spooling(&target.tenant, &target.topic);
     let status = match (is_duplicate, spooled) {
@@ -126,7 +147,11 @@ async fn one(State(state): State<ApiState>, target: Target, request: Request) ->
         (false, true) => StatusCode::ACCEPTED,
         (false, false) => StatusCode::CREATED,
     };
-    Ok((status, Json(Stored { id, sequence, duplicate: is_duplicate, spooled })).into_response())
+    let stored = Stored { id: message[0].id.clone(), sequence, duplicate: is_duplicate, spooled };
+    let mut response = Response::new(full(serde_json::to_vec(&stored).map_err(unwritable)?));
+    *response.status_mut() = status;
+    response.headers_mut().insert(header::CONTENT_TYPE, const { http::HeaderValue::from_static(JSON) });
+    Ok(response)
 }
 
 /// Estimates the bytes that parsing touches. Each message of a batch may get a copy of the request's headers.
@@ -150,28 +175,28 @@ impl PublishContent {
     fn read(headers: &HeaderMap, whole: &mut WholeBody, now: Timestamp) -> Result<PublishContent, ApiError> {
         let body = whole.bytes.clone();
         let content_type = header_text(headers, header::CONTENT_TYPE.as_str())?.unwrap_or_default();
-        let essence = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+        let essence = content_type.split(';').next().unwrap_or_default().trim();
         let mut finished = |event: BinaryEvent| {
             let mut message = of_event(event, headers)?;
             add_options(&mut message, headers, now)?;
             charged(message, whole)
         };
-        match essence.as_str() {
-            "application/cloudevents-batch+json" => {
+        match essence {
+            _ if essence.eq_ignore_ascii_case("application/cloudevents-batch+json") => {
                 let List::<&RawValue, PUBLISH_MESSAGES_MAX>(events) =
                     serde_json::from_slice(&body).map_err(body::misunderstood)?;
                 let messages = events.iter().map(|raw| finished(cloud_events::from_structured(raw.get())?));
                 Ok(PublishContent::Many(messages.collect::<Result<Vec<_>, ApiError>>()?))
             }
-            "application/cloudevents+json" => {
+            _ if essence.eq_ignore_ascii_case("application/cloudevents+json") => {
                 let text = std::str::from_utf8(&body).map_err(|_| ApiError::invalid("the event is not UTF-8"))?;
-                Ok(PublishContent::One(Box::new(finished(cloud_events::from_structured(text)?)?)))
+                Ok(PublishContent::One(Arc::new([finished(cloud_events::from_structured(text)?)?])))
             }
             _ => {
                 let attributes = cloud_events::attributes_of(headers)?;
                 let content_type =
                     if content_type.is_empty() { "application/octet-stream".to_owned() } else { content_type };
-                Ok(PublishContent::One(Box::new(finished(BinaryEvent { attributes, content_type, data: body })?)))
+                Ok(PublishContent::One(Arc::new([finished(BinaryEvent { attributes, content_type, data: body })?])))
             }
         }
     }
@@ -269,7 +294,12 @@ fn time(name: &str, text: &str) -> Result<Timestamp, ApiError> {
 }
 
 fn header_text(headers: &HeaderMap, name: &str) -> Result<Option<String>, ApiError> {
-    let Some(value) = headers.get(name) else { return Ok(None) };
+    // Most publishes have a few headers and none of the options, and comparing names is cheaper than parsing and hashing one.
+    let value = match headers.len() <= SCANNED_HEADERS_MAX {
+        true => headers.iter().find(|(other, _)| other.as_str() == name).map(|(_, value)| value),
+        false => headers.get(name),
+    };
+    let Some(value) = value else { return Ok(None) };
     let text = std::str::from_utf8(value.as_bytes());
     text.map(|text| Some(text.to_owned())).map_err(|_| ApiError::invalid(format!("the header {name} is not UTF-8")))
 }
@@ -277,10 +307,16 @@ fn header_text(headers: &HeaderMap, name: &str) -> Result<Option<String>, ApiErr
 /// A version 7 UUID: a timestamp followed by random bits.
 pub(crate) fn new_id(now: Timestamp) -> String {
     let millis = now.0.max(0).unsigned_abs() / 1_000_000;
-    let (high, low) = (random_u64(), random_u64());
-    let (time_high, time_low) = ((millis >> 16) & 0xffff_ffff, millis & 0xffff);
-    let (version, variant) = (0x7000 | (high & 0x0fff), 0x8000 | (low >> 50));
-    format!("{time_high:08x}-{time_low:04x}-{version:04x}-{variant:04x}-{:012x}", low & 0xffff_ffff_ffff)
+    let (version, variant) = (0x7000 | (random_u64() & 0x0fff), (1 << 63) | (random_u64() >> 2));
+    let bits = (u128::from((millis << 16) | version) << 64) | u128::from(variant);
+    let mut id = String::with_capacity(36);
+    for (index, byte) in bits.to_be_bytes().into_iter().enumerate() {
+        if matches!(index, 4 | 6 | 8 | 10) {
+            id.push('-');
+        }
+        id.extend([byte >> 4, byte & 15].map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)])));
+    }
+    id
 }
 
 // The payloads borrow from the request.
@@ -397,7 +433,7 @@ async fn publish_many(
     let now = state.clock.now();
     messages.iter_mut().filter(|message| message.id.is_empty()).for_each(|message| message.id = new_id(now));
     let ids: Vec<String> = messages.iter().map(|message| message.id.clone()).collect();
-    let verdicts = publish_durably(state, &target.tenant, &target.topic, Arc::new(messages)).await?;
+    let verdicts = publish_durably(state, &target.tenant, &target.topic, messages.into()).await?;
     let spooled = state.broker_routes.is_spooling(&target.tenant, &target.topic);
     let results = ids.into_iter().zip(verdicts).map(|(id, verdict)| match verdict {
         Ok(Published { sequence, is_duplicate }) => {
@@ -413,16 +449,20 @@ pub(crate) async fn publish_durably(
     state: &ApiState,
     tenant: &TenantName,
     topic: &Name,
-    messages: Arc<Vec<NewMessage>>,
+    messages: Arc<[NewMessage]>,
 ) -> Result<Verdicts, ApiError> {
     let (sender, receiver) = oneshot::channel();
     let done = move |outcome| {
         carry_on(sender.send(outcome).map_err(|_| "gone"), "the publisher has gone; what is stored stays stored");
     };
     let began = state.clock.now();
-    let (engine, of, published) = (state.engine.clone(), (tenant.clone(), topic.clone()), messages.clone());
-    let bytes = messages.iter().map(|message| message.payload.len() as u64 + overhead_bytes(message)).sum();
-    off_loop(bytes, move || engine.publish(&of.0, &of.1, &published, Box::new(done))).await??;
+    let bytes: u64 = messages.iter().map(|message| message.payload.len() as u64 + overhead_bytes(message)).sum();
+    if bytes <= INLINE_BYTES_MAX {
+        state.engine.publish(tenant, topic, &messages, Box::new(done))?;
+    } else {
+        let (engine, of, published) = (state.engine.clone(), (tenant.clone(), topic.clone()), messages.clone());
+        blocking(move || engine.publish(&of.0, &of.1, &published, Box::new(done))).await?;
+    }
     let verdicts = wait_for(receiver).await?;
     state.traces.published((tenant, topic), &messages, &verdicts, began);
     Ok(verdicts)

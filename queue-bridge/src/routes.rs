@@ -11,8 +11,9 @@ use crate::traces::Traces;
 use crate::waiters::Waiters;
 use crate::{broker_routes, dead_letters, publish, pull, settle, subscriptions, topics};
 use axum::Router;
-use axum::extract::{DefaultBodyLimit, FromRequestParts, Path};
+use axum::extract::{FromRequestParts, Path};
 use axum::http::request::Parts;
+use axum::response::IntoResponse;
 use basics::{Clock, ErrorClass, MemoryBudget, TenantName};
 use http::{Method, Request, Response};
 use http_body_util::BodyExt;
@@ -30,6 +31,9 @@ pub(crate) type Routes = service::openapi::Routes<ApiState>;
 pub(crate) const READ_ERRORS: &[u16] = &[400, 404, 500, 503];
 /// The error statuses of an operation that changes one.
 pub(crate) const WRITE_ERRORS: &[u16] = &[400, 404, 413, 429, 500, 503, 504, 507];
+
+/// The path of a topic, without its name.
+const TOPICS: &str = "/api/v1/queue/topics/";
 
 /// Describes the names of topics and subscriptions.
 const NAME_RULE: &str = "1 to 128 letters, digits, `.`, `_` and `-`.";
@@ -52,22 +56,33 @@ pub(crate) struct ApiState {
 #[derive(Clone)]
 pub(crate) struct Api {
     router: Router,
+    state: ApiState,
 }
 
 impl Api {
     pub(crate) fn new(state: ApiState) -> Api {
         let router = table().into_parts().0.fallback(not_found).method_not_allowed_fallback(wrong_method);
-        // The handlers limit bodies themselves, and answer in the form of this API.
-        Api { router: router.layer(DefaultBodyLimit::disable()).with_state(state) }
+        Api { router: router.with_state(state.clone()), state }
     }
 
     /// Answers one request; never fails, since every failure has an answer.
     pub(crate) async fn answer(&self, request: Request<Body>) -> Response<ResponseBody> {
-        let request = request.map(axum::body::Body::new);
+        // The router allocates and clones more than a publish itself does, so the most frequent request bypasses it.
+        if let Some(target) = Target::of_publish(&request) {
+            let (Parts { headers, .. }, body) = request.into_parts();
+            return publish::one(&self.state, target, headers, body)
+                .await
+                .unwrap_or_else(|error| boxed(error.into_response()));
+        }
         // A router is a service that is always ready; its clone is a few counters.
-        let answer = self.router.clone().call(request).await.unwrap_or_else(|never| match never {});
-        answer.map(|body| body.map_err(BoxError::from).boxed_unsync())
+        let Ok(answer) = Box::pin(self.router.clone().call(request)).await;
+        boxed(answer)
     }
+}
+
+/// Converts an answer of axum into one of the server.
+pub(crate) fn boxed(answer: axum::response::Response) -> Response<ResponseBody> {
+    answer.map(|body| body.map_err(BoxError::from).boxed_unsync())
 }
 
 /// Generates the document that the queue-bridge serves at `/api/v1/openapi.json`.
@@ -95,7 +110,7 @@ fn table() -> Routes {
 
 /// Declares an operation whose path is that of a topic, followed by `rest`.
 pub(crate) fn on_topic(method: Method, rest: &str, summary: &'static str) -> Operation {
-    Operation::new(method, &format!("/api/v1/queue/topics/{{topic}}{rest}"), summary).path_parameter("topic", NAME_RULE)
+    Operation::new(method, &format!("{TOPICS}{{topic}}{rest}"), summary).path_parameter("topic", NAME_RULE)
 }
 
 /// Declares an operation whose path is that of a subscription, followed by `rest`.
@@ -123,6 +138,14 @@ pub(crate) struct Target {
 }
 
 impl Target {
+    /// The target of a well-formed `POST …/messages`; `None` for any other request, which is left to the router.
+    fn of_publish(request: &Request<Body>) -> Option<Target> {
+        let path = (request.method() == Method::POST).then(|| request.uri().path())?;
+        let topic =
+            path.strip_prefix(TOPICS)?.strip_suffix(publish::PATH).filter(|name| !name.contains('/'))?.parse().ok()?;
+        Some(Target { tenant: request.extensions().get::<Caller>()?.tenant.clone(), topic, subscription: None })
+    }
+
     /// The subscription that the path names.
     pub(crate) fn subscription(&self) -> SubscriptionRef<'_> {
         // Routes without one in their path do not ask for it.

@@ -1,8 +1,11 @@
 //! The system clock and random numbers, both of which are passed to the lower layers.
 
+use std::cell::RefCell;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use basics::{Clock, Timestamp};
+
+const RANDOM_NUMBERS_AT_ONCE: usize = 128;
 
 /// The operating system's clock.
 #[derive(Debug, Clone, Copy)]
@@ -48,7 +51,15 @@ pub fn fill_random(bytes: &mut [u8]) {
 
 /// A random number, for example as a seed of something that is not secret.
 pub fn random_u64() -> u64 {
-    let mut bytes = [0u8; 8];
-    fill_random(&mut bytes);
-    u64::from_le_bytes(bytes)
+    thread_local! {
+        /// Fetched together, because a system call for each id would cost more than the rest of making it.
+        static UNUSED: RefCell<Vec<[u8; 8]>> = const { RefCell::new(Vec::new()) };
+    }
+    UNUSED.with_borrow_mut(|unused| {
+        if unused.is_empty() {
+            unused.resize(RANDOM_NUMBERS_AT_ONCE, [0; 8]);
+            fill_random(unused.as_flattened_mut());
+        }
+        u64::from_le_bytes(unused.pop().expect("it was filled above"))
+    })
 }

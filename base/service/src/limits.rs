@@ -41,8 +41,10 @@ pub const STREAMS_PER_CONNECTION_MAX: u32 = 100;
 pub(crate) const WINDOW_BYTES_PER_STREAM: u32 = 2 * 1024;
 /// Header block of a request. hyper's default for HTTP/2.
 pub const HEADER_BYTES_MAX: u32 = 16 * 1024;
-/// Header lines of an HTTP/1.1 request.
-pub const HEADERS_MAX: usize = 100;
+/// Polls of a connection that keeps waking itself, before other connections get their turn.
+pub(crate) const POLLS_PER_TURN_MAX: usize = 2;
+/// A write of several slices up to this length is copied into one: `send` is cheaper than `writev`, which passes the file layer.
+pub(crate) const JOINED_WRITE_BYTES_MAX: usize = 512;
 /// Unread bytes a peer may send on one connection, if memory allows: larger reads cost fewer wake-ups per body.
 pub const CONNECTION_WINDOW_BYTES: u32 = 512 * 1024;
 /// The window when memory is short. A smaller one would cost senders more round trips than the extra connections are

@@ -15,6 +15,7 @@ mod collect;
 mod connection;
 mod settings;
 mod stream;
+mod wake_filter;
 mod watch;
 mod websocket;
 

@@ -12,7 +12,7 @@
 //!
 //! Always true:
 //! - reporting never waits for an export; when a queue is full, the report is dropped and counted;
-//! - telemetry never reports on itself: its thread, and the requests that deliver it, are silenced ([`quiet`]);
+//! - telemetry never reports on itself: its thread, and the requests that deliver it, are silenced ([`quietly`]);
 //! - no `OTEL_*` variable can change what is sent, or where.
 //!
 //! Start at [`init`]. A service creates a span with `tracing::info_span!` within a request, or with a [`SpanReport`].
@@ -65,7 +65,7 @@ use log_export::{LogOutlets, LogReport, send_logs};
 use metric_export::MetricSender;
 use metrics::{Counts, SendCounts};
 use outbox::{Inbox, Outbox, outbox};
-pub use process::resident_bytes;
+pub use process::{cpu_times, resident_bytes};
 use quiet::aloud;
 use repeats::Repeats;
 use span_export::{SpanOutlet, send_spans, send_spans_home};
@@ -73,7 +73,7 @@ use span_export::{SpanOutlet, send_spans, send_spans_home};
 pub use config::{LogConfig, LogFormat, LogLevel, OtlpExportConfig, TelemetryConfig};
 pub use error::TelemetryError;
 pub use metrics::Metric;
-pub use quiet::{is_quiet, quiet, quietly};
+pub use quiet::{is_quiet, quietly};
 pub use span_report::{SpanKind, SpanReport};
 pub use trace_context::TraceContext;
 

@@ -26,6 +26,15 @@ pub const BATCH_BYTES_MAX: u64 = 4 * MIB;
 /// Entries of one batch: what a reader keeps count of, far above what waits in practice.
 pub const BATCH_ENTRIES_MAX: usize = 65_536;
 
+/// The writer waits for more entries only while at least this many are outstanding at once. Fewer senders never wait.
+pub(crate) const GATHER_SENDERS_MIN: usize = 8;
+
+/// Longest such wait. A sync costs as much processor time as some fifty small entries, however few it covers.
+pub(crate) const GATHER_TIME_MAX: Duration = Duration::from_millis(1);
+
+/// The wait ends when this much is waiting: copying it costs more than the sync.
+pub(crate) const GATHER_BYTES_MAX: u64 = 256 * KIB;
+
 /// Default ceiling of the disk space of live segments.
 pub const BUDGET_BYTES: u64 = 4 * 1024 * MIB;
 
@@ -44,8 +53,9 @@ pub(crate) const SURPLUS_SPARES_KEPT_FOR: Duration = Duration::from_secs(10);
 /// A damaged place is searched in pieces of this length for the next whole batch.
 pub(crate) const SEARCH_BYTES: u64 = MIB;
 
-/// Bytes that one write of zeroes hands over while a spare is prepared.
-pub(crate) const FILL_BYTES: u64 = 512 * KIB;
+/// Bytes that one write of zeroes hands over while a spare is prepared. Linux caches the file in pieces of this length,
+/// and each commit walks all blocks of the pieces that it touches: with 512 KiB, a commit of 64 KiB costs a tenth more.
+pub(crate) const FILL_BYTES: u64 = 64 * KIB;
 
 /// A spare is synced each time this much of it has been filled, so that its flush never delays a commit for long.
 pub(crate) const FILL_SYNC_BYTES: u64 = 512 * KIB;

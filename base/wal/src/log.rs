@@ -10,7 +10,7 @@
 use crate::batch::Queued;
 use crate::error::WalError;
 use crate::format::ENTRY_HEADER_BYTES;
-use crate::limits::{ENTRY_BYTES_MAX, PENDING_ENTRIES_MAX, spares_kept_max, unused_bytes_max};
+use crate::limits::{ENTRY_BYTES_MAX, GATHER_BYTES_MAX, PENDING_ENTRIES_MAX, spares_kept_max, unused_bytes_max};
 use crate::lost_ranges::LostRanges;
 use crate::position_file::{PositionFile, Remembered};
 use crate::protection::{Protection, is_off};
@@ -137,8 +137,8 @@ pub(crate) struct LogState {
     pub(crate) pending_bytes: u64,
     pub(crate) health: Health,
     pub(crate) is_closed: bool,
-    /// True while the writer waits for entries.
-    pub(crate) writer_waits: bool,
+    /// While the writer sleeps: the number of pending entries at which it is woken.
+    pub(crate) writer_wants: Option<usize>,
     pub(crate) segments: VecDeque<Arc<Segment>>,
     /// Trimmed, but perhaps still read.
     pub(crate) retired: Vec<Arc<Segment>>,
@@ -159,6 +159,11 @@ pub(crate) struct LogState {
 }
 
 impl LogState {
+    /// Tells whether a writer that waits for this many entries has waited enough.
+    pub(crate) fn has_gathered(&self, wanted: usize) -> bool {
+        self.pending.len() >= wanted || self.pending_bytes >= GATHER_BYTES_MAX || self.is_closed
+    }
+
     fn used_bytes(&self) -> u64 {
         self.sealed_bytes + self.active_bytes + self.pending_bytes
     }
@@ -230,7 +235,10 @@ impl Wal {
         self.refusal(&state, queued.cost()).map_or(Ok(()), Err)?;
         state.pending_bytes += queued.cost();
         state.pending.push(queued);
-        let must_wake = std::mem::take(&mut state.writer_waits);
+        let must_wake = state.writer_wants.is_some_and(|wanted| state.has_gathered(wanted));
+        if must_wake {
+            state.writer_wants = None;
+        }
         drop(state);
         if must_wake {
             self.shared.wake_writer.notify_one();
@@ -398,7 +406,7 @@ impl Wal {
     pub fn close(&self) {
         let mut state = self.shared.lock();
         state.is_closed = true;
-        state.writer_waits = false;
+        state.writer_wants = None;
         drop(state);
         self.shared.wake_writer.notify_all();
         self.shared.wake_preparer.notify_all();

@@ -165,7 +165,7 @@ pub fn open(disk: Arc<dyn Disk>, settings: WalSettings, salt_seed: u64) -> Resul
         pending_bytes: 0,
         health: Health::Ok,
         is_closed: false,
-        writer_waits: false,
+        writer_wants: None,
         sealed_bytes: recovery.live_bytes,
         active_bytes: 0,
         segments,

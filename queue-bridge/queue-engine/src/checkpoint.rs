@@ -234,7 +234,7 @@ impl Engine {
         Ok(())
     }
 
-    fn new_part(&self, result: &mut TopicResult) -> Result<PartWriter<'_>, QueueError> {
+    fn new_part(&self, result: &mut TopicResult) -> Result<PartWriter, QueueError> {
         let id = {
             let mut state = self.shared.lock();
             state.next_part += 1;
@@ -276,7 +276,7 @@ impl Engine {
     }
 
     fn write_messages(&self, messages: Vec<Message>, result: &mut TopicResult) -> Result<(), QueueError> {
-        let mut writer: Option<PartWriter<'_>> = None;
+        let mut writer: Option<PartWriter> = None;
         for message in messages {
             if let Some(full) = writer.take_if(|writer| writer.bytes() >= PART_BYTES) {
                 result.added.push(full.finish()?);

@@ -306,8 +306,8 @@ impl Engine {
 impl QueueState {
     /// The number of a topic.
     pub(crate) fn topic_id(&self, tenant: &TenantName, name: &Name) -> Result<u32, QueueError> {
-        let key = (tenant.clone(), name.clone());
-        self.names.get(&key).copied().ok_or_else(|| QueueError::NoTopic(name.to_string()))
+        let id = self.names.get(tenant).and_then(|names| names.get(name));
+        id.copied().ok_or_else(|| QueueError::NoTopic(name.to_string()))
     }
 
     /// The number of a subscription.

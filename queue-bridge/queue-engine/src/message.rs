@@ -68,7 +68,6 @@ pub struct NewMessage {
 #[derive(Debug)]
 pub(crate) struct Encoded {
     bytes: Vec<u8>,
-    begins: Vec<usize>,
 }
 
 /// What is remembered of a message whose id is an idempotency key.
@@ -163,7 +162,7 @@ fn placed(when: Option<When>, now: Now, flag: u8, steady_flag: u8) -> (Timestamp
 impl Encoded {
     /// Allocates for messages of this total size.
     pub(crate) fn with_capacity(bytes: u64) -> Encoded {
-        Encoded { bytes: Vec::with_capacity(usize::try_from(bytes).unwrap_or(0)), begins: Vec::new() }
+        Encoded { bytes: Vec::with_capacity(usize::try_from(bytes).unwrap_or(0)) }
     }
 
     /// Adds a message that was checked, published at `now`.
@@ -198,38 +197,47 @@ impl Encoded {
         out.extend_from_slice(&message.payload);
         let length = length_u32(out.len() - begin);
         out[begin..begin + 4].copy_from_slice(&length.to_le_bytes());
-        self.begins.push(begin);
     }
 
-    /// Gives the messages their topic and their sequences. Those without a sequence are left out.
-    pub(crate) fn place(mut self, topic: u32, sequences: &[Option<u64>]) -> Vec<Message> {
-        debug_assert_eq!(sequences.len(), self.begins.len(), "each message has its verdict");
-        for (begin, sequence) in self.begins.iter().zip(sequences) {
-            let sequence = sequence.unwrap_or_default();
-            self.bytes[begin + SEQUENCE_AT..begin + TOPIC_AT].copy_from_slice(&sequence.to_le_bytes());
-            self.bytes[begin + TOPIC_AT..begin + TOPIC_AT + 4].copy_from_slice(&topic.to_le_bytes());
+    /// Gives the messages their topic and their sequences, one for each. Those without a sequence are left out.
+    pub(crate) fn place(self, topic: u32, sequences: impl Iterator<Item = Option<u64>>) -> Bytes {
+        let (mut bytes, mut from, mut to) = (self.bytes, 0, 0);
+        for sequence in sequences {
+            let length = length_of_first(&bytes[from..]).expect("each sequence has its message");
+            if let Some(sequence) = sequence {
+                if to < from {
+                    bytes.copy_within(from..from + length, to);
+                }
+                bytes[to + SEQUENCE_AT..to + TOPIC_AT].copy_from_slice(&sequence.to_le_bytes());
+                bytes[to + TOPIC_AT..to + TOPIC_AT + 4].copy_from_slice(&topic.to_le_bytes());
+                to += length;
+            }
+            from += length;
         }
-        let bytes = Bytes::from(self.bytes);
-        let ends = self.begins.iter().skip(1).copied().chain([bytes.len()]);
-        let placed = self.begins.iter().zip(ends).zip(sequences).filter(|(_, sequence)| sequence.is_some());
-        let messages: Vec<Message> = placed.map(|((begin, end), _)| Message(bytes.slice(*begin..end))).collect();
-        // One new message would keep all duplicates of its batch in memory, uncounted.
-        if messages.iter().map(Message::stored_len).sum::<usize>() < bytes.len() / 2 {
-            return messages.iter().map(Message::detached).collect();
-        }
-        messages
+        assert_eq!(from, bytes.len(), "each message has its sequence");
+        // A copy, because the space of duplicates would stay in memory uncounted.
+        if to < from { Bytes::copy_from_slice(&bytes[..to]) } else { Bytes::from(bytes) }
     }
 }
 
+fn length_of_first(messages: &[u8]) -> Option<usize> {
+    usize::try_from(Reader(messages).u32()?).ok()
+}
+
 impl Message {
+    /// The messages that [`Encoded::place`] returned.
+    pub(crate) fn each_placed(mut bytes: Bytes) -> impl Iterator<Item = Message> {
+        std::iter::from_fn(move || length_of_first(&bytes).map(|length| Message(bytes.split_to(length))))
+    }
+
     /// Takes the first message of `bytes`; `None` when there is no whole one.
     pub(crate) fn split_from(bytes: &mut Bytes) -> Option<Message> {
-        let length = usize::try_from(Reader(bytes).u32()?).ok()?;
+        let length = length_of_first(bytes)?;
         if length < FIXED_BYTES || length > bytes.len() {
             return None;
         }
         let message = Message(bytes.split_to(length));
-        message.walk().map(|_| message.clone())
+        message.walk().is_some().then_some(message)
     }
 
     /// All messages of `bytes`, which hold nothing else.

@@ -12,6 +12,7 @@ use crate::limits::{GROUP_BYTES, MESSAGE_BYTES_MAX};
 use crate::message::Message;
 use basics::{Disk, DiskFile, OpenMode, Timestamp};
 use bytes::Bytes;
+use std::io::ErrorKind::UnexpectedEof;
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -58,6 +59,34 @@ impl Group {
     pub(crate) fn run(&self) -> Run<'_> {
         Run { first: self.first, last: self.last, count: u64::from(self.count), expiries: &self.expiries }
     }
+
+    /// Replaces `bytes` with the group and its header. Bytes that do not fit their checksum are read a second time.
+    fn read(&self, file: &dyn DiskFile, path: &Path, bytes: &mut Vec<u8>) -> Result<(), QueueError> {
+        bytes.resize(usize::try_from(self.bytes).unwrap_or(usize::MAX), 0);
+        for _ in 0..2 {
+            match file.read_exact_at(bytes, self.offset) {
+                Ok(()) if self.matches(bytes) == Some(true) => return Ok(()),
+                Err(error) if error.kind() != UnexpectedEof => return Err(QueueError::disk("read", path)(error)),
+                Ok(()) | Err(_) => {}
+            }
+        }
+        Err(QueueError::Corrupt { path: path.to_owned(), reason: "a group of messages does not match its checksum" })
+    }
+
+    /// Tells whether these bytes are this group, undamaged; `None` when they are shorter than a header.
+    fn matches(&self, bytes: &[u8]) -> Option<bool> {
+        let (header, messages) = bytes.split_at_checked(GROUP_HEADER_BYTES)?;
+        let mut reader = Reader(header);
+        let (magic, length, first) = (reader.u32()?, reader.u32()?, reader.u64()?);
+        let (last, count, checksum) = (reader.u64()?, reader.u32()?, reader.u32()?);
+        let found = crc32c::crc32c_append(crc32c::crc32c(header.get(..GROUP_HEADER_BYTES - 4)?), messages);
+        Some(
+            magic == GROUP_MAGIC
+                && usize::try_from(length).ok() == Some(messages.len())
+                && (first, last, count) == (self.first, self.last, self.count)
+                && checksum == found,
+        )
+    }
 }
 
 impl Part {
@@ -101,16 +130,15 @@ impl Part {
         path_of(dir, self.topic, self.id)
     }
 
-    /// Reads the messages of a group. Bytes that do not fit their checksum are read a second time.
+    /// Reads the messages of a group.
     pub(crate) fn read_group(&self, disk: &dyn Disk, dir: &Path, index: usize) -> Result<Vec<Message>, QueueError> {
         let path = self.path(dir);
         let file = disk.open(&path, OpenMode::Read).map_err(QueueError::disk("open", &path))?;
         let Some(group) = self.groups.get(index) else { return Ok(Vec::new()) };
-        let read = || read_group(file.as_ref(), group).map_err(QueueError::disk("read", &path));
-        if let Some(messages) = read()? {
-            return Ok(messages);
-        }
-        read()?.ok_or(QueueError::Corrupt { path, reason: "a group of messages does not match its checksum" })
+        let mut bytes = Vec::new();
+        group.read(file.as_ref(), &path, &mut bytes)?;
+        let messages = Message::all_of(Bytes::from(bytes).slice(GROUP_HEADER_BYTES..));
+        messages.ok_or(QueueError::Corrupt { path, reason: "a group holds something other than messages" })
     }
 }
 
@@ -119,37 +147,8 @@ pub(crate) fn path_of(dir: &Path, topic: u32, part: u64) -> PathBuf {
     dir.join(format!("{topic:08x}-{part:016x}.part"))
 }
 
-fn read_group(file: &dyn DiskFile, group: &Group) -> std::io::Result<Option<Vec<Message>>> {
-    let length = usize::try_from(group.bytes).unwrap_or(usize::MAX);
-    let mut bytes = vec![0; length];
-    match file.read_exact_at(&mut bytes, group.offset) {
-        Ok(()) => {}
-        Err(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => return Ok(None),
-        Err(error) => return Err(error),
-    }
-    Ok(parse_group(Bytes::from(bytes), group))
-}
-
-fn parse_group(mut bytes: Bytes, group: &Group) -> Option<Vec<Message>> {
-    if bytes.len() < GROUP_HEADER_BYTES {
-        return None;
-    }
-    let header = bytes.split_to(GROUP_HEADER_BYTES);
-    let mut reader = Reader(&header);
-    let (magic, length, first) = (reader.u32()?, reader.u32()?, reader.u64()?);
-    let (last, count, checksum) = (reader.u64()?, reader.u32()?, reader.u32()?);
-    let found = crc32c::crc32c_append(crc32c::crc32c(header.get(..GROUP_HEADER_BYTES - 4)?), &bytes);
-    let is_whole = magic == GROUP_MAGIC
-        && usize::try_from(length).ok() == Some(bytes.len())
-        && (first, last, count) == (group.first, group.last, group.count)
-        && checksum == found;
-    if is_whole { Message::all_of(bytes) } else { None }
-}
-
 /// Writes one part.
-pub(crate) struct PartWriter<'d> {
-    disk: &'d dyn Disk,
-    dir: &'d Path,
+pub(crate) struct PartWriter {
     path: PathBuf,
     file: Box<dyn DiskFile>,
     topic: u32,
@@ -162,8 +161,8 @@ pub(crate) struct PartWriter<'d> {
     waiting_bytes: u64,
 }
 
-impl<'d> PartWriter<'d> {
-    pub(crate) fn begin(disk: &'d dyn Disk, dir: &'d Path, topic: u32, id: u64) -> Result<PartWriter<'d>, QueueError> {
+impl PartWriter {
+    pub(crate) fn begin(disk: &dyn Disk, dir: &Path, topic: u32, id: u64) -> Result<PartWriter, QueueError> {
         let path = path_of(dir, topic, id);
         let file = disk.open(&path, OpenMode::CreateNew).map_err(QueueError::disk("create", &path))?;
         let mut header = Vec::with_capacity(HEADER_BYTES);
@@ -175,8 +174,6 @@ impl<'d> PartWriter<'d> {
         header.extend_from_slice(&crc32c::crc32c(&header).to_le_bytes());
         file.write_all_at(&mut [IoSlice::new(&header)], 0).map_err(QueueError::disk("write", &path))?;
         Ok(PartWriter {
-            disk,
-            dir,
             path,
             file,
             topic,
@@ -245,10 +242,8 @@ impl<'d> PartWriter<'d> {
     pub(crate) fn finish(mut self) -> Result<Part, QueueError> {
         self.end_group()?;
         self.file.sync_data().map_err(QueueError::disk("sync", &self.path))?;
-        let part = Part::new(self.id, self.topic, self.ends_at, self.groups);
-        for index in 0..part.groups.len() {
-            part.read_group(self.disk, self.dir, index)?;
-        }
-        Ok(part)
+        let mut bytes = Vec::new();
+        self.groups.iter().try_for_each(|group| group.read(self.file.as_ref(), &self.path, &mut bytes))?;
+        Ok(Part::new(self.id, self.topic, self.ends_at, self.groups))
     }
 }

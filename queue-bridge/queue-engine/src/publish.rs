@@ -8,13 +8,15 @@ use crate::ids::KnownId;
 use crate::limits::{
     DEFINITION_BYTES, DELAY_MAX, ID_BYTES, PUBLISH_BYTES_MAX, PUBLISH_MESSAGES_MAX, SETTLE_SHARE, SPARE_SHARE,
 };
-use crate::message::{Encoded, Fingerprint, NewMessage};
+use crate::message::{Encoded, Fingerprint, Message, NewMessage};
 use crate::name::Name;
 use crate::settings::{Overflow, TopicSettings};
 use crate::state::QueueState;
 use crate::topic::Topic;
 use basics::{TenantName, Timestamp};
-use std::collections::HashMap;
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use wal::{Done, NewEntry};
@@ -33,12 +35,16 @@ pub type Verdicts = Vec<Result<Published, QueueError>>;
 /// Called when the messages are durable or have failed.
 pub type WhenPublished = Box<dyn FnOnce(Result<Verdicts, QueueError>) + Send>;
 
-/// What is to be done about one message.
+/// What a publish adds to its topic.
 struct Plan {
-    /// It was valid and was encoded, whatever the verdict.
-    is_encoded: bool,
-    verdict: Result<Published, QueueError>,
-    fingerprint: Option<Fingerprint>,
+    verdicts: Verdicts,
+    /// Of the new messages.
+    sequences: Range<u64>,
+    new_ids: Vec<KnownId>,
+    /// The ids of duplicates, and the sequences of their originals.
+    old_ids: Vec<(u128, u64)>,
+    /// The new messages, one behind the other.
+    messages: Bytes,
 }
 
 impl Engine {
@@ -57,21 +63,26 @@ impl Engine {
         if messages.len() > PUBLISH_MESSAGES_MAX {
             return Err(QueueError::Invalid(format!("one publish takes at most {PUBLISH_MESSAGES_MAX} messages")));
         }
-        let checked: Vec<Result<u64, QueueError>> = messages.iter().map(|message| check(message, now)).collect();
-        let bytes = checked.iter().flatten().sum::<u64>();
+        let mut bytes = 0u64;
+        let unplaced = Published { sequence: 0, is_duplicate: false };
+        let checked = |message| check(message, now).inspect(|length| bytes += length).map(|_| unplaced);
+        let verdicts: Verdicts = messages.iter().map(checked).collect();
         if bytes > PUBLISH_BYTES_MAX {
             return Err(QueueError::TooLarge { bytes, limit_bytes: PUBLISH_BYTES_MAX });
         }
-        let mut encoded = Encoded::with_capacity(bytes);
-        let good = messages.iter().zip(&checked).filter(|(_, checked)| checked.is_ok()).map(|(message, _)| message);
-        good.for_each(|message| encoded.push(message, now));
-        let fingerprints: Vec<_> = messages.iter().map(NewMessage::fingerprint).collect();
+        let (mut encoded, mut fingerprints) = (Encoded::with_capacity(bytes), Vec::new());
+        let valid = messages.iter().zip(&verdicts).filter(|(_, verdict)| verdict.is_ok());
+        for (index, (message, _)) in valid.enumerate() {
+            encoded.push(message, now);
+            fingerprints.extend(message.fingerprint().map(|fingerprint| (index, fingerprint)));
+        }
 
         let mut state = self.shared.lock();
         let id = self.shared.topic_for(&mut state, tenant, topic, now.wall)?;
         self.shared.check_space(&mut state, id, bytes)?;
-        let plans = plan(&state, id, checked, fingerprints, now.steady);
-        self.shared.store(&mut state, id, encoded, plans, now.steady, done)
+        let target = state.topics.get(&id).ok_or_else(|| QueueError::NoTopic(topic.to_string()))?;
+        let plan = plan((id, target), encoded, verdicts, fingerprints, now.steady);
+        self.shared.store(&mut state, id, plan, done)
     }
 }
 
@@ -82,41 +93,44 @@ fn check(message: &NewMessage, now: Now) -> Result<u64, QueueError> {
     message.check()
 }
 
-/// Gives new messages their sequences, and finds those that are there already.
+/// Gives new messages their sequences, and finds those that are there already. `fingerprints` are those of the encoded messages
+/// that have one, with their index among the encoded.
 fn plan(
-    state: &QueueState,
-    topic: u32,
-    checked: Vec<Result<u64, QueueError>>,
-    fingerprints: Vec<Option<Fingerprint>>,
+    (id, topic): (u32, &Topic),
+    encoded: Encoded,
+    mut verdicts: Verdicts,
+    fingerprints: Vec<(usize, Fingerprint)>,
     now: Timestamp,
-) -> Vec<Plan> {
-    let Some(topic) = state.topics.get(&topic) else { return Vec::new() };
-    let mut next = topic.next;
-    let mut of_this_publish = HashMap::new();
-    let decide = |(checked, fingerprint): (Result<u64, QueueError>, Option<Fingerprint>)| {
-        let known = fingerprint.and_then(|new| {
+) -> Plan {
+    let (mut sequences, mut new_ids, mut old_ids) = (topic.next..topic.next, Vec::new(), Vec::new());
+    let mut fingerprints = fingerprints.into_iter().peekable();
+    let mut of_this_publish = BTreeMap::new();
+    let decide = |(index, verdict): (usize, &mut Result<Published, QueueError>)| {
+        let sequence = sequences.end;
+        if let Some((_, new)) = fingerprints.next_if(|(at, _)| *at == index) {
             let earlier = of_this_publish.get(&new.id).copied();
-            earlier.or_else(|| topic.ids.find(new.id, now).map(|known| (known.fingerprint, known.sequence)))
-        });
-        let is_encoded = checked.is_ok();
-        let verdict = match (checked, known) {
-            (Err(error), _) => Err(error),
-            (Ok(_), Some((known, sequence))) if Some(known) == fingerprint => {
-                Ok(Published { sequence, is_duplicate: true })
-            }
-            (Ok(_), Some(_)) => Err(QueueError::IdReused),
-            (Ok(_), None) => {
-                let sequence = next;
-                next += 1;
-                if let Some(new) = fingerprint {
-                    of_this_publish.insert(new.id, (new, sequence));
+            match earlier.or_else(|| topic.ids.find(new.id, now).map(|known| (known.fingerprint, known.sequence))) {
+                Some((known, sequence)) if known == new => {
+                    old_ids.push((new.id, sequence));
+                    *verdict = Ok(Published { sequence, is_duplicate: true });
+                    return None;
                 }
-                Ok(Published { sequence, is_duplicate: false })
+                Some(_) => {
+                    *verdict = Err(QueueError::IdReused);
+                    return None;
+                }
+                None => {
+                    of_this_publish.insert(new.id, (new, sequence));
+                    new_ids.push(KnownId { fingerprint: new, sequence, at: now });
+                }
             }
-        };
-        Plan { is_encoded, verdict, fingerprint }
+        }
+        sequences.end += 1;
+        *verdict = Ok(Published { sequence, is_duplicate: false });
+        Some(sequence)
     };
-    checked.into_iter().zip(fingerprints).map(decide).collect()
+    let messages = encoded.place(id, verdicts.iter_mut().filter(|verdict| verdict.is_ok()).enumerate().map(decide));
+    Plan { verdicts, sequences, new_ids, old_ids, messages }
 }
 
 impl EngineShared {
@@ -227,34 +241,16 @@ impl EngineShared {
         self: &Arc<Self>,
         state: &mut QueueState,
         id: u32,
-        encoded: Encoded,
-        plans: Vec<Plan>,
-        now: Timestamp,
+        plan: Plan,
         done: WhenPublished,
     ) -> Result<(), QueueError> {
-        let sequence_of =
-            |plan: &Plan| plan.verdict.as_ref().ok().filter(|new| !new.is_duplicate).map(|new| new.sequence);
-        let sequences: Vec<Option<u64>> = plans.iter().filter(|plan| plan.is_encoded).map(sequence_of).collect();
-        let messages = encoded.place(id, &sequences);
-        let slices = messages.iter().map(|message| message.bytes().clone()).collect();
-        let new_ids: Vec<KnownId> = plans
-            .iter()
-            .filter_map(|plan| Some(KnownId { fingerprint: plan.fingerprint?, sequence: sequence_of(plan)?, at: now }))
-            .collect();
-        let old_ids: Vec<(u128, u64)> = plans
-            .iter()
-            .filter_map(|plan| Some((plan.fingerprint?.id, plan.verdict.as_ref().ok()?)))
-            .filter(|(_, verdict)| verdict.is_duplicate)
-            .map(|(id, verdict)| (id, verdict.sequence))
-            .collect();
-        let entry = state.next_entry();
-        let undo =
-            Undo { entry, topic: id, sequences: sequences.into_iter().flatten().collect(), ids: new_ids.clone() };
+        let Plan { verdicts, sequences, new_ids, old_ids, messages } = plan;
+        let count = sequences.end - sequences.start;
+        let undo = Undo { entry: state.next_entry(), topic: id, sequences, ids: new_ids.clone() };
         let topic = state.topics.get(&id);
         let subscriptions: Vec<u32> =
             topic.into_iter().flat_map(|topic| topic.subscriptions.values().copied()).collect();
         let owner = self.clone();
-        let count = messages.len();
         let duplicates = old_ids.len() as u64;
         let when_written: Done = Box::new(move |outcome| {
             let outcome = match outcome {
@@ -268,20 +264,18 @@ impl EngineShared {
             if outcome.is_ok() && count > 0 {
                 subscriptions.iter().for_each(|subscription| (owner.on_ready)(*subscription));
             }
-            done(outcome.map(|()| plans.into_iter().map(|plan| plan.verdict).collect()));
+            done(outcome.map(|()| verdicts));
         });
-        self.log(state, NewEntry { kind: ENTRY_MESSAGES, slices }, when_written)?;
+        self.log(state, NewEntry { kind: ENTRY_MESSAGES, slices: vec![messages.clone()] }, when_written)?;
 
         let Some(topic) = state.topics.get_mut(&id) else { return Ok(()) };
-        topic.next += count as u64;
-        topic.counts.published += count as u64;
+        topic.next += count;
+        topic.counts.published += count;
         topic.counts.duplicates += duplicates;
         state.new_id_count += new_ids.len() as u64;
         new_ids.into_iter().for_each(|known| topic.ids.add(known));
-        for message in messages {
-            state.recent_bytes += message.bytes().len() as u64;
-            topic.push_recent(message);
-        }
+        state.recent_bytes += messages.len() as u64;
+        Message::each_placed(messages).for_each(|message| topic.push_recent(message));
         Ok(())
     }
 
@@ -311,7 +305,7 @@ impl EngineShared {
         topic.restated(undo.topic).write(&mut bytes);
         state.unwritten.insert(undo.entry, bytes.into());
         undo.ids.iter().for_each(|known| topic.ids.undo(known.fingerprint.id, known.sequence));
-        topic.counts.published -= undo.sequences.len() as u64;
+        topic.counts.published -= undo.sequences.end - undo.sequences.start;
         state.recent_bytes -= topic.undo(&undo.sequences);
     }
 }
@@ -321,6 +315,6 @@ struct Undo {
     /// The number of its entry.
     entry: u64,
     topic: u32,
-    sequences: Vec<u64>,
+    sequences: Range<u64>,
     ids: Vec<KnownId>,
 }

@@ -17,14 +17,15 @@ use crate::subscription::{Alive, Subscription};
 use crate::topic::{MessageLocation, Topic};
 use basics::{TenantName, Timestamp};
 use bytes::Bytes;
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 /// All topics and subscriptions.
 #[derive(Debug)]
 pub(crate) struct QueueState {
     pub(crate) topics: BTreeMap<u32, Topic>,
-    pub(crate) names: HashMap<(TenantName, Name), u32>,
+    /// The numbers of topics. Nested, so that a look-up needs no owned key.
+    pub(crate) names: BTreeMap<TenantName, BTreeMap<Name, u32>>,
     pub(crate) subscriptions: BTreeMap<u32, Subscription>,
     pub(crate) next_topic: u32,
     pub(crate) next_subscription: u32,
@@ -72,7 +73,7 @@ impl QueueState {
     pub(crate) fn new() -> QueueState {
         QueueState {
             topics: BTreeMap::new(),
-            names: HashMap::new(),
+            names: BTreeMap::new(),
             subscriptions: BTreeMap::new(),
             next_topic: 1,
             next_subscription: 1,
@@ -131,18 +132,17 @@ impl QueueState {
     pub(crate) fn apply(&mut self, edit: Edit) {
         match edit {
             Edit::Topic { id, next, tenant, name, created_at, settings } => {
-                let key = (tenant, name);
-                if let Some(other) = self.names.get(&key).copied().filter(|other| *other != id) {
+                if let Some(other) = self.topic_id(&tenant, &name).ok().filter(|other| *other != id) {
                     self.remove_topic(other);
                 }
                 if !self.topics.contains_key(&id) {
-                    self.definitions.resize(&key.0, 0, DEFINITION_BYTES);
+                    self.definitions.resize(&tenant, 0, DEFINITION_BYTES);
                 }
-                let make = || Topic::new(key.0.clone(), key.1.clone(), created_at);
+                let make = || Topic::new(tenant.clone(), name.clone(), created_at);
                 let topic = self.topics.entry(id).or_insert_with(make);
                 topic.next = topic.next.max(next);
                 topic.settings = settings;
-                self.names.insert(key, id);
+                self.names.entry(tenant).or_default().insert(name, id);
                 self.next_topic = self.next_topic.max(id + 1);
             }
             Edit::TopicGone { id } => self.remove_topic(id),
@@ -225,9 +225,11 @@ impl QueueState {
         for subscription in topic.subscriptions.values() {
             self.forget_subscription(*subscription);
         }
-        let name = (topic.tenant.clone(), topic.name.clone());
-        if self.names.get(&name) == Some(&id) {
-            self.names.remove(&name);
+        if let Some(names) = self.names.get_mut(&topic.tenant).filter(|names| names.get(&topic.name) == Some(&id)) {
+            names.remove(&topic.name);
+            if names.is_empty() {
+                self.names.remove(&topic.tenant);
+            }
         }
         self.remains.push(Remains::Topic(Box::new(topic)));
     }

@@ -12,6 +12,7 @@ use crate::part::Part;
 use crate::settings::TopicSettings;
 use basics::{TenantName, Timestamp};
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -117,8 +118,9 @@ impl Topic {
                 return MessageLocation::Stored(part.clone(), index);
             }
         }
-        let at = self.recent.partition_point(|message| message.sequence() < sequence);
-        self.recent.get(at).map_or(MessageLocation::End, |message| MessageLocation::Recent(message.clone()))
+        self.recent_from(sequence)
+            .next()
+            .map_or(MessageLocation::End, |message| MessageLocation::Recent(message.clone()))
     }
 
     /// Messages that are kept.
@@ -177,7 +179,11 @@ impl Topic {
     }
 
     fn recent_from(&self, sequence: u64) -> impl Iterator<Item = &Message> {
-        let at = self.recent.partition_point(|message| message.sequence() < sequence);
+        // Sequences have gaps only after a failed write, and a search would miss the cache at each of its steps.
+        let offset =
+            self.recent.front().and_then(|first| usize::try_from(sequence.checked_sub(first.sequence())?).ok());
+        let exact = offset.filter(|at| self.recent.get(*at).is_some_and(|message| message.sequence() == sequence));
+        let at = exact.unwrap_or_else(|| self.recent.partition_point(|message| message.sequence() < sequence));
         self.recent.range(at..)
     }
 
@@ -230,11 +236,11 @@ impl Topic {
     }
 
     /// Takes single messages out of memory, which were never stored; gives their bytes.
-    pub(crate) fn undo(&mut self, sequences: &[u64]) -> u64 {
-        let (Some(first), before) = (sequences.first(), self.recent_bytes) else { return 0 };
-        self.recent.retain(|message| sequences.binary_search(&message.sequence()).is_err());
+    pub(crate) fn undo(&mut self, sequences: &Range<u64>) -> u64 {
+        let before = self.recent_bytes;
+        self.recent.retain(|message| !sequences.contains(&message.sequence()));
         self.recent_bytes = self.recent.iter().map(|message| message.bytes().len() as u64).sum();
-        while self.runs.pop_back_if(|run| run.last >= *first).is_some() {}
+        while self.runs.pop_back_if(|run| run.last >= sequences.start).is_some() {}
         let counted_to = self.runs.back().map_or(0, |run| run.last);
         let at = self.recent.partition_point(|message| message.sequence() <= counted_to);
         self.recent.range(at..).for_each(|message| count_recent(&mut self.runs, message));

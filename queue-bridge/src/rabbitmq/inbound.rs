@@ -157,8 +157,7 @@ impl Inbound<'_> {
     /// Stores messages, waiting for room when there is none; `None` if shutdown begins meanwhile. Returns how many
     /// were stored; the others are parked.
     async fn store(&mut self, mut batch: Vec<Delivery>) -> Result<Option<u64>, RouteError> {
-        let messages = batch.iter_mut().map(|delivery| message_of(self.route, delivery)).collect();
-        let messages = Arc::new(messages);
+        let messages: Arc<[NewMessage]> = batch.iter_mut().map(|delivery| message_of(self.route, delivery)).collect();
         let Some((verdicts, is_repeated)) = self.publish_patiently(&messages).await? else { return Ok(None) };
         let (mut again, mut stored) = (Vec::new(), 0);
         for ((delivery, verdict), message) in batch.iter().zip(verdicts).zip(messages.iter()) {
@@ -180,7 +179,9 @@ impl Inbound<'_> {
             stored += 1;
         }
         if !again.is_empty() {
-            let Some((verdicts, _)) = self.publish_patiently(&Arc::new(again)).await? else { return Ok(None) };
+            let Some((verdicts, _)) = self.publish_patiently(&Arc::<[NewMessage]>::from(again)).await? else {
+                return Ok(None);
+            };
             if let Some(error) = verdicts.into_iter().find_map(Result::err) {
                 return Err(RouteError::Queue(error.to_string()));
             }
@@ -195,7 +196,8 @@ impl Inbound<'_> {
         }
         let (mut all, mut is_any_repeated) = (Vec::new(), false);
         for half in messages.chunks(messages.len().div_ceil(2)) {
-            let Some((verdicts, is_repeated)) = Box::pin(self.publish_patiently(&Arc::new(half.to_vec()))).await?
+            let Some((verdicts, is_repeated)) =
+                Box::pin(self.publish_patiently(&Arc::<[NewMessage]>::from(half))).await?
             else {
                 return Ok(None);
             };
@@ -206,7 +208,7 @@ impl Inbound<'_> {
     }
 
     /// Returns the verdicts, and whether an earlier attempt may have stored the same messages.
-    async fn publish_patiently(&self, messages: &Arc<Vec<NewMessage>>) -> Result<Option<(Verdicts, bool)>, RouteError> {
+    async fn publish_patiently(&self, messages: &Arc<[NewMessage]>) -> Result<Option<(Verdicts, bool)>, RouteError> {
         let route = self.route;
         let stop = route.state.waiters.stop.clone();
         let (mut has_waited, mut is_repeated) = (false, false);

@@ -1,113 +1,152 @@
 //! The path of one request through access control to its handler and back.
 
+use std::any::Any;
 use std::convert::Infallible;
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use http::request::Parts;
-use http::{Request, Response};
+use http::{HeaderName, HeaderValue, Method, Request, Response, Uri, header};
 use http_body::{Body as HttpBody, Frame, SizeHint};
 use http_body_util::BodyExt;
+use hyper::body::Incoming;
 use tower_service::Service;
-use tracing::Instrument;
+use tracing::Span;
 
 use super::body::{Body, BoxError, ResponseBody};
 use super::watch::Watch;
 use super::websocket::Handover;
 use super::{ConnectionInfo, Server};
 use crate::access_control::AccessControl;
-use crate::caller::Proof;
+use crate::caller::{Caller, Proof};
 use crate::cors;
 use crate::limits::PIECE_BYTES;
 use crate::refusal::Refusal;
-use crate::telemetry::{quiet, request_span};
+use crate::telemetry::{quietly, request_span};
 
 /// Answers the requests of one connection.
-#[derive(Clone)]
-pub(crate) struct Answerer<A> {
+pub(crate) struct Answerer {
     pub(crate) server: Arc<Server>,
     pub(crate) access_control: Arc<AccessControl>,
     pub(crate) watch: Arc<Watch>,
     pub(crate) info: ConnectionInfo,
     pub(crate) websocket: Handover,
-    pub(crate) app: A,
 }
 
-impl<A, B> Answerer<A>
-where
-    A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Clone + Send + 'static,
-    A::Future: Future + Send + 'static,
-    B: HttpBody<Data = Bytes> + Send + 'static,
-    B::Error: Into<BoxError>,
-{
+/// What is kept of a request for the answer to a panic of its handler. A copy of the whole head would cost several allocations.
+struct Asked {
+    method: Method,
+    uri: Uri,
+    headers: [Option<HeaderValue>; ASKED_HEADERS.len()],
+    caller: Caller,
+}
+
+/// The headers that a refusal depends on: its format, and who is named as its sender.
+static ASKED_HEADERS: [HeaderName; 2] = [header::CONTENT_TYPE, header::USER_AGENT];
+
+impl Answerer {
     /// Answers one request. The answer is in flight until the last byte of its body has been passed to the kernel.
-    pub(crate) fn answer(
-        &self,
-        request: Request<hyper::body::Incoming>,
-    ) -> impl Future<Output = Result<Response<WatchedBody>, Infallible>> + Send + use<A, B> {
+    pub(crate) fn answer<A, B>(
+        self: Arc<Self>,
+        mut app: A,
+        request: Request<Incoming>,
+    ) -> impl Future<Output = Result<Response<WatchedBody>, Infallible>> + Send + use<A, B>
+    where
+        A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Send + 'static,
+        A::Future: Future + Send + 'static,
+        B: HttpBody<Data = Bytes> + Send + 'static,
+        B::Error: Into<BoxError>,
+    {
         let mark = Mark::new(Arc::clone(&self.watch));
-        let this = self.clone();
+        self.server.counts.requests.fetch_add(1, Ordering::Relaxed);
+        let (mut parts, incoming) = request.into_parts();
+        parts.extensions.insert(self.info.clone());
+        // One block: each nested future would hold another copy of the request's head.
         async move {
-            this.server.counts.requests.fetch_add(1, Ordering::Relaxed);
-            let (mut parts, incoming) = request.into_parts();
-            parts.extensions.insert(this.info.clone());
-            let access_control = Arc::clone(&this.access_control);
-            let origin = access_control.listed_origin(&parts);
-            let response = match origin.as_ref().and_then(|_| cors::preflight(&parts)) {
-                Some(permission) => permission,
-                None => this.respond(parts, incoming).await,
+            let origin = self.access_control.listed_origin(&parts);
+            if let Some(permission) = origin.as_ref().and_then(|_| cors::preflight(&parts)) {
+                return Ok(self.finish(permission, origin.as_ref(), mark));
+            }
+            let caller = match self.access_control.admit(&mut parts, &self.info).await {
+                Ok(caller) => caller,
+                Err(refusal) => return Ok(self.finish(self.refuse(&refusal, &parts), origin.as_ref(), mark)),
             };
-            let response = access_control.finish(response, origin.as_ref());
-            mark.watch.note_answer_waits(mark.number);
-            Ok(response.map(|inner| WatchedBody::new(inner, mark)))
+            self.note_caller(&caller);
+            let span = request_span::begin(&parts, &caller);
+            let upgrade = parts.extensions.remove::<hyper::upgrade::OnUpgrade>();
+            let asked = Asked::of(&parts, caller.clone());
+            parts.extensions.insert(caller);
+            let Ok(()) = poll_fn(|cx| app.poll_ready(cx)).await;
+            let body = Body::paced(incoming, self.server.settings.pace(), Arc::clone(&self.watch));
+            let is_own = asked.caller.is_own();
+            let mut handler = pin!(guarded(&span, is_own, || app.call(Request::from_parts(parts, body))));
+            let answered = poll_fn(|cx| {
+                let polled = handler.as_mut().as_pin_mut().and_then(|work| guarded(&span, is_own, || work.poll(cx)));
+                polled.map_or(Poll::Ready(None), |polled| polled.map(Some))
+            })
+            .await;
+            let mut response = match answered {
+                Some(Ok(response)) => response.map(boxed),
+                None => {
+                    self.server.counts.panics.fetch_add(1, Ordering::Relaxed);
+                    self.access_control.refuse(&Refusal::Internal, &asked.to_parts())
+                }
+            };
+            if let Some(upgrade) = upgrade {
+                self.websocket.note(upgrade, &mut response);
+            }
+            request_span::end(&span, &asked.method, response.status());
+            Ok(self.finish(response, origin.as_ref(), mark))
         }
     }
 
-    /// Calls the handler, or refuses.
-    async fn respond(self, mut parts: Parts, incoming: hyper::body::Incoming) -> Response<ResponseBody> {
-        let caller = match self.access_control.admit(&mut parts, &self.info).await {
-            Ok(caller) => {
-                // Open routes admit callers without a credential.
-                if caller.proof != Proof::None {
-                    self.watch.note_logged_in();
-                    self.watch.note_tenant(&caller.tenant);
-                }
-                caller
-            }
-            Err(refusal) => {
-                self.server.counts.refused.fetch_add(1, Ordering::Relaxed);
-                say_refused(&refusal, &parts, self.info.peer);
-                return self.access_control.refuse(&refusal, &parts);
-            }
-        };
-        let is_own = caller.is_own();
-        if is_own {
+    fn note_caller(&self, caller: &Caller) {
+        // Open routes admit callers without a credential.
+        if caller.proof != Proof::None {
+            self.watch.note_logged_in();
+            self.watch.note_tenant(&caller.tenant);
+        }
+        if caller.is_own() {
             self.watch.note_own();
         }
-        let span = request_span::begin(&parts, &caller);
-        parts.extensions.insert(caller);
-        let body = Body::paced(incoming, self.server.settings.pace(), Arc::clone(&self.watch));
-        let upgrade = parts.extensions.remove::<hyper::upgrade::OnUpgrade>();
-        let asked = parts.clone();
-        let work = run_app(self.app, Request::from_parts(parts, body), is_own);
-        let mut response = match work.instrument(span.clone()).await {
-            Some(response) => response.map(|body| body.map_err(Into::into).boxed_unsync()),
-            None => {
-                self.server.counts.panics.fetch_add(1, Ordering::Relaxed);
-                self.access_control.refuse(&Refusal::Internal, &asked)
-            }
-        };
-        if let Some(upgrade) = upgrade {
-            self.websocket.note(upgrade, &mut response);
-        }
-        request_span::end(&span, &asked.method, response.status());
-        response
+    }
+
+    fn refuse(&self, refusal: &Refusal, request: &Parts) -> Response<ResponseBody> {
+        self.server.counts.refused.fetch_add(1, Ordering::Relaxed);
+        say_refused(refusal, request, self.info.peer);
+        self.access_control.refuse(refusal, request)
+    }
+
+    fn finish(
+        &self,
+        response: Response<ResponseBody>,
+        origin: Option<&HeaderValue>,
+        mark: Mark,
+    ) -> Response<WatchedBody> {
+        mark.watch.note_answer_waits(mark.number);
+        self.access_control.finish(response, origin).map(|inner| WatchedBody::new(inner, mark))
+    }
+}
+
+impl Asked {
+    fn of(request: &Parts, caller: Caller) -> Asked {
+        let headers = ASKED_HEADERS.each_ref().map(|name| request.headers.get(name).cloned());
+        Asked { method: request.method.clone(), uri: request.uri.clone(), headers, caller }
+    }
+
+    fn to_parts(&self) -> Parts {
+        let (mut parts, ()) = Request::new(()).into_parts();
+        (parts.method, parts.uri) = (self.method.clone(), self.uri.clone());
+        let headers = ASKED_HEADERS.iter().zip(&self.headers);
+        parts.headers.extend(headers.filter_map(|(name, value)| Some((name.clone(), value.clone()?))));
+        parts.extensions.insert(self.caller.clone());
+        parts
     }
 }
 
@@ -131,41 +170,22 @@ fn say_refused(refusal: &Refusal, request: &Parts, peer: SocketAddr) {
     }
 }
 
-/// Runs the handler; `None` if it panicked.
-async fn run_app<A, B>(mut app: A, request: Request<Body>, is_own: bool) -> Option<Response<B>>
+/// Runs a step of a handler in its request's span; `None` if it panicked.
+fn guarded<T>(span: &Span, is_own: bool, step: impl FnOnce() -> T) -> Option<T> {
+    let _entered = span.enter();
+    // A handler that panicked is dropped, so its inconsistent state is never seen.
+    std::panic::catch_unwind(AssertUnwindSafe(|| if is_own { quietly(step) } else { step() })).ok()
+}
+
+/// Boxes a body, unless it is boxed already.
+fn boxed<B>(body: B) -> ResponseBody
 where
-    A: Service<Request<Body>, Response = Response<B>, Error = Infallible>,
+    B: HttpBody<Data = Bytes> + Send + 'static,
+    B::Error: Into<BoxError>,
 {
-    let ready = std::future::poll_fn(|cx| app.poll_ready(cx)).await;
-    match ready {
-        Ok(()) => {}
-        Err(never) => match never {},
-    }
-    let call = std::panic::catch_unwind(AssertUnwindSafe(|| app.call(request))).ok()?;
-    let caught = CatchPanic { inner: Box::pin(call) };
-    let outcome = if is_own { quiet(caught).await } else { caught.await };
-    match outcome? {
-        Ok(response) => Some(response),
-        Err(never) => match never {},
-    }
-}
-
-/// Ends with `None` when the inner future panics.
-struct CatchPanic<F> {
-    inner: Pin<Box<F>>,
-}
-
-impl<F: Future> Future for CatchPanic<F> {
-    type Output = Option<F::Output>;
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        // A handler that panicked is dropped, so its inconsistent state is never seen.
-        match std::panic::catch_unwind(AssertUnwindSafe(|| self.inner.as_mut().poll(cx))) {
-            Ok(Poll::Pending) => Poll::Pending,
-            Ok(Poll::Ready(output)) => Poll::Ready(Some(output)),
-            Err(_) => Poll::Ready(None),
-        }
-    }
+    let mut body = Some(body);
+    let same = (&mut body as &mut dyn Any).downcast_mut::<Option<ResponseBody>>().and_then(Option::take);
+    same.or_else(|| Some(body?.map_err(Into::into).boxed_unsync())).unwrap_or_default()
 }
 
 /// Counts a request as in flight while it lives.

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use http_body::{Body as HttpBody, Frame, SizeHint};
 use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt, Full};
+use hyper::body::Incoming;
 use tokio::time::{Instant, Sleep};
 
 use super::watch::Watch;
@@ -47,8 +48,12 @@ pub(crate) struct Pace {
 
 /// The body of a request as handlers receive it. Only time spent waiting for the sender counts against its pace.
 pub struct Body {
-    inner: UnsyncBoxBody<Bytes, BoxError>,
-    pace: Option<Pacer>,
+    source: Source,
+}
+
+enum Source {
+    Socket(Incoming, Pacer),
+    Other(UnsyncBoxBody<Bytes, BoxError>),
 }
 
 struct Pacer {
@@ -72,16 +77,12 @@ impl Body {
         B: HttpBody<Data = Bytes> + Send + 'static,
         B::Error: Into<BoxError>,
     {
-        Body { inner: inner.map_err(Into::into).boxed_unsync(), pace: None }
+        Body { source: Source::Other(inner.map_err(Into::into).boxed_unsync()) }
     }
 
-    pub(crate) fn paced<B>(inner: B, pace: Pace, watch: Arc<Watch>) -> Body
-    where
-        B: HttpBody<Data = Bytes> + Send + 'static,
-        B::Error: Into<BoxError>,
-    {
+    pub(crate) fn paced(incoming: Incoming, pace: Pace, watch: Arc<Watch>) -> Body {
         let pacer = Pacer { pace, watch, received_bytes: 0, waited: Duration::ZERO, waiting: None, alarm: None };
-        Body { inner: inner.map_err(Into::into).boxed_unsync(), pace: Some(pacer) }
+        Body { source: Source::Socket(incoming, pacer) }
     }
 }
 
@@ -90,28 +91,31 @@ impl HttpBody for Body {
     type Error = BodyError;
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
-        let this = &mut *self;
-        match Pin::new(&mut this.inner).poll_frame(cx) {
-            Poll::Ready(next) => {
-                if let Some(pacer) = &mut this.pace {
+        match &mut self.source {
+            Source::Other(inner) => Pin::new(inner).poll_frame(cx).map_err(BodyError::Broken),
+            Source::Socket(incoming, pacer) => match Pin::new(incoming).poll_frame(cx) {
+                Poll::Ready(next) => {
                     let bytes = next.as_ref().and_then(|frame| frame.as_ref().ok()).and_then(Frame::data_ref);
                     pacer.note_arrival(bytes.map_or(0, Bytes::len));
+                    Poll::Ready(next.map(|frame| frame.map_err(|error| BodyError::Broken(error.into()))))
                 }
-                Poll::Ready(next.map(|frame| frame.map_err(BodyError::Broken)))
-            }
-            Poll::Pending => match &mut this.pace {
-                Some(pacer) => pacer.poll_alarm(cx).map(|error| Some(Err(error))),
-                None => Poll::Pending,
+                Poll::Pending => pacer.poll_alarm(cx).map(|error| Some(Err(error))),
             },
         }
     }
 
     fn is_end_stream(&self) -> bool {
-        self.inner.is_end_stream()
+        match &self.source {
+            Source::Socket(incoming, _) => incoming.is_end_stream(),
+            Source::Other(inner) => inner.is_end_stream(),
+        }
     }
 
     fn size_hint(&self) -> SizeHint {
-        self.inner.size_hint()
+        match &self.source {
+            Source::Socket(incoming, _) => incoming.size_hint(),
+            Source::Other(inner) => inner.size_hint(),
+        }
     }
 }
 

@@ -14,12 +14,13 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tower_service::Service;
 
 use super::answer::Answerer;
 use super::body::{Body, BoxError};
 use super::stream::WatchedStream;
+use super::wake_filter::when_woken;
 use super::watch::{Verdict, Watch, verdict};
 use super::websocket::Handover;
 use super::{ConnectionInfo, Server, ServerSettings};
@@ -38,6 +39,14 @@ pub(crate) struct Connection<A> {
     pub(crate) peer: SocketAddr,
     pub(crate) app: A,
     pub(crate) shutdown: Shutdown,
+}
+
+/// Why we end a connection.
+enum Interruption {
+    Shutdown,
+    Evicted,
+    Retire(&'static str),
+    Abort(&'static str),
 }
 
 impl<A, B> Connection<A>
@@ -80,48 +89,47 @@ where
         let stream = WatchedStream::new(stream, Arc::clone(&watch));
         let settings = &self.server.settings;
         let websocket = Handover::default();
-        let answerer = Answerer {
+        let answerer = Arc::new(Answerer {
             server: Arc::clone(&self.server),
             access_control: self.access_control,
             watch: Arc::clone(&watch),
             info,
             websocket: websocket.clone(),
-            app: self.app,
-        };
-        let service =
-            hyper::service::service_fn(move |request: Request<hyper::body::Incoming>| answerer.answer(request));
+        });
+        let app = self.app;
+        let service = hyper::service::service_fn(move |request: Request<hyper::body::Incoming>| {
+            Arc::clone(&answerer).answer(app.clone(), request)
+        });
         let builder = http_builder(settings);
         let mut connection = pin!(builder.serve_connection_with_upgrades(TokioIo::new(stream), service));
 
         let age_max = settings.age_max + jitter(settings.age_max);
-        let mut next_look = Instant::now() + settings.tick();
-        let retired = loop {
-            tokio::select! {
-                // HTTP ends when the peer closes, and also when a WebSocket begins.
-                () = async { drop(connection.as_mut().await) } => {
-                    if let Some(serving) = websocket.take(settings) {
-                        self.server.keep_websocket(serving, &watch, slot, &self.shutdown).await;
-                    }
-                    return;
+        let interruption = pin!(self.server.interruption(&watch, age_max, slot, &self.shutdown));
+        let interruption = tokio::select! {
+            // First, because a busy connection may use up the task's whole turn.
+            biased;
+            interruption = when_woken(interruption) => Some(interruption),
+            () = async { drop(when_woken(connection.as_mut()).await) } => None,
+        };
+        let retired = match interruption {
+            // HTTP ends when the peer closes, and also when a WebSocket begins.
+            None => {
+                if let Some(serving) = websocket.take(settings) {
+                    self.server.keep_websocket(serving, &watch, slot, &self.shutdown).await;
                 }
-                () = self.shutdown.requested() => break None,
-                () = slot.evicted() => {
-                    if watch.has_spoken_and_rests() {
-                        // The peer may be about to send another request, and is told not to.
-                        connection.as_mut().graceful_shutdown();
-                        basics::carry_on(timeout(limits::EVICTION_GRACE, connection).await, "it has had its time");
-                    }
-                    return;
-                }
-                () = sleep_until(next_look) => {
-                    match verdict(&watch.notes(), settings, age_max) {
-                        Verdict::Stay => {}
-                        Verdict::Retire(reason) => break Some(reason),
-                        Verdict::Abort(reason) => return self.server.note_timeout(reason, &watch),
-                    }
-                    next_look = Instant::now() + settings.tick();
-                }
+                return;
             }
+            Some(Interruption::Evicted) => {
+                if watch.has_spoken_and_rests() {
+                    // The peer may be about to send another request, and is told not to.
+                    connection.as_mut().graceful_shutdown();
+                    basics::carry_on(timeout(limits::EVICTION_GRACE, connection).await, "it has had its time");
+                }
+                return;
+            }
+            Some(Interruption::Abort(reason)) => return self.server.note_timeout(reason, &watch),
+            Some(Interruption::Retire(reason)) => Some(reason),
+            Some(Interruption::Shutdown) => None,
         };
         connection.as_mut().graceful_shutdown();
         if let Some(reason) = retired {
@@ -137,12 +145,33 @@ where
 }
 
 impl Server {
+    /// Waits until a connection has to end.
+    async fn interruption(
+        &self,
+        watch: &Watch,
+        age_max: Duration,
+        slot: &ConnectionSlot,
+        shutdown: &Shutdown,
+    ) -> Interruption {
+        loop {
+            tokio::select! {
+                () = shutdown.requested() => return Interruption::Shutdown,
+                () = slot.evicted() => return Interruption::Evicted,
+                () = sleep(self.settings.tick()) => match verdict(&watch.notes(), &self.settings, age_max) {
+                    Verdict::Stay => {}
+                    Verdict::Retire(reason) => return Interruption::Retire(reason),
+                    Verdict::Abort(reason) => return Interruption::Abort(reason),
+                },
+            }
+        }
+    }
+
     /// Serves a WebSocket as one long request: until it ends, is evicted, or the process has drained.
     async fn keep_websocket(&self, serving: impl Future, watch: &Watch, slot: &ConnectionSlot, shutdown: &Shutdown) {
         watch.note_request();
         let drained = async {
             shutdown.requested().await;
-            tokio::time::sleep(self.settings.drain).await;
+            sleep(self.settings.drain).await;
         };
         tokio::select! {
             _ended = serving => {}
@@ -172,7 +201,7 @@ impl Server {
                     is_stopping = true;
                     deadline = deadline.min(Instant::now() + settings.drain);
                 }
-                () = tokio::time::sleep(settings.tick()) => {
+                () = sleep(settings.tick()) => {
                     // The last answer may still be in transit, so being idle is not enough.
                     let has_left = !watch.is_busy() && watch.notes().resting >= leave;
                     if has_left || Instant::now() >= deadline {
@@ -196,15 +225,10 @@ impl Server {
 }
 
 /// HTTP/1.1 and HTTP/2 with their ceilings. hyper's own header deadline stays off: it also runs between
-/// requests, and `watch` tells the two apart.
+/// requests, and `watch` tells the two apart. Its limit of 100 header lines is not set again, which would slow its parser.
 fn http_builder(settings: &ServerSettings) -> auto::Builder<TokioExecutor> {
     let mut builder = auto::Builder::new(TokioExecutor::new());
-    builder
-        .http1()
-        .timer(TokioTimer::new())
-        .header_read_timeout(None)
-        .max_headers(limits::HEADERS_MAX)
-        .max_buf_size(settings.http1_buffer_bytes());
+    builder.http1().timer(TokioTimer::new()).header_read_timeout(None).max_buf_size(settings.http1_buffer_bytes());
     builder
         .http2()
         .timer(TokioTimer::new())

@@ -8,6 +8,7 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::watch::Watch;
+use crate::limits::JOINED_WRITE_BYTES_MAX;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -73,6 +74,11 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
         cx: &mut Context<'_>,
         bufs: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        if bufs.iter().map(|slice| slice.len()).sum::<usize>() <= JOINED_WRITE_BYTES_MAX {
+            let mut joined = [0u8; JOINED_WRITE_BYTES_MAX];
+            let length = io::Write::write_vectored(&mut joined.as_mut_slice(), bufs)?;
+            return self.poll_write(cx, &joined[..length]);
+        }
         let result = Pin::new(&mut self.inner).poll_write_vectored(cx, bufs);
         self.note(result)
     }

@@ -132,7 +132,7 @@ fn read_process(samples: &mut Samples, started: SystemTime) {
             samples.count(&metric.def(), &[], value);
         }
     }
-    if let Some(used) = process::cpu_time() {
+    if let Some(used) = process::cpu_times().map(|[user, system]| user + system) {
         samples.set(&Metric::CpuSeconds.def(), &[], used.as_secs_f64());
     }
     let since_1970 = started.duration_since(UNIX_EPOCH).unwrap_or_default();

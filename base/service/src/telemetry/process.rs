@@ -9,11 +9,11 @@ pub fn resident_bytes() -> Option<u64> {
     pages.checked_mul(u64::try_from(rustix::param::page_size()).ok()?)
 }
 
-/// Processor time of user and system.
-pub(crate) fn cpu_time() -> Option<Duration> {
+/// Processor time of this process: in user mode, and in the kernel.
+pub fn cpu_times() -> Option<[Duration; 2]> {
     let ticks = cpu_ticks(&fs::read_to_string("/proc/self/stat").ok()?)?;
     let per_second = rustix::param::clock_ticks_per_second().max(1);
-    Some(Duration::from_millis(ticks.checked_mul(1_000)? / per_second))
+    Some(ticks.map(|ticks| Duration::from_millis(ticks.saturating_mul(1_000) / per_second)))
 }
 
 /// Open descriptors, without the one that counts them.
@@ -28,12 +28,12 @@ pub(crate) fn max_fds() -> Option<u64> {
 }
 
 /// User and system time from a line of /proc/PID/stat. The name in parentheses may itself hold blanks and parentheses.
-fn cpu_ticks(stat: &str) -> Option<u64> {
+fn cpu_ticks(stat: &str) -> Option<[u64; 2]> {
     let (_, behind_name) = stat.rsplit_once(") ")?;
     let mut columns = behind_name.split(' ').skip(11);
     let user: u64 = columns.next()?.parse().ok()?;
     let system: u64 = columns.next()?.parse().ok()?;
-    user.checked_add(system)
+    Some([user, system])
 }
 
 #[cfg(test)]

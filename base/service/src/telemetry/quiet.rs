@@ -1,9 +1,6 @@
 //! Suppresses telemetry about the process's own telemetry, so that one report does not cause the next.
 
 use std::cell::Cell;
-use std::future::Future;
-use std::pin::Pin;
-use std::task::{Context, Poll};
 
 thread_local! {
     static QUIET: Cell<bool> = const { Cell::new(false) };
@@ -20,27 +17,10 @@ pub fn quietly<T>(work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// Runs a future without a log record, span or measurement of its own.
-pub fn quiet<F: Future>(work: F) -> impl Future<Output = F::Output> {
-    Quiet { work: Box::pin(work) }
-}
-
 /// Logs despite the suppression. For export failures, which never cause another report.
 pub(crate) fn aloud<T>(work: impl FnOnce() -> T) -> T {
     let _restore = Restore(QUIET.replace(false));
     work()
-}
-
-struct Quiet<F> {
-    work: Pin<Box<F>>,
-}
-
-impl<F: Future> Future for Quiet<F> {
-    type Output = F::Output;
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
-        quietly(|| self.work.as_mut().poll(cx))
-    }
 }
 
 struct Restore(bool);

@@ -122,6 +122,24 @@ fn many_appenders_a_reader_and_a_trimmer_get_along() {
 }
 
 #[test]
+fn entries_are_answered_when_the_senders_of_a_burst_do_not_return() {
+    const BURST: usize = 4 * crate::limits::GATHER_SENDERS_MIN;
+    let disk = FaultyDisk::new(0);
+    let Opened { wal, writer, .. } = crate::open(Arc::new(disk.clone()), settings_of_threads(), 3).unwrap();
+    for number in 0..BURST {
+        wal.append(NewEntry { kind: kind(number), slices: vec![body(number, 100)] }, Box::new(drop)).unwrap();
+    }
+    thread::scope(|scope| {
+        scope.spawn(move || writer.run());
+        for number in BURST..BURST + 3 {
+            append(&wal, number, &AtomicUsize::new(0)).unwrap();
+        }
+        wal.close();
+    });
+    assert!(read_all(&disk).into_values().eq(0..BURST + 3));
+}
+
+#[test]
 fn a_log_that_is_closed_half_way_answers_everybody() {
     let disk = FaultyDisk::new(0);
     let (answers, closed) = (AtomicUsize::new(0), AtomicUsize::new(0));

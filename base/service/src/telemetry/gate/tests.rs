@@ -8,7 +8,7 @@ use tracing_subscriber::layer::SubscriberExt;
 
 use super::*;
 use crate::limits::REPEATS_PER_WINDOW;
-use crate::telemetry::quiet::{aloud, quiet, quietly};
+use crate::telemetry::quiet::{aloud, quietly};
 
 struct StoppedClock;
 
@@ -84,7 +84,7 @@ fn our_crates_are_not_taken_for_libraries_whose_name_they_begin_with() {
 }
 
 #[test]
-fn silence_is_kept_by_every_kind_of_work_and_ends_with_it() {
+fn silence_ends_with_its_work() {
     let passed = passing(LogLevel::Info, SpansWanted::All, || {
         quietly(|| {
             tracing::error!(target: "quiet", "not said");
@@ -92,12 +92,6 @@ fn silence_is_kept_by_every_kind_of_work_and_ends_with_it() {
             aloud(|| tracing::error!(target: "aloud", "said"));
             tracing::error!(target: "quiet", "not said");
         });
-        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        runtime.block_on(quiet(async {
-            tracing::error!(target: "quiet", "not said");
-            tokio::task::yield_now().await;
-            tracing::error!(target: "quiet", "not said");
-        }));
         tracing::error!(target: "after", "said");
     });
     assert_eq!(passed, ["ERROR aloud", "ERROR after"]);
