@@ -32,14 +32,8 @@ pub(super) fn text(cache: &Cache, turn: &Turn<'_>, database: usize, is_admin: bo
 
 /// The processor time of the whole process. It includes the work of all tenants, so only an administrator sees it.
 fn cpu(is_admin: bool) -> Vec<String> {
-    let stat = is_admin.then(|| std::fs::read_to_string("/proc/self/stat").ok()).flatten().unwrap_or_default();
-    // The 12th and 13th column after the name, in hundredths of a second.
-    let mut columns = stat.rsplit(") ").next().unwrap_or_default().split(' ').skip(11);
-    let line = |name| {
-        let ticks: u64 = columns.next().and_then(|column| column.parse().ok()).unwrap_or_default();
-        format!("used_cpu_{name}:{}.{:02}0000", ticks / 100, ticks % 100)
-    };
-    ["user", "sys"].map(line).to_vec()
+    let times = is_admin.then(service::telemetry::cpu_times).flatten().unwrap_or_default();
+    ["user", "sys"].iter().zip(times).map(|(name, time)| format!("used_cpu_{name}:{:.6}", time.as_secs_f64())).collect()
 }
 
 fn server(cache: &Cache) -> Vec<String> {
