@@ -171,7 +171,7 @@ impl StoreSchedule {
             return;
         };
         let figures = self.head.observe(memory_bytes, self.clock.monotonic(), sealing);
-        if sealing.is_due(&figures, log.is_holding_back()) && store.freeze() {
+        if sealing.is_due(&figures, log.is_holding_back(memory_bytes)) && store.freeze() {
             self.head = HeadHistory::default();
         }
     }

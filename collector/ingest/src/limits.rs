@@ -38,7 +38,7 @@ pub const WAITING_SHARE_OF_BUDGET: u64 = 3;
 /// Longest text that tells a sender why records were rejected.
 pub const MESSAGE_BYTES_MAX: usize = 4 * 1024;
 /// The writer takes requests of at most this many bytes in one go, so that a burst becomes searchable in steps.
-pub const WRITER_STEP_BYTES: u64 = 16 * MIB;
+pub const WRITER_STEP_BYTES: u64 = 2 * MIB;
 /// Requests of a signal are held back while more than this of its bodies waits for the store writer. Two of its steps,
 /// so that it never runs out of work.
 pub const QUEUE_BYTES: u64 = 2 * WRITER_STEP_BYTES;
@@ -71,6 +71,9 @@ pub const SEAL_SHARE_OF_LOG: u64 = 4;
 pub const PINNED_OVER_UNSEALED: u64 = 4;
 /// Beside a flood of another signal, a quiet store seals about this often.
 pub const PINNED_FOR: Duration = Duration::from_secs(15);
+/// It seals at once when those sealed entries fill more than a segment and are this many times its head. The log then reuses their
+/// files; filling new ones with zeroes would cost more than the seal.
+pub const PINNED_OVER_HEAD: u64 = 16;
 /// Metrics are sealed when this much of them is in the log, which a start replays within a second or two. Their samples
 /// take too little memory to bound it, as the size of the head does for records.
 pub const UNSEALED_METRICS_BYTES_MAX: u64 = 256 * MIB;

@@ -40,6 +40,8 @@ pub(crate) struct ReceiverState {
     spans: Arc<Ingest>,
     metrics: Arc<Ingest>,
     allowances: Mutex<HashMap<TenantId, BodyAllowance>>,
+    /// For each signal, the requests that wait for its store. Only the first of them polls it.
+    waiting_lines: [tokio::sync::Mutex<()>; Telemetry::ALL.len()],
     pub(crate) hints: RetryHints,
     pub(crate) new_tenants: NewTenants,
 }
@@ -47,9 +49,11 @@ pub(crate) struct ReceiverState {
 impl OtlpReceiver {
     /// A receiver in front of the admission of logs, spans and metrics.
     pub fn new(logs: Arc<Ingest>, spans: Arc<Ingest>, metrics: Arc<Ingest>) -> OtlpReceiver {
-        let allowances = Mutex::default();
+        let (allowances, waiting_lines) = (Mutex::default(), Default::default());
         let (hints, new_tenants) = (RetryHints::default(), NewTenants::new());
-        OtlpReceiver { shared: Arc::new(ReceiverState { logs, spans, metrics, allowances, hints, new_tenants }) }
+        OtlpReceiver {
+            shared: Arc::new(ReceiverState { logs, spans, metrics, allowances, waiting_lines, hints, new_tenants }),
+        }
     }
 
     /// Answers one request. It never fails, since each protocol has a response for every failure.
@@ -236,14 +240,14 @@ impl ReceiverState {
         if !ingest.is_store_behind() {
             return Ok(());
         }
-        let begun = tokio::time::Instant::now();
-        while begun.elapsed() < STORE_WAIT {
-            tokio::time::sleep(STORE_POLL_INTERVAL).await;
-            if !ingest.is_store_behind() {
-                return Ok(());
+        let caught_up = async {
+            let _first = self.waiting_lines[signal as usize].lock().await;
+            while ingest.is_store_behind() {
+                tokio::time::sleep(STORE_POLL_INTERVAL).await;
             }
-        }
-        Err(ReceiveError::Ingest(ingest.refuse_store_busy(tenant, bytes)))
+        };
+        let waited = tokio::time::timeout(STORE_WAIT, caught_up).await;
+        waited.map_err(|_| ReceiveError::Ingest(ingest.refuse_store_busy(tenant, bytes)))
     }
 
     /// Submits a body and waits until it is durable.

@@ -188,7 +188,7 @@ impl Pipeline {
     }
 
     fn is_holding_back(&self, signal: Telemetry) -> bool {
-        self.ingest(signal).consumer().is_holding_back()
+        self.ingest(signal).consumer().is_holding_back(MIB)
     }
 
     /// Log records, spans, and the value of the counter.
@@ -261,6 +261,7 @@ fn a_quiet_store_seals_early_when_it_keeps_much_of_what_others_have_sealed() {
     }
     pipeline.seal(Logs).unwrap();
     assert!(!pipeline.is_holding_back(Spans));
+    assert!(pipeline.ingest(Spans).consumer().is_holding_back(1_000), "a small head is sealed at once");
     pipeline.clock.pass(PINNED_FOR);
     assert_eq!(Telemetry::ALL.map(|signal| pipeline.is_holding_back(signal)), [false, true, false]);
     pipeline.seal(Spans).unwrap();
