@@ -42,6 +42,9 @@ fn own_attributes(request: i64, number: i64) -> Vec<Value> {
     if number % 3 == 0 {
         attributes.push(attribute("part", json!({ "doubleValue": part(number) })));
     }
+    if number % 4 != 0 {
+        attributes.push(attribute("size", json!({ "intValue": size(request, number).to_string() })));
+    }
     if number == 7 {
         attributes.push(attribute("rare.text", string("only once")));
         attributes.push(attribute("rare.number", json!({ "intValue": "-5" })));
@@ -53,6 +56,16 @@ fn own_attributes(request: i64, number: i64) -> Vec<Value> {
 
 fn request_id(request: i64, number: i64) -> String {
     format!("{request}-{:x}", number * 7_919)
+}
+
+/// Numbers that are smallest in another encoding in each part: by their differences, split by byte, and as a dictionary.
+fn size(request: i64, number: i64) -> i64 {
+    let mixed = number.pow(3) % 65_521;
+    match request {
+        0 => number * 5 + mixed % 4,
+        1 => mixed >> (number % 8),
+        _ => mixed % 40 * 1_000_003,
+    }
 }
 
 /// A number that is exact in binary.
@@ -189,7 +202,15 @@ fn other_programs_read_several_parts_together_and_count_the_same() {
         let mut parts: Vec<f64> = (0..RECORDS).step_by(3).flat_map(|number| [part(number); 3]).collect();
         parts.sort_by(f64::total_cmp);
         assert_eq!(theirs["parts"], json!(parts), "{reader}");
+        let sized = || (0..RECORDS).filter(|number| number % 4 != 0);
+        let sizes: Vec<i64> = (0..3).flat_map(|request| sized().map(move |number| size(request, number))).collect();
+        assert_eq!(theirs["sizes"], json!(sizes), "{reader}");
         assert_eq!(theirs["resource"], json!([1, 2, 3]), "{reader}");
+        if reader == "pyarrow" {
+            let all =
+                ["BYTE_STREAM_SPLIT", "DELTA_BINARY_PACKED", "DELTA_BYTE_ARRAY", "PLAIN", "RLE", "RLE_DICTIONARY"];
+            assert_eq!(theirs["encodings"], json!(all), "the typed columns have every encoding that is written");
+        }
         let columns = theirs["columns"].as_object().unwrap();
         for name in ["time", "sequence", "service", "body", "int:took", "str:took", "bool:done", "double:share"] {
             assert!(columns.contains_key(name), "{reader} finds no {name} in {columns:?}");

@@ -9,7 +9,7 @@ use super::mask::Mask;
 use super::slice::Slice;
 use super::stream::stream;
 use super::value_test::{
-    ValueTest, none_passes, scalars_that_pass, stored_passes, typed_strings_that_pass, value_passes,
+    ValueTest, equal_strings, none_passes, scalars_that_pass, stored_passes, typed_strings_that_pass, value_passes,
 };
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::Array;
@@ -62,6 +62,9 @@ fn in_only_column(
     candidates: Mask,
     guard: &QueryGuard,
 ) -> Result<Mask, Stop> {
+    if let Some(equal) = equal_strings(test, number, slice, guard)? {
+        return Ok(equal.and(candidates));
+    }
     let batch = slice.columns().batch();
     // If none of the distinct strings passes, the records' values are not read.
     if let Some(column) = batch.string_column(number)

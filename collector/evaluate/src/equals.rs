@@ -3,12 +3,17 @@
 //! A number is equal by value (`5` to `5.0`), a bool by its name; arrays and maps by their text form, bytes by that or by
 //! their base64, which is how they are printed.
 
+use super::mask::Mask;
 use super::memo::Memo;
 use super::number::Number;
-use super::value_test::ValueTest;
+use super::value_test::{Looked, ValueTest, WORK_PER_VALUE};
 use crate::guard::{QueryGuard, Stop};
+use arrow_array::StringArray;
 use std::cmp::Ordering;
 use text_index::{Needle, required_word_keys};
+
+/// Comparing a text of up to this length costs no more than a scalar does.
+const SHORT_BYTES_MAX: usize = 64;
 
 /// The whole value.
 #[derive(Debug, Clone)]
@@ -69,6 +74,21 @@ impl ValueTest for EqualsTest {
 
     fn only_id(&self) -> Option<&[u8]> {
         self.id.as_deref()
+    }
+
+    fn only_texts(&self) -> Option<&[Box<str>]> {
+        Some(std::slice::from_ref(&self.text))
+    }
+
+    fn look(&self, column: &StringArray, start: usize, candidates: Mask, guard: &QueryGuard) -> Result<Looked, Stop> {
+        if self.text.len() > SHORT_BYTES_MAX {
+            return Ok(Looked { passed: Mask::EMPTY, open: candidates });
+        }
+        guard.spend(candidates.count() * WORK_PER_VALUE)?;
+        // Ids and names mostly differ at their ends.
+        let last = self.text.as_bytes().last();
+        let is_equal = |text: &str| text.as_bytes().last() == last && self.text(text);
+        Ok(Looked { passed: candidates.retain(|row| is_equal(column.value(start + row))), open: Mask::EMPTY })
     }
 
     fn memo(&self) -> Option<&Memo> {

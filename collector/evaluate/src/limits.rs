@@ -34,6 +34,9 @@ pub(crate) const SPARSE_CANDIDATES: usize = 8;
 pub(crate) const DISTINCT_PER_CANDIDATE: usize = 64;
 /// Most columns for which a condition caches its results. Each takes one bit per string.
 pub(crate) const MEMO_COLUMNS_MAX: usize = 1_024;
+/// Up to this many values of a list are looked for one by one, in the index and in the pages of a column. For more, each
+/// string is looked up in the list.
+pub(crate) const FEW_VALUES_MAX: usize = 16;
 
 /// Most steps of an expression's automaton over the shapes of one part, about ten milliseconds. Beyond that, the
 /// messages of a shape are read.

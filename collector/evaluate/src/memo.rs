@@ -6,9 +6,10 @@
 use super::prefilter::Sight;
 use super::value_test::{ValueTest, WORK_PER_VALUE};
 use crate::guard::{QueryGuard, Stop};
-use crate::limits::{DISTINCT_PER_CANDIDATE, MEMO_COLUMNS_MAX};
+use crate::limits::{DISTINCT_PER_CANDIDATE, MEMO_COLUMNS_MAX, OPEN_GROUPS_MAX};
 use arrow_array::{Array, StringArray};
-use std::cell::RefCell;
+use arrow_buffer::BooleanBuffer;
+use std::cell::{RefCell, RefMut};
 use std::collections::HashMap;
 use std::rc::Rc;
 
@@ -18,6 +19,10 @@ pub(crate) struct Memo {
     /// Keyed by the row group's number and the address of the column's strings. The address is unique while the row
     /// group is open, and numbers are never reused.
     known: RefCell<HashMap<(u64, usize), Rc<Passing>>>,
+    /// The key of the last part, and which of its streams pass, as far as they were tested.
+    streams: RefCell<(usize, Vec<Option<bool>>)>,
+    /// The records that pass, keyed by the numbers of the row group and of its typed column.
+    records: RefCell<HashMap<(u64, usize), Option<BooleanBuffer>>>,
 }
 
 /// Which of some strings pass.
@@ -34,6 +39,29 @@ impl Clone for Memo {
 }
 
 impl Memo {
+    /// The results for the streams of a part; empty if the last call was for another part.
+    pub(crate) fn streams(&self, part: usize) -> RefMut<'_, Vec<Option<bool>>> {
+        RefMut::map(self.streams.borrow_mut(), |(last, verdicts)| {
+            if std::mem::replace(last, part) != part {
+                verdicts.clear();
+            }
+            verdicts
+        })
+    }
+
+    /// The records of a row group that pass in one column; `find` is called for its first slice.
+    pub(crate) fn records(
+        &self,
+        column: (u64, usize),
+        find: impl FnOnce() -> Option<BooleanBuffer>,
+    ) -> Option<BooleanBuffer> {
+        let mut known = self.records.borrow_mut();
+        if known.len() >= 2 * OPEN_GROUPS_MAX && !known.contains_key(&column) {
+            known.clear();
+        }
+        known.entry(column).or_insert_with(find).clone()
+    }
+
     /// Which of the distinct strings pass; `None` if testing the candidates' own strings is less work.
     pub(crate) fn passing(
         &self,

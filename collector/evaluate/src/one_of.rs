@@ -7,7 +7,9 @@ use super::memo::Memo;
 use super::number::Number;
 use super::value_test::ValueTest;
 use crate::guard::{QueryGuard, Stop};
+use crate::limits::FEW_VALUES_MAX;
 use std::collections::HashSet;
+use text_index::{Needle, required_word_keys};
 
 /// The values.
 #[derive(Debug, Clone)]
@@ -17,7 +19,15 @@ pub(crate) struct OneOfTest {
     /// The bytes that texts name in lower-case hexadecimal digits.
     ids: HashSet<Vec<u8>>,
     in_bools: [bool; 2],
+    /// The values, and the words of each; `None` for more than [`FEW_VALUES_MAX`].
+    few: Option<Few>,
     memo: Memo,
+}
+
+#[derive(Debug, Clone)]
+struct Few {
+    texts: Vec<Box<str>>,
+    keys: Vec<Vec<u64>>,
 }
 
 /// A key that is the same for numbers of equal value, whether integer or double.
@@ -31,13 +41,21 @@ enum NumberKey {
 impl OneOfTest {
     pub(crate) fn new(values: &[Box<str>]) -> OneOfTest {
         let has = |text: &str| values.iter().any(|value| **value == *text);
+        let keys_of = |text: &str| required_word_keys(Needle { text, is_open_start: false, is_open_end: false });
+        let few = || Few { texts: values.to_vec(), keys: values.iter().map(|text| keys_of(text)).collect() };
         OneOfTest {
+            few: (values.len() <= FEW_VALUES_MAX).then(few),
             texts: values.iter().cloned().collect(),
             numbers: values.iter().filter_map(|value| key_of(Number::parse(value)?)).collect(),
             ids: values.iter().filter_map(|value| bytes_of(value)).collect(),
             in_bools: [has("false"), has("true")],
             memo: Memo::default(),
         }
+    }
+
+    /// The words of each value; `None` when there are too many values to look them up in an index.
+    pub(crate) fn keys(&self) -> Option<&[Vec<u64>]> {
+        self.few.as_ref().map(|few| few.keys.as_slice())
     }
 
     fn number(&self, number: Number) -> bool {
@@ -84,6 +102,10 @@ impl ValueTest for OneOfTest {
 
     fn id(&self, id: &[u8]) -> bool {
         self.ids.contains(id)
+    }
+
+    fn only_texts(&self) -> Option<&[Box<str>]> {
+        self.few.as_ref().map(|few| few.texts.as_slice())
     }
 
     fn memo(&self) -> Option<&Memo> {

@@ -6,7 +6,7 @@ use super::compile::{compile, time_range};
 use super::equals::EqualsTest;
 use super::exists::ExistsTest;
 use super::field::field;
-use super::index::IndexTest;
+use super::index::{IndexTest, SharedVerdicts};
 use super::ip_range::{InTextTest, WholeValueTest};
 use super::level::BySeverity;
 use super::mask::Mask;
@@ -72,6 +72,14 @@ impl Question {
         Ok(Question { root: compile(filter)?, time_range: time_range(filter) })
     }
 
+    /// Like [`Question::compile`], for one of several workers with the same filter. What an index says about a part is
+    /// then computed by only one of them.
+    pub fn for_worker(filter: &Filter, shared: &SharedVerdicts) -> Result<Question, QueryError> {
+        let mut question = Question::compile(filter)?;
+        question.root.share_verdicts(shared, &mut 0);
+        Ok(question)
+    }
+
     /// Times outside of which nothing matches.
     pub fn time_range(&self) -> TimeRange {
         self.time_range
@@ -135,6 +143,21 @@ impl Node {
         }
     }
 
+    /// Numbers the tests with an index from `next` on. A filter always compiles to the same tree.
+    fn share_verdicts(&mut self, shared: &SharedVerdicts, next: &mut usize) {
+        match self {
+            Node::And(parts) | Node::Or(parts) => parts.iter_mut().for_each(|part| part.share_verdicts(shared, next)),
+            Node::Not(inner) => inner.share_verdicts(shared, next),
+            Node::Condition(Condition::Anywhere(test) | Condition::Text(_, test)) => {
+                if let Some(index) = test.index_mut() {
+                    index.share_verdicts(shared, *next);
+                    *next += 1;
+                }
+            }
+            Node::All | Node::Nothing | Node::Condition(_) => {}
+        }
+    }
+
     fn required_keys(&self, keys: &mut Vec<u64>) {
         match self {
             Node::All | Node::Not(_) | Node::Nothing | Node::Or(_) => {}
@@ -147,6 +170,7 @@ impl Node {
 impl Condition {
     fn may_match(&self, group: &StoredGroup) -> bool {
         let in_values = |keys: &[u64]| group.may_hold_value_words(keys).unwrap_or(true);
+        let in_trace_ids = |keys: &[u64]| group.may_hold_trace_id(keys).unwrap_or(true);
         match self {
             // Numbers are no words of the index.
             Condition::Anywhere(test) if test.number().is_some() => true,
@@ -157,11 +181,16 @@ impl Condition {
             Condition::Text(Field::Body | Field::Record(RecordField::Name), test) => {
                 test.index().is_none_or(|index| index.may_be_in_messages(group))
             }
+            Condition::Text(Field::TraceId, test) => test.index().is_none_or(|index| in_trace_ids(index.keys())),
+            Condition::Equals(Field::TraceId, test) => in_trace_ids(test.keys()),
             Condition::Text(field, test) if is_id(field) => test.index().is_none_or(|index| index.may_be_in_ids(group)),
             Condition::Equals(field, test) if is_id(field) => in_values(test.keys()),
             // A string that is in one column alone has its words among those of values.
             Condition::Equals(Field::Attribute(key), test) if group.has_strings_in_column_only(key) => {
                 in_values(test.keys())
+            }
+            Condition::OneOf(Field::Attribute(key), test) if group.has_strings_in_column_only(key) => {
+                test.keys().is_none_or(|values| values.iter().any(|keys| in_values(keys)))
             }
             Condition::Text(Field::Attribute(key), test) if group.has_strings_in_column_only(key) => {
                 test.index().is_none_or(|index| index.may_be_in_values(group))

@@ -2,7 +2,7 @@
 
 use super::mask::Mask;
 use crate::limits::SLICE_RECORDS;
-use arrow_buffer::NullBuffer;
+use arrow_buffer::{BooleanBuffer, NullBuffer};
 use signals::RecordColumns;
 use std::ops::Range;
 
@@ -40,8 +40,11 @@ impl<'a> Slice<'a> {
 
     /// The records that a column has a value for.
     pub(crate) fn valid(&self, nulls: Option<&NullBuffer>) -> Mask {
-        let Some(nulls) = nulls else { return Mask::first(self.len()) };
-        let bits = nulls.inner().slice(self.start, self.len());
-        Mask::from_words(bits.bit_chunks().iter_padded())
+        nulls.map_or_else(|| Mask::first(self.len()), |nulls| self.mask(nulls.inner()))
+    }
+
+    /// Its share of a bit for each record of the batch.
+    pub(crate) fn mask(&self, bits: &BooleanBuffer) -> Mask {
+        Mask::from_words(bits.slice(self.start, self.len()).bit_chunks().iter_padded())
     }
 }

@@ -61,6 +61,11 @@ pub(crate) trait ValueTest {
         None
     }
 
+    /// The only strings that pass, if they are few; `None` otherwise.
+    fn only_texts(&self) -> Option<&[Box<str>]> {
+        None
+    }
+
     /// The test for a part's index. Most operators have none.
     fn index(&self) -> Option<&IndexTest> {
         None
@@ -166,6 +171,24 @@ pub(crate) fn typed_strings_that_pass(
             test.guarded_text(text, guard)
         }),
     }
+}
+
+/// The records whose string is one of the test's few texts, found without reading the column into memory. `None` for
+/// other tests, and for a column that must be read.
+pub(crate) fn equal_strings(
+    test: &impl ValueTest,
+    number: usize,
+    slice: Slice<'_>,
+    guard: &QueryGuard,
+) -> Result<Option<Mask>, Stop> {
+    let batch = slice.columns().batch();
+    let (Some(texts), Some(memo), Some(opened), Some(column)) =
+        (test.only_texts(), test.memo(), batch.opened_number(), batch.string_column(number))
+    else {
+        return Ok(None);
+    };
+    guard.spend(slice.len() * texts.len())?;
+    Ok(memo.records((opened, number), || column.equal_to(texts)).map(|records| slice.mask(&records)))
 }
 
 /// True when no string of a column passes, as its distinct ones tell.

@@ -26,6 +26,7 @@ pub struct Layout {
     spellings: Spellings,
     collector: CollectorId,
     summaries: Option<Summaries>,
+    is_grouped_by_shape: bool,
 }
 
 /// A column that is specific to a signal. Never null.
@@ -76,6 +77,7 @@ impl Layout {
             spellings: Spellings::default(),
             collector: CollectorId::default(),
             summaries: None,
+            is_grouped_by_shape: false,
             common: [
                 Arc::new(Field::new("time", DataType::Int64, false)),
                 Arc::new(Field::new("sequence", DataType::UInt64, false)),
@@ -102,6 +104,17 @@ impl Layout {
 
     pub(crate) fn summaries(&self) -> Option<Summaries> {
         self.summaries
+    }
+
+    /// Has row groups keep the records of one shape together. That pays where the message determines which attributes a
+    /// record has, and neighbours in time share little.
+    #[must_use]
+    pub fn grouped_by_shape(self) -> Layout {
+        Layout { is_grouped_by_shape: true, ..self }
+    }
+
+    pub(crate) fn is_grouped_by_shape(&self) -> bool {
+        self.is_grouped_by_shape
     }
 
     /// Names the counted `UInt8` column that holds the severity, by which retention rules tell levels.

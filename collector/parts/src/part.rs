@@ -7,7 +7,7 @@
 //! - bytes from the disk are verified before they are used: each column chunk and each section of the index has its own
 //!   checksum, and the tail of each file has one in the manifest;
 //! - row groups are in time order. Within a row group, records whose messages hold ids come after the others, and each
-//!   of the two sets is ordered by stream, which compresses better;
+//!   of the two sets is ordered by service and stream, which compresses better;
 //! - a row group is read column by column, and only the columns that are asked for;
 //! - our own decoders (`flat_column`, `list_column`) return what the Parquet library would. Anything they do not
 //!   recognise, including damage, is left to the library;
@@ -68,6 +68,7 @@ pub use rollup::{KeyPlace, Rollup, RollupPiece, RollupSlot};
 pub(crate) use selection::{Selection, keeps_of};
 pub use summary::{Activity, PieceSummary, Summaries, Summarizer};
 pub use table::{TableReader, TableWriter};
+pub(crate) use text_numbers::Ends;
 pub use text_pages::PassedPage;
 pub(crate) use text_pages::TextPages;
 pub use write::{PartFiles, PartSettings, WrittenPart, write_part};

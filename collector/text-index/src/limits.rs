@@ -13,9 +13,8 @@ pub(crate) const RESTARTS_MAX: usize = 32;
 pub const WORD_SET_BYTES_MAX: usize = 1 << 20;
 /// The word set of a row group's messages has one false positive in this many absent words.
 pub const MESSAGE_WORD_ODDS: u16 = 80;
-/// The same rate for the words of attributes, including ids. An id is looked for in all row groups of a day, and each
-/// false positive costs reading a column of ids.
-pub const VALUE_WORD_ODDS: u16 = 400;
+/// The same rate for the words of attributes, including ids. A trace id has two keys there, so its odds are the square.
+pub const VALUE_WORD_ODDS: u16 = 64;
 
 /// Longest shape, in bytes of UTF-8. A longer one is refused, and its record is stored without a shape.
 pub const SHAPE_BYTES_MAX: usize = 1024;
@@ -51,16 +50,15 @@ pub(crate) const TABLE_PROBES_MAX: usize = 64;
 /// Shapes in one compressed block of a stored index.
 pub(crate) const SHAPES_PER_BLOCK: usize = 256;
 
-/// From this many shapes on, an index of their words is stored beside them. Below, unpacking and scanning all texts
-/// costs no more than reading the small columns of the part.
-pub(crate) const WORD_INDEX_SHAPES_MIN: usize = 32_768;
-/// With more distinct words than this there is no index of words: it would cost seconds and hundreds of megabytes for
-/// texts that are never repeated. The texts are scanned then.
+/// With more distinct words than this there is no index of words: it would take as many bytes as the texts, whose words
+/// are hardly repeated. The texts are scanned then.
 pub(crate) const WORD_INDEX_WORDS_MAX: usize = 65_536;
-/// Largest index of words, unpacked, that is read.
-pub(crate) const WORD_INDEX_BYTES_MAX: usize = 64 << 20;
-/// Files in a stored index of words.
-pub(crate) const WORD_INDEX_FILES_MAX: u32 = 64;
+/// A block of the index of words has about this many bytes, unpacked. A lookup unpacks one.
+pub(crate) const WORD_BLOCK_BYTES: usize = 16 << 10;
+/// Most blocks of words; beyond it they grow.
+pub(crate) const WORD_BLOCKS_MAX: usize = 4_096;
+/// Largest block of words. Only crafted words fill one so far; the part then has no index of words.
+pub(crate) const WORD_BLOCK_BYTES_MAX: usize = 8 << 20;
 
 /// The letters of a name or query beyond this many bytes are ignored; they would only make the automata larger.
 pub(crate) const NAME_KEY_BYTES_MAX: usize = 128;

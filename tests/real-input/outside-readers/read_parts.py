@@ -47,6 +47,7 @@ def with_duckdb(word, services, files):
         "trace_ids": rows(f"SELECT count(DISTINCT hex(trace_id)) {known}")[0][0],
         "request_ids": sorted(row[0] for row in rows(f'SELECT "str:request.id" {known}')),
         "parts": sorted(row[0] for row in rows(f'SELECT "double:part" {known} AND "double:part" IS NOT NULL')),
+        "sizes": [row[0] for row in rows(f'SELECT "int:size" {known} AND "int:size" IS NOT NULL ORDER BY time')],
         "resource": sorted(json.loads(row[0])["replicas"] for row in rows(f"SELECT DISTINCT resource {known}")),
     }
 
@@ -86,6 +87,7 @@ def with_chdb(word, services, files):
         "trace_ids": rows(f"SELECT count(DISTINCT trace_id) {known}")[0][0],
         "request_ids": sorted(row[0] for row in rows(f"SELECT `str:request.id` {known}")),
         "parts": sorted(float(row[0]) for row in rows(f"SELECT `double:part` {known} AND `double:part` IS NOT NULL")),
+        "sizes": [row[0] for row in rows(f"SELECT `int:size` {known} AND `int:size` IS NOT NULL ORDER BY time")],
         "resource": sorted(json.loads(row[0])["replicas"] for row in rows(f"SELECT DISTINCT resource {known}")),
     }
 
@@ -99,7 +101,10 @@ def with_pyarrow(word, services, files):
     columns = {field.name: str(field.type) for field in table.schema}
     times = table.column("time").cast(pyarrow.int64())
     records = table.drop(["time"]).append_column("time", times).to_pylist()
-    return counted(word, services, columns, records)
+    groups = [parquet.read_metadata(file).row_group(0).to_dict() for file in files]
+    typed = [column for group in groups for column in group["columns"] if ":" in column["path_in_schema"]]
+    encodings = sorted({encoding for column in typed for encoding in column["encodings"]})
+    return counted(word, services, columns, records) | {"encodings": encodings}
 
 
 def with_polars(word, services, files):
@@ -129,6 +134,7 @@ def counted(word, services, columns, records):
         "trace_ids": len({record["trace_id"] for record in records}),
         "request_ids": sorted(record["str:request.id"] for record in records),
         "parts": sorted(record["double:part"] for record in records if record["double:part"] is not None),
+        "sizes": [record["int:size"] for record in records if record["int:size"] is not None],
         "resource": sorted({json.loads(record["resource"])["replicas"] for record in records}),
     }
 

@@ -35,6 +35,8 @@ pub(crate) enum Layout {
     Delta,
     /// The first bytes of all values, then their second bytes, and so on.
     Split,
+    /// Texts that share a prefix: its length for each, the lengths of their suffixes, then the suffixes.
+    Prefixed,
 }
 
 /// A page as it is stored in its chunk.
@@ -204,6 +206,7 @@ impl Header {
                 Some(0) => Layout::Plain,
                 Some(2 | 8) => Layout::Numbers,
                 Some(5) => Layout::Delta,
+                Some(7) => Layout::Prefixed,
                 Some(9) => Layout::Split,
                 _ => return Err(Unfamiliar),
             },

@@ -5,6 +5,7 @@ use crate::attributes::{Strings, downcast};
 use crate::batch::Batch;
 use arrow_array::types::Int32Type;
 use arrow_array::{Array, ArrayRef, DictionaryArray, ListArray, StringArray, StructArray};
+use arrow_buffer::BooleanBuffer;
 use arrow_schema::DataType;
 use model::ValueKind;
 use text_index::CharacterSet;
@@ -78,6 +79,13 @@ impl<'a> StringColumn<'a> {
     /// read. `None` when the column has no dictionary, or that is unknown.
     pub fn distinct(self) -> Option<&'a StringArray> {
         self.batch.distinct_strings(self.number)
+    }
+
+    /// For each record whether its string is one of these. This takes a fraction of the time of reading the column, for
+    /// each of the texts. `None` when the column is in memory, or must be read.
+    pub fn equal_to(self, texts: &[Box<str>]) -> Option<BooleanBuffer> {
+        let index = self.batch.attribute_layout().first_typed + self.number;
+        self.batch.group().filter(|_| !self.batch.has_read(index))?.equal_to(index, texts)
     }
 
     /// Its strings, by record.

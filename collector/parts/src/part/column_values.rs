@@ -3,8 +3,12 @@
 //! When only a few records of a page are wanted, only those are decoded: other texts are skipped, and other numbers are
 //! not touched.
 
+mod equal;
+mod prefixed;
 mod texts;
 
+pub(crate) use equal::EqualTexts;
+pub(crate) use prefixed::PREFIX_BYTES_MAX;
 pub(crate) use texts::{LENGTH_BYTES, plain_texts};
 
 use crate::limits::GROUP_RECORDS;
@@ -120,6 +124,11 @@ impl PageValues<'_> {
 
 /// Gathers the values of a column.
 pub(crate) trait Gather {
+    /// False when the next page need not be unpacked.
+    fn needs(&mut self, _page: &PackedPage, _dictionary: Option<&Dictionary<'_>>) -> Result<bool, Unfamiliar> {
+        Ok(true)
+    }
+
     /// Adds the wanted values of the next page.
     fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar>;
 
@@ -216,21 +225,26 @@ impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Numbers<T, F> {
     /// Each type is 8 bytes in a file, or an INT32.
     const WIDTH: usize = if size_of::<T::Native>() == 8 { 8 } else { 4 };
 
+    fn plain(bytes: &[u8], count: usize, of: F) -> Result<Vec<T::Native>, Unfamiliar> {
+        let bytes = count.checked_mul(Self::WIDTH).and_then(|length| bytes.get(..length)).ok_or(Unfamiliar)?;
+        Ok(match Self::WIDTH {
+            8 => bytes.as_chunks().0.iter().map(|number| of(u64::from_le_bytes(*number))).collect(),
+            _ => bytes.as_chunks().0.iter().map(|number| of(u32::from_le_bytes(*number).into())).collect(),
+        })
+    }
+
     /// All non-null values.
     fn dense(&self, values: &PageValues<'_>) -> Result<Vec<T::Native>, Unfamiliar> {
         let (bytes, there, of, width) = (values.bytes, values.there, self.of, Self::WIDTH);
         Ok(match values.page.layout {
-            Layout::Plain => plain_numbers(bytes, width, there)?.map(of).collect(),
+            Layout::Plain => Self::plain(bytes, there, of)?,
             Layout::Delta if width == 8 => read_deltas(bytes, there)?.into_iter().map(of).collect(),
-            Layout::Split if width == 8 => {
-                let split = SplitNumbers::new(bytes, there)?;
-                (0..there).map(|place| of(split.get(place))).collect()
-            }
-            Layout::Delta | Layout::Split => return Err(Unfamiliar),
+            Layout::Split if width == 8 => SplitNumbers::new(bytes, there, width)?.all().into_iter().map(of).collect(),
+            Layout::Split => SplitNumbers::new(bytes, there, width)?.all_short().map(of).collect(),
+            Layout::Delta | Layout::Prefixed => return Err(Unfamiliar),
             Layout::Numbers => {
                 let (count, distinct) = values.dictionary()?.values()?;
-                let distinct: Vec<T::Native> = plain_numbers(distinct, width, count)?.map(of).collect();
-                read_values(bytes, there, &distinct)?
+                read_values(bytes, there, &Self::plain(distinct, count, of)?)?
             }
         })
     }
@@ -251,11 +265,11 @@ impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Numbers<T, F> {
                 let numbers = read_deltas(bytes, values.there)?;
                 take(&|place| numbers.get(place).copied().ok_or(Unfamiliar))
             }
-            Layout::Split if width == 8 => {
-                let numbers = SplitNumbers::new(bytes, values.there)?;
+            Layout::Split => {
+                let numbers = SplitNumbers::new(bytes, values.there, width)?;
                 take(&|place| Ok(numbers.get(place)))
             }
-            Layout::Delta | Layout::Split => Err(Unfamiliar),
+            Layout::Delta | Layout::Prefixed => Err(Unfamiliar),
             Layout::Numbers => {
                 let (_, distinct) = values.dictionary()?.values()?;
                 let numbers = read_places(bytes, values.there)?;
@@ -351,11 +365,6 @@ fn place_of(number: Option<&i32>) -> Result<usize, Unfamiliar> {
     number.and_then(|number| usize::try_from(*number).ok()).ok_or(Unfamiliar)
 }
 
-fn plain_numbers(bytes: &[u8], width: usize, count: usize) -> Result<impl Iterator<Item = u64>, Unfamiliar> {
-    let bytes = count.checked_mul(width).and_then(|length| bytes.get(..length)).ok_or(Unfamiliar)?;
-    Ok(bytes.chunks_exact(width).map(widened))
-}
-
 fn plain_number(bytes: &[u8], width: usize, place: usize) -> Result<u64, Unfamiliar> {
     let rest = place.checked_mul(width).and_then(|start| bytes.get(start..)).ok_or(Unfamiliar)?;
     rest.get(..width).map(widened).ok_or(Unfamiliar)
@@ -375,13 +384,31 @@ struct SplitNumbers<'a> {
 }
 
 impl SplitNumbers<'_> {
-    fn new(bytes: &[u8], count: usize) -> Result<SplitNumbers<'_>, Unfamiliar> {
-        if count.checked_mul(8) == Some(bytes.len()) { Ok(SplitNumbers { bytes, count }) } else { Err(Unfamiliar) }
+    fn new(bytes: &[u8], count: usize, width: usize) -> Result<SplitNumbers<'_>, Unfamiliar> {
+        if count.checked_mul(width) == Some(bytes.len()) { Ok(SplitNumbers { bytes, count }) } else { Err(Unfamiliar) }
+    }
+
+    /// All numbers, which have four bytes each.
+    fn all_short(self) -> impl Iterator<Item = u64> {
+        let [a, b, c, d] = [0, 1, 2, 3].map(|byte| &self.bytes[byte * self.count..][..self.count]);
+        let joined = |(((a, b), c), d): (((&u8, &u8), &u8), &u8)| u64::from(u32::from_le_bytes([*a, *b, *c, *d]));
+        a.iter().zip(b).zip(c).zip(d).map(joined)
+    }
+
+    fn all(self) -> Vec<u64> {
+        let mut numbers = vec![0; self.count];
+        for (byte, bytes) in self.bytes.chunks_exact(self.count.max(1)).enumerate() {
+            // The high bytes of most integers are zero.
+            if bytes.iter().fold(0, |any, byte| any | byte) != 0 {
+                numbers.iter_mut().zip(bytes).for_each(|(number, own)| *number |= u64::from(*own) << (8 * byte));
+            }
+        }
+        numbers
     }
 
     /// `place` is less than the count.
     fn get(self, place: usize) -> u64 {
-        u64::from_le_bytes(std::array::from_fn(|byte| self.bytes[byte * self.count + place]))
+        u64::from_le_bytes(std::array::from_fn(|byte| self.bytes.get(byte * self.count + place).copied().unwrap_or(0)))
     }
 }
 

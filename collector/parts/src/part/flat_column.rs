@@ -4,11 +4,12 @@
 //! Only the pages that hold wanted records are unpacked.
 
 use crate::part::chunk_pages::{ChunkPages, Layout, PackedPage, Packing, PageKind};
-use crate::part::column_values::{Dictionary, PageValues, Rows, gather};
+use crate::part::column_values::{Dictionary, EqualTexts, Gather, PageValues, Rows, gather};
 use crate::part::packed_numbers::read_levels;
 use crate::part::thrift::Unfamiliar;
+use arrow_array::cast::AsArray;
 use arrow_array::{ArrayRef, StringArray};
-use arrow_buffer::NullBuffer;
+use arrow_buffer::{BooleanBuffer, NullBuffer};
 use arrow_schema::DataType;
 use parquet::basic::{Compression, Type};
 use parquet::file::metadata::ColumnChunkMetaData;
@@ -28,20 +29,33 @@ pub(crate) struct FlatColumn<'a> {
 impl FlatColumn<'_> {
     /// The values of the wanted records. `distinct` is the result of [`FlatColumn::distinct`], if that was called.
     pub(crate) fn read(&self, distinct: Option<&StringArray>) -> Result<ArrayRef, Unfamiliar> {
-        let mut pages = pages_of(self.chunk, self.column)?;
-        let has_dictionary = pages.clone().next()?.is_some_and(|page| page.kind == PageKind::Dictionary);
+        let has_dictionary =
+            pages_of(self.chunk, self.column)?.next()?.is_some_and(|page| page.kind == PageKind::Dictionary);
         let data_type = match self.data_type {
             // Strings that nearly all differ are stored without a dictionary, and are returned that way.
             DataType::Dictionary(_, text) if !has_dictionary => text,
             data_type => data_type,
         };
+        let expected = self.only.map_or(self.records, <[usize]>::len);
+        self.decode(gather(data_type, self.column.column_type(), expected, distinct)?)
+    }
+
+    /// For each record of a column of strings, wanted or not, whether its string is one of these.
+    pub(crate) fn equal_to(&self, texts: &[Box<str>]) -> Result<BooleanBuffer, Unfamiliar> {
+        if self.column.column_type() != Type::BYTE_ARRAY {
+            return Err(Unfamiliar);
+        }
+        let flags = FlatColumn { only: None, ..*self }.decode(Box::new(EqualTexts::new(texts, self.records)))?;
+        Ok(flags.as_boolean().values().clone())
+    }
+
+    fn decode(&self, mut values: Box<dyn Gather + '_>) -> Result<ArrayRef, Unfamiliar> {
+        let mut pages = pages_of(self.chunk, self.column)?;
         let described = self.column.column_descr();
         let is_nullable = match (described.max_rep_level(), described.max_def_level()) {
             (0, levels @ (0 | 1)) => levels == 1,
             _ => return Err(Unfamiliar),
         };
-        let expected = self.only.map_or(self.records, <[usize]>::len);
-        let mut values = gather(data_type, described.physical_type(), expected, distinct)?;
         let mut dictionary = None;
         let mut first = 0usize;
         while let Some(page) = pages.next()? {
@@ -59,7 +73,7 @@ impl FlatColumn<'_> {
             });
             let rows = Rows { first, count: page.values, only };
             first = end;
-            if only.is_none_or(|only| !only.is_empty()) {
+            if only.is_none_or(|only| !only.is_empty()) && values.needs(&page, dictionary.as_ref())? {
                 let unpacked = page.unpack(self.chunk)?;
                 values.take(&page_values(&page, &unpacked, is_nullable, dictionary.as_ref())?, rows)?;
             }

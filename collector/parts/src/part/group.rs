@@ -3,7 +3,6 @@
 use crate::attributes::{IN_REST, TypedKey};
 use crate::batch::{Batch, typed_field};
 use crate::layout::{COMMON_COLUMNS, Layout};
-use crate::limits::SHAPE_LIST_BYTES_MAX;
 use crate::part::chunk_pages::has_whole_headers;
 use crate::part::error::PartError;
 use crate::part::flat_column::FlatColumn;
@@ -16,10 +15,12 @@ use crate::part::rollup::KeyPlace;
 use crate::part::schema::FileLayout;
 use crate::part::text_pages::TextPages;
 use crate::part::thrift::Unfamiliar;
+use crate::part::words::second_key;
 use arrow_array::{
     Array, ArrayRef, BinaryArray, Int64Array, ListArray, StringArray, StructArray, TimestampNanosecondArray,
     UInt8Array, UInt32Array, new_null_array,
 };
+use arrow_buffer::BooleanBuffer;
 use arrow_schema::DataType;
 use bytes::Bytes;
 use model::{Stream, TimeRange, ValueKind};
@@ -29,7 +30,7 @@ use parquet::errors::ParquetError;
 use parquet::file::metadata::ColumnChunkMetaData;
 use std::ops::Range;
 use std::sync::Arc;
-use text_index::{CharacterSet, ShapeAnswer, ShapeList, ShapeMatcher};
+use text_index::{WordSet, CharacterSet, EscapedWords, ShapeAnswer, ShapeList, ShapeMatcher};
 
 /// A row group of a part. Cheap to make and to copy; it reads nothing by itself.
 #[derive(Debug, Clone)]
@@ -140,16 +141,12 @@ impl StoredGroup {
     }
 
     /// Which of the part's shapes always contain the needle, and which may.
-    pub fn find_shapes(&self, matcher: &ShapeMatcher) -> Result<ShapeAnswer, PartError> {
+    pub fn find_shapes(&self, matcher: &ShapeMatcher, escaped: EscapedWords) -> Result<ShapeAnswer, PartError> {
         let shapes = self.contents.shapes()?;
         // If the forms cannot be read, more shapes remain candidates.
-        let forms = self.contents.forms().ok();
+        let forms = shapes.needs_forms(matcher, escaped).then(|| self.contents.forms().ok()).flatten();
         let forms = forms.as_ref().and_then(|forms| forms.as_ref().as_ref());
-        // A small list is cached, and scanning it is as fast as a lookup.
-        match shapes.text_bytes() > SHAPE_LIST_BYTES_MAX || matcher.is_only_in_variables() {
-            true => self.contents.stored(shapes.find(matcher, forms)),
-            false => Ok(self.contents.shape_list()?.find(matcher, forms)),
-        }
+        self.contents.stored(shapes.find(matcher, escaped, forms))
     }
 
     /// False when no message holds all of these words outside of its shape, variables and messages without a shape alike.
@@ -160,6 +157,12 @@ impl StoredGroup {
     /// False when no string among the attributes, and no id, holds all of these words.
     pub fn may_hold_value_words(&self, keys: &[u64]) -> Result<bool, PartError> {
         Ok(self.contents.value_words(self.number)?.as_ref().as_ref().is_none_or(|words| words.may_hold_all(keys)))
+    }
+
+    /// False when no trace id has all of these words. It errs far less often than [`StoredGroup::may_hold_value_words`].
+    pub fn may_hold_trace_id(&self, keys: &[u64]) -> Result<bool, PartError> {
+        let may_hold = |words: &WordSet| keys.iter().all(|key| words.may_hold_all(&[*key, second_key(*key)]));
+        Ok(self.contents.value_words(self.number)?.as_ref().as_ref().is_none_or(may_hold))
     }
 
     /// False when no string among the attributes has these letters.
@@ -207,16 +210,27 @@ impl StoredGroup {
     /// The distinct strings of a column of the batch, without reading which record has which. `None` when there is no
     /// dictionary, or after an error, which reading the column will report.
     pub(crate) fn distinct(&self, index: usize) -> Option<StringArray> {
-        let contents = &*self.contents;
-        let leaves = contents.leaves.get(contents.file_layout.of_batch_column(index))?.clone();
-        let leaf = leaves.start;
-        if self.only.is_some() || leaves.len() != 1 {
-            return None;
-        }
-        let (_, chunk) = contents.read_chunk(&self.file, self.number, leaf).ok()?;
-        let column = contents.metadata.metadata().row_group(self.number).column(leaf);
+        let (leaf, column) = self.whole_leaf(index)?;
+        column.dictionary_page_offset()?;
+        let (_, chunk) = self.contents.read_chunk(&self.file, self.number, leaf).ok()?;
         let records = self.all_records();
         FlatColumn { chunk: &chunk, column, data_type: &DataType::Utf8, records, only: None }.distinct().ok()?
+    }
+
+    /// For each record whether its string in a column of the batch is one of these. `None` after an error, which reading
+    /// the column will report.
+    pub(crate) fn equal_to(&self, index: usize, texts: &[Box<str>]) -> Option<BooleanBuffer> {
+        let (leaf, column) = self.whole_leaf(index)?;
+        let (_, chunk) = self.contents.read_chunk(&self.file, self.number, leaf).ok()?;
+        let records = self.all_records();
+        FlatColumn { chunk: &chunk, column, data_type: &DataType::Utf8, records, only: None }.equal_to(texts).ok()
+    }
+
+    /// The leaf of a column of the batch, and its chunk's metadata; `None` for lists, and when only some records are read.
+    fn whole_leaf(&self, index: usize) -> Option<(usize, &ColumnChunkMetaData)> {
+        let leaves = self.contents.leaves.get(self.contents.file_layout.of_batch_column(index))?;
+        let group = self.contents.metadata.metadata().row_group(self.number);
+        (self.only.is_none() && leaves.len() == 1).then(|| (leaves.start, group.column(leaves.start)))
     }
 
     /// Reads a column of the batch. `distinct` is its dictionary, if that was read already.
@@ -241,7 +255,9 @@ impl StoredGroup {
         if index == STREAM {
             let count = self.contents.streams.len();
             let numbers = column.as_any().downcast_ref::<UInt32Array>();
-            return numbers.is_none_or(|numbers| numbers.values().iter().all(|number| (*number as usize) < count));
+            // A loop without an early exit is several times faster.
+            let highest = |numbers: &UInt32Array| numbers.values().iter().fold(0, |high, number| high.max(*number));
+            return numbers.is_none_or(|numbers| (highest(numbers) as usize) < count);
         }
         if index == self.layout.attribute_layout().order {
             let count = self.contents.typed.len();

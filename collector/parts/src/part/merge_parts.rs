@@ -378,7 +378,7 @@ impl Merging<'_> {
         let rows: Vec<RowAt> = self.rows.drain(..count).map(|(_, _, at)| at).collect();
         let rows = self.streams.in_stream_order(&self.open, &rows);
         let mut words = self.reader.read(self.layout, &self.open, &rows, &mut self.shapes);
-        let rows = self.lettered.behind_others(rows, &mut words);
+        let rows = self.lettered.behind_others(self.layout, rows, &mut words);
         let group =
             self.gatherer.gather(&self.open, &self.writer.typed, &rows, &mut self.streams, words.shapes.clone());
         for (batch, input) in self.open.iter().zip(&self.inputs) {

@@ -3,7 +3,7 @@
 //! The Parquet library packs any column; that generality costs it ten nanoseconds for each value of a constant column,
 //! a hash for each record of a text that all records share, and two zstd contexts for each chunk. So columns of the
 //! types that parts have are packed here, in forms that [`flat_column`] and every Parquet reader can read: pages of
-//! version 1, compressed with zstd. Anything else is left to the library, as are lists.
+//! version 1, compressed with zstd. Anything else is left to the library, as are lists. [`form`] chooses the encoding.
 //!
 //! Source: parquet-format, `parquet.thrift` and Encodings.md.
 //!
@@ -13,46 +13,43 @@
 
 pub(crate) mod chunk;
 mod dictionary;
+pub(crate) mod form;
 pub(crate) mod numbers;
 mod values;
 pub(crate) mod varied;
 
+use crate::part::column_values::PREFIX_BYTES_MAX;
 use crate::part::open::Ranges;
 use crate::part::records_file::PackedChunk;
 use arrow_array::ArrayRef;
 use arrow_schema::DataType;
 use chunk::{Chunk, PackedBytes};
 use dictionary::numbered;
-use numbers::{put_deltas, put_hybrid, put_levels, width_of};
+use form::{Choice, Form, Repeats};
+use numbers::{index_width, put_aligned_deltas, put_deltas, put_hybrid, put_levels};
 use parquet::basic::{Compression, Encoding, Type};
 use parquet::errors::{ParquetError, Result};
 use parquet::file::properties::{EnabledStatistics, WriterProperties};
 use parquet::file::statistics::Statistics;
 use parquet::schema::types::ColumnDescPtr;
-use std::collections::btree_map::{BTreeMap, Entry};
 use std::ops::Range;
 use values::{Kind, Numbers, Values};
-use varied::is_varied;
 use zstd::bulk::Compressor;
 
 /// A page is cut at this many bytes, which messages reach at 4 KiB on average. After a cut page, a record's page cannot
 /// be computed from its number.
 pub(crate) const PAGE_BYTES: usize = 4 << 20;
 
-/// How the values of a chunk are laid out.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Form {
-    Plain,
-    Dictionary,
-    Delta,
-    Split,
-}
+/// A shorter piece of a page shares zstd's table of codes with the others: its own would cost more than it saves.
+const PIECE_BYTES_MIN: usize = 256;
+/// zstd takes ever longer steps while it finds no repeat, and starts anew with each piece.
+const SEARCHED_PIECE_BYTES: usize = 16 << 10;
 
 /// Packs one column after another, and reuses its buffers.
 #[derive(Default)]
 pub(crate) struct ColumnPacker {
-    /// By level. Making one takes longer than packing a small page.
-    compressors: BTreeMap<i32, Compressor<'static>>,
+    /// Making one takes longer than packing a small page.
+    compressor: Compressor<'static>,
     /// A page before it is packed.
     page: Vec<u8>,
 }
@@ -79,14 +76,14 @@ pub(crate) fn is_packed_by_hand(data_type: &DataType) -> bool {
 }
 
 impl ColumnPacker {
-    /// Packs a column as the properties say. A column of strings among `may_be_varied` is packed without a dictionary where
-    /// nearly all of its strings differ, and so is every one whose dictionary would be too large.
+    /// Packs a column as the properties say, or with a `choice` in the form that suits its values. A dictionary that would
+    /// be too large is left out.
     pub(crate) fn pack(
         &mut self,
         column: &ArrayRef,
         described: &ColumnDescPtr,
         properties: &WriterProperties,
-        may_be_varied: bool,
+        choice: Option<&mut Choice>,
     ) -> Result<PackedChunk> {
         let path = described.path();
         let refused = |why: &str| ParquetError::General(format!("{path} cannot be packed by hand: {why}"));
@@ -98,24 +95,31 @@ impl ColumnPacker {
         let Compression::ZSTD(level) = properties.compression(path) else {
             return Err(refused("its pages are not to be packed with zstd"));
         };
-        let is_dictionary = properties.dictionary_enabled(path) && !(may_be_varied && is_varied(&values));
-        let form = Form::of(&values, is_dictionary, properties.encoding(path))
+        let usual = Form::of(&values, properties.dictionary_enabled(path), properties.encoding(path))
             .ok_or_else(|| refused("its values cannot be laid out as its properties say"))?;
-        let level = level.compression_level();
-        let compressor = match self.compressors.entry(level) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(place) => place.insert(Compressor::new(level)?),
-        };
-        let packing = Packing {
-            values,
-            is_nullable,
-            page_records: properties.column_data_page_row_count_limit(path).max(1),
-            dictionary_bytes_max: properties.dictionary_page_size_limit(),
-            page: &mut self.page,
-            chunk: Chunk::new(compressor),
-        };
+        self.compressor.set_compression_level(level.compression_level())?;
         let records = column.len() as u64;
-        let PackedBytes { bytes, mut builder } = packing.pack(form)?.end(described.clone(), records)?;
+        let mut pack = |form: Form| -> Result<(PackedBytes, usize)> {
+            for parameter in form.repeats.parameters() {
+                self.compressor.set_parameter(parameter)?;
+            }
+            let page_records = properties.column_data_page_row_count_limit(path).max(1);
+            let packing = Packing {
+                values,
+                is_nullable,
+                page_records: if form.repeats == Repeats::Distant { usize::MAX } else { page_records },
+                dictionary_bytes_max: properties.dictionary_page_size_limit(),
+                page: &mut self.page,
+                chunk: Chunk::new(&mut self.compressor),
+            };
+            let packed = packing.pack(form)?.end(described.clone(), records)?;
+            let bytes = packed.bytes.len();
+            Ok((packed, bytes))
+        };
+        let PackedBytes { bytes, mut builder } = match choice {
+            Some(choice) => choice.pack(&values, usual, pack)?,
+            None => pack(usual)?.0,
+        };
         builder = builder.set_statistics(match values.bounds() {
             Some((least, most)) if properties.statistics_enabled(path) != EnabledStatistics::None => {
                 Statistics::int64(Some(least), Some(most), None, Some(0), false)
@@ -127,31 +131,9 @@ impl ColumnPacker {
     }
 }
 
-impl Form {
-    /// How values are laid out; `None` where the encoding is not one for them.
-    fn of(values: &Values<'_>, is_dictionary: bool, encoding: Option<Encoding>) -> Option<Form> {
-        match values.kind {
-            // Distinct texts are never longer than all of them, and a text may be as long as a request.
-            Kind::Distinct(..) => return Some(Form::Dictionary),
-            Kind::Flags(_) | Kind::Fixed(_) => return Some(Form::Plain),
-            Kind::Texts(_) | Kind::Binaries(_) | Kind::Numbers(_) if is_dictionary => return Some(Form::Dictionary),
-            Kind::Texts(_) | Kind::Binaries(_) | Kind::Numbers(_) => {}
-        }
-        match (encoding, values.kind) {
-            (None | Some(Encoding::PLAIN), _) => Some(Form::Plain),
-            (Some(Encoding::DELTA_BINARY_PACKED), Kind::Numbers(Numbers::Signed(_) | Numbers::Unsigned(_))) => {
-                // Nulls have no differences.
-                Some(if values.has_nulls() { Form::Plain } else { Form::Delta })
-            }
-            (Some(Encoding::BYTE_STREAM_SPLIT), Kind::Numbers(Numbers::Doubles(_))) => Some(Form::Split),
-            (Some(_), _) => None,
-        }
-    }
-}
-
-/// Writes the values of some records to a page. Takes the column, the records, and their indexes among its non-null
-/// values.
-type PutValues<'p> = &'p dyn Fn(&mut Vec<u8>, &Values<'_>, Range<usize>, Range<usize>);
+/// Writes the values of some records to a page. Takes the records, and their indexes among the non-null values. Returns
+/// the length of the pieces, counted from the page's end, whose bytes have frequencies of their own.
+type PutValues<'p> = &'p dyn Fn(&mut Vec<u8>, Range<usize>, Range<usize>) -> Option<usize>;
 
 /// A column that is being packed.
 struct Packing<'a, 'c> {
@@ -165,48 +147,93 @@ struct Packing<'a, 'c> {
 
 impl<'c> Packing<'_, 'c> {
     fn pack(mut self, form: Form) -> Result<Chunk<'c>> {
-        match form {
-            Form::Dictionary => match numbered(&self.values, self.dictionary_bytes_max)? {
-                Some(numbered) => {
-                    self.chunk.put_dictionary(numbered.count, &numbered.bytes)?;
-                    let width = width_of(numbered.count.saturating_sub(1) as u64);
-                    let put = |page: &mut Vec<u8>, _: &Values<'_>, _: Range<usize>, there: Range<usize>| {
-                        page.push(width);
-                        put_hybrid(page, width, &numbered.numbers[there]);
-                    };
-                    self.put_pages(Encoding::RLE_DICTIONARY, &put)
-                }
-                None => self.pack(Form::Plain),
-            },
-            Form::Delta => self.put_pages(Encoding::DELTA_BINARY_PACKED, &|page, values, rows, _| {
-                put_deltas(page, rows.map(|row| values.number(row)));
-            }),
-            Form::Split => self.put_pages(Encoding::BYTE_STREAM_SPLIT, &|page, values, rows, _| {
-                let numbers: Vec<[u8; 8]> = values.there(rows).map(|row| values.number(row).to_le_bytes()).collect();
-                (0..8).for_each(|byte| page.extend(numbers.iter().map(|number| number[byte])));
-            }),
-            Form::Plain => self.put_pages(Encoding::PLAIN, &|page, values, rows, _| values.put_plain(rows, page)),
+        let (values, encoding) = (self.values, form.encoding);
+        if encoding == Encoding::RLE_DICTIONARY {
+            let Some(numbered) = numbered(&values, self.dictionary_bytes_max)? else {
+                return self.pack(Form { encoding: Encoding::PLAIN, ..form });
+            };
+            self.chunk.put_dictionary(numbered.count, &numbered.bytes)?;
+            let width = index_width(numbered.count, numbered.numbers.len());
+            return self.put_pages(encoding, &|page, _, there| {
+                page.push(width);
+                put_hybrid(page, width, &numbered.numbers[there]);
+                None
+            });
         }
+        let numbers = values.numbers();
+        self.put_pages(encoding, &|page, rows, there| match encoding {
+            Encoding::DELTA_BINARY_PACKED => {
+                put_deltas(page, numbers[there].iter().copied());
+                None
+            }
+            Encoding::BYTE_STREAM_SPLIT => {
+                let numbers = &numbers[there];
+                (0..if matches!(values.kind, Kind::Numbers(Numbers::Short(_))) { 4 } else { 8 })
+                    .for_each(|byte| page.extend(numbers.iter().map(|number| (number >> (8 * byte)).to_le_bytes()[0])));
+                Some(numbers.len())
+            }
+            Encoding::DELTA_BYTE_ARRAY => {
+                let bytes = put_prefixed(page, &values.texts(rows));
+                Some(if form.repeats == Repeats::Distant { bytes.min(SEARCHED_PIECE_BYTES) } else { bytes })
+            }
+            _ if numbers.is_empty() => {
+                values.put_plain(rows, page);
+                None
+            }
+            _ => {
+                values.put_numbers(&numbers[there], page);
+                None
+            }
+        })
     }
 
     /// Puts all records into pages.
     fn put_pages(mut self, encoding: Encoding, put: PutValues<'_>) -> Result<Chunk<'c>> {
+        let is_dictionary = encoding == Encoding::RLE_DICTIONARY;
         let (mut first, mut first_there) = (0, 0);
         while first < self.values.len() {
             let mut end = self.values.len().min(first.saturating_add(self.page_records));
-            if encoding == Encoding::PLAIN {
+            if !is_dictionary {
                 end = self.values.end_within(first..end, PAGE_BYTES);
             }
             let rows = first..end;
             let there = first_there..first_there + self.values.count_there(rows.clone());
+            (first, first_there) = (rows.end, there.end);
             self.page.clear();
             if self.is_nullable {
                 put_levels(self.page, self.values.nulls(), rows.clone());
             }
-            put(self.page, &self.values, rows.clone(), there.clone());
-            self.chunk.put_data(rows.len(), encoding, self.page)?;
-            (first, first_there) = (rows.end, there.end);
+            if there.is_empty() && !is_dictionary {
+                // Readers seldom meet the other encodings without any value.
+                self.chunk.put_data(rows.len(), Encoding::PLAIN, self.page)?;
+                continue;
+            }
+            let levels = self.page.len();
+            let piece = put(self.page, rows.clone(), there);
+            let piece = piece.or((levels >= PIECE_BYTES_MIN).then_some(self.page.len() - levels));
+            let piece = piece.filter(|piece| *piece >= PIECE_BYTES_MIN).unwrap_or(usize::MAX);
+            self.chunk.put_data_in_pieces(rows.len(), encoding, self.page, piece)?;
         }
         Ok(self.chunk)
     }
+}
+
+/// Writes at least one text as `DELTA_BYTE_ARRAY`, and returns the length of their bytes.
+///
+/// The encoding lets each text share any prefix with the one before. Here all share the same: lengths that vary cost as
+/// much as they save, and a reader can compare the suffixes where they are.
+fn put_prefixed(page: &mut Vec<u8>, texts: &[&[u8]]) -> usize {
+    let first = texts[0];
+    let shared = texts.iter().fold(first.len().min(PREFIX_BYTES_MAX), |shared, text| {
+        first[..shared].iter().zip(*text).take_while(|(one, other)| one == other).count()
+    });
+    let mut lengths = vec![shared as u64; texts.len()];
+    lengths[0] = 0;
+    put_aligned_deltas(page, &lengths);
+    lengths.iter_mut().zip(texts).for_each(|(length, text)| *length = text.len() as u64 - *length);
+    put_aligned_deltas(page, &lengths);
+    let start = page.len();
+    page.extend_from_slice(&first[..shared]);
+    texts.iter().for_each(|text| page.extend_from_slice(&text[shared..]));
+    page.len() - start
 }

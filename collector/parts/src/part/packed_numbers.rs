@@ -119,6 +119,11 @@ fn read_through<V: Copy>(bytes: &[u8], count: usize, limit: i32, of: impl Fn(i32
 
 /// `count` numbers of 64 bits, by their differences.
 pub(crate) fn read_deltas(bytes: &[u8], count: usize) -> Result<Vec<u64>, Unfamiliar> {
+    read_leading_deltas(bytes, count).map(|(numbers, _)| numbers)
+}
+
+/// Like [`read_deltas`]; also returns the bytes after the numbers.
+pub(crate) fn read_leading_deltas(bytes: &[u8], count: usize) -> Result<(Vec<u64>, &[u8]), Unfamiliar> {
     let (block, bytes) = read_varint(bytes)?;
     let (minis, bytes) = read_varint(bytes)?;
     let (total, bytes) = read_varint(bytes)?;
@@ -132,7 +137,6 @@ pub(crate) fn read_deltas(bytes: &[u8], count: usize) -> Result<Vec<u64>, Unfami
     if mini == 0 || mini % GROUP != 0 {
         return Err(Unfamiliar);
     }
-    let mut buffer = vec![0; mini];
     let mut numbers = Vec::with_capacity(count + mini);
     let mut last = unzigzag(first).cast_unsigned();
     numbers.push(last);
@@ -141,6 +145,10 @@ pub(crate) fn read_deltas(bytes: &[u8], count: usize) -> Result<Vec<u64>, Unfami
         let least = unzigzag(least).cast_unsigned();
         let (widths, rest) = rest.split_at_checked(minis).ok_or(Unfamiliar)?;
         bytes = rest;
+        if least == 0 && widths.iter().all(|width| *width == 0) {
+            numbers.resize(count.min(numbers.len() + block), last);
+            continue;
+        }
         for width in widths {
             if numbers.len() >= count {
                 break;
@@ -151,22 +159,19 @@ pub(crate) fn read_deltas(bytes: &[u8], count: usize) -> Result<Vec<u64>, Unfami
             }
             let (packed, rest) = bytes.split_at_checked(width * mini / GROUP).ok_or(Unfamiliar)?;
             bytes = rest;
-            if width == 0 {
-                numbers.extend((0..mini).map(|_| {
-                    last = last.wrapping_add(least);
-                    last
-                }));
-                continue;
+            let start = numbers.len();
+            numbers.resize(start + mini, 0);
+            if width > 0 {
+                unpack(packed, width, &mut numbers[start..]);
             }
-            unpack(packed, width, &mut buffer);
-            numbers.extend(buffer.iter().map(|delta| {
-                last = last.wrapping_add(least).wrapping_add(*delta);
-                last
-            }));
+            for number in &mut numbers[start..] {
+                last = last.wrapping_add(least.wrapping_add(*number));
+                *number = last;
+            }
         }
     }
     numbers.truncate(count);
-    Ok(numbers)
+    Ok((numbers, bytes))
 }
 
 /// Blocks of other writers have 128 or 256 numbers.

@@ -11,6 +11,7 @@ mod twins;
 use crate::part::checksums::ChunkChecksums;
 use crate::part::error::PartError;
 use crate::part::open::Ranges;
+use crate::part::pack::form::Choice;
 use crate::part::pack::{ColumnPacker, is_packed_by_hand, null_count};
 use crate::part::thrift::list_in_struct;
 use arrow_array::ArrayRef;
@@ -97,8 +98,8 @@ pub(crate) struct RecordsWriter {
     leaves: Vec<ColumnDescPtr>,
     /// For columns that are not packed by hand.
     library: ArrowRowGroupWriterFactory,
-    /// The columns of strings nearly all of which may differ.
-    may_be_varied: Range<usize>,
+    /// For each column whose form follows its values, the form that was chosen.
+    choices: Vec<Option<Choice>>,
     /// The footer entries of the row groups so far.
     groups: Vec<RowGroupMetaData>,
     checksums: ChunkChecksums,
@@ -106,14 +107,13 @@ pub(crate) struct RecordsWriter {
 }
 
 impl RecordsWriter {
-    /// Columns are packed as the properties say; those among `may_be_varied` without a dictionary where they hold strings
-    /// nearly all of which differ.
+    /// Columns are packed as the properties say; those among `adaptive` in the form that suits their values.
     pub(crate) fn create(
         disk: &dyn Disk,
         path: &Path,
         schema: SchemaRef,
         properties: WriterProperties,
-        may_be_varied: Range<usize>,
+        adaptive: Range<usize>,
     ) -> Result<RecordsWriter, PartError> {
         let file = disk.open(path, OpenMode::CreateNew).map_err(PartError::disk("create", path))?;
         let begin = |schema: SchemaRef| {
@@ -125,6 +125,7 @@ impl RecordsWriter {
         let (_, library) = begin(Arc::new(Schema::new(others.collect::<Vec<FieldRef>>())))?;
         let (writer, _) = begin(schema.clone())?;
         let leaves = writer.schema_descr().columns().to_vec();
+        let choices = (0..schema.fields().len()).map(|place| adaptive.contains(&place).then(Choice::default)).collect();
         Ok(RecordsWriter {
             path: path.to_path_buf(),
             file,
@@ -133,7 +134,7 @@ impl RecordsWriter {
             properties,
             packer: ColumnPacker::default(),
             library,
-            may_be_varied,
+            choices,
             groups: Vec::new(),
             checksums: ChunkChecksums::new(leaves.len()),
             leaves,
@@ -171,8 +172,8 @@ impl RecordsWriter {
             }
             match column {
                 Column::New(column) if is_by_hand => {
-                    let may_be_varied = self.may_be_varied.contains(&place);
-                    let chunk = self.packer.pack(column, &self.leaves[leaf], &self.properties, may_be_varied)?;
+                    let choice = self.choices[place].as_mut();
+                    let chunk = self.packer.pack(column, &self.leaves[leaf], &self.properties, choice)?;
                     group.append_column(&chunk.bytes, chunk.closed())?;
                     leaf += 1;
                 }

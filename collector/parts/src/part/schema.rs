@@ -103,7 +103,9 @@ pub(crate) fn reading_schema(file: &Schema, first_typed: usize) -> Schema {
     Schema::new(file.fields().iter().enumerate().map(read).collect::<Vec<FieldRef>>())
 }
 
-/// How each column is packed.
+/// How each column is packed, unless another form suits its values better ([`form`]).
+///
+/// [`form`]: crate::part::pack::form
 pub(crate) fn properties(layout: &Layout, typed: &[TypedKey], zstd_level: i32) -> WriterProperties {
     let level = ZstdLevel::try_new(zstd_level).unwrap_or_default();
     let path = |name: &str| ColumnPath::new(vec![name.to_owned()]);
@@ -143,12 +145,7 @@ pub(crate) fn properties(layout: &Layout, typed: &[TypedKey], zstd_level: i32) -
     builder = builder.set_column_data_page_row_count_limit(path("order"), PAGE_RECORDS);
     for typed in typed {
         let path = path(typed_field(typed).name());
-        builder = builder.set_column_data_page_row_count_limit(path.clone(), PAGE_RECORDS);
-        if typed.kind == ValueKind::Double {
-            builder = builder
-                .set_column_dictionary_enabled(path.clone(), false)
-                .set_column_encoding(path, Encoding::BYTE_STREAM_SPLIT);
-        }
+        builder = builder.set_column_data_page_row_count_limit(path, PAGE_RECORDS);
     }
     builder.build()
 }

@@ -18,6 +18,9 @@ pub(crate) struct StreamNumbers {
     /// By number.
     texts: Vec<StreamTexts>,
     streams: Vec<Arc<Stream>>,
+    /// By number: the number of the first stream of the same service.
+    firsts: Vec<u32>,
+    by_service: HashMap<Option<Box<str>>, u32>,
 }
 
 /// Unpacked, a list of streams is no longer than this.
@@ -34,6 +37,7 @@ impl StreamNumbers {
         let number = *self.by_text.entry(texts.clone()).or_insert(next);
         if number == next {
             self.texts.push(texts);
+            self.firsts.push(*self.by_service.entry(stream.service().map(Box::from)).or_insert(next));
             self.streams.push(stream.clone());
         }
         self.by_address.insert(Arc::as_ptr(stream), number);
@@ -41,7 +45,8 @@ impl StreamNumbers {
         number
     }
 
-    /// Sorts the records of a row group by stream. The sort is stable.
+    /// Sorts the records of a row group by service, then by stream: the instances of a service log the same messages,
+    /// and should share pages. The sort is stable.
     pub(crate) fn in_stream_order(&mut self, batches: &[Arc<Batch>], rows: &[RowAt]) -> Vec<RowAt> {
         let mut maps: Vec<Option<Vec<u32>>> = vec![None; batches.len()];
         let mut numbered: Vec<(u32, RowAt)> = Vec::with_capacity(rows.len());
@@ -51,7 +56,7 @@ impl StreamNumbers {
                 .get_or_insert_with(|| batch.streams().iter().map(|stream| self.number(stream)).collect());
             numbered.push((map[batch.stream_indexes()[at.row()] as usize], *at));
         }
-        numbered.sort_by_key(|(stream, _)| *stream);
+        numbered.sort_by_key(|(stream, _)| u64::from(self.firsts[*stream as usize]) << 32 | u64::from(*stream));
         numbered.into_iter().map(|(_, at)| at).collect()
     }
 

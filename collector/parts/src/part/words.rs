@@ -5,7 +5,7 @@ use crate::batch::Batch;
 use crate::layout::{Layout, Storage};
 use crate::part::text_numbers::TextNumbers;
 use crate::part::write::RowAt;
-use arrow_array::{FixedSizeBinaryArray, StringArray, UInt8Array};
+use arrow_array::{Array, FixedSizeBinaryArray, StringArray, UInt8Array};
 use model::{Value, ValueKind};
 use std::sync::Arc;
 use text_index::limits::{MESSAGE_WORD_ODDS, VALUE_WORD_ODDS, WORD_SET_BYTES_MAX};

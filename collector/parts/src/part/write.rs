@@ -27,7 +27,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use text_index::limits::{MERGED_SHAPES, SEALED_SHAPES, ShapeLimits};
-use text_index::{LetterTrigrams, ShapeForms, ShapeIndex, ShapeTable};
+use text_index::{ShapeForms, ShapeIndex, ShapeTable};
 
 /// How a part is written.
 #[derive(Debug, Clone, Copy)]
@@ -162,20 +162,21 @@ pub fn write_part(
             (rows, words)
         })
         .collect();
-    drop(rows);
+    drop((rows, reader));
     let lettered = Lettered::of(table.forms());
     let sorted = table.sorted();
     disk.create_dir_all(dir).map_err(PartError::disk("create", dir))?;
     let mut writer = PartWriter::create(disk, dir, layout, typed, &sorted.texts, settings)?;
     let mut gatherer = Gatherer::new(layout);
     for (rows, mut words) in groups {
-        let rows = lettered.behind_others(rows, &mut words);
+        let rows = lettered.behind_others(layout, rows, &mut words);
         for shape in words.shapes.iter_mut().filter(|shape| **shape != UNSHAPED) {
             *shape = sorted.final_number[*shape as usize];
         }
         let group = gatherer.gather(batches, &writer.typed, &rows, &mut streams, words.shapes.clone());
         writer.add(&group, &words, &streams)?;
     }
+    drop(gatherer);
     let written = writer.finish(&streams, &sorted.forms, settings)?;
     disk.sync_dir(dir).map_err(PartError::disk("sync", dir))?;
     Ok(Some(written))
@@ -199,15 +200,23 @@ fn typed_keys(batches: &[Arc<Batch>], range: TimeRange) -> Vec<TypedKey> {
 /// All records of the range, in the order of (time, sequence).
 fn rows_in_order(batches: &[Arc<Batch>], range: TimeRange) -> Vec<RowAt> {
     let mut rows = Vec::with_capacity(batches.iter().map(|batch| batch.len()).sum());
-    for (number, batch) in batches.iter().enumerate() {
+    let mut by_start: Vec<(usize, &Arc<Batch>)> = batches.iter().enumerate().collect();
+    by_start.sort_by_key(|(_, batch)| batch.time_range().start);
+    let (mut overlapping, mut end) = (Vec::with_capacity(rows.capacity()), i64::MIN);
+    for (place, (number, batch)) in by_start.iter().enumerate() {
         for (row, (time, sequence)) in batch.times().iter().zip(batch.sequences()).enumerate() {
             if range.start.0 <= *time && *time < range.end.0 {
-                rows.push((*time, *sequence, RowAt::new(number, row)));
+                overlapping.push((*time, *sequence, RowAt::new(*number, row)));
             }
         }
+        end = end.max(batch.time_range().end.0);
+        if by_start.get(place + 1).is_none_or(|(_, next)| next.time_range().start.0 >= end) {
+            // The stable sort merges the batches, which are sorted already.
+            overlapping.sort_by_key(|(time, sequence, _)| (*time, *sequence));
+            rows.extend(overlapping.drain(..).map(|(_, _, at)| at));
+        }
     }
-    rows.sort_unstable_by_key(|(time, sequence, _)| (*time, *sequence));
-    rows.into_iter().map(|(_, _, at)| at).collect()
+    rows
 }
 
 /// Cuts records into row groups.
@@ -310,11 +319,12 @@ impl<'a> PartWriter<'a> {
         let properties = properties(layout, &typed, settings.zstd_level);
         let file_layout = FileLayout::of(layout);
         let first_typed = file_layout.first_typed();
-        let strings = first_typed..schema.fields().len();
+        // Nearly every query reads the times, and their differences are the fastest to unpack.
+        let adaptive = TIME + 1..schema.fields().len();
         Ok(PartWriter {
             layout,
             shapes,
-            records: RecordsWriter::create(disk, &dir.join(RECORDS_FILE), schema, properties, strings)?,
+            records: RecordsWriter::create(disk, &dir.join(RECORDS_FILE), schema, properties, adaptive)?,
             index: IndexWriter::create(disk, &dir.join(INDEX_FILE))?,
             groups: Vec::new(),
             rollups: RollupCounter::new(typed.len()),
@@ -336,9 +346,7 @@ impl<'a> PartWriter<'a> {
             }
         }
         for (section, letters) in [(Section::Letters, &words.letters), (Section::ValueLetters, &words.value_letters)] {
-            let mut bytes = Vec::with_capacity(LetterTrigrams::STORED_BYTES);
-            letters.write_to(&mut bytes);
-            self.index.add(section, number, &bytes)?;
+            self.index.add(section, number, &letters.encode())?;
         }
         let (own, typed) = group.columns.split_at(self.first_typed);
         if let Some(rest) = own.last() {

@@ -1,5 +1,6 @@
-//! Decodes texts from plain pages and dictionaries, page by page.
+//! Decodes texts from pages of each layout, page by page.
 
+use super::prefixed::Prefixed;
 use super::{Gather, Nulls, PageValues, Rows, place_of, spread};
 use crate::part::chunk_pages::Layout;
 use crate::part::packed_numbers::read_places;
@@ -31,6 +32,26 @@ impl Joined {
     fn push(&mut self, text: &[u8]) -> Result<(), Unfamiliar> {
         self.bytes.extend_from_slice(text);
         self.ends.push(i32::try_from(self.bytes.len()).map_err(|_| Unfamiliar)?);
+        Ok(())
+    }
+
+    /// All texts of a page whose texts share a prefix.
+    fn push_prefixed(
+        &mut self,
+        texts: &Prefixed<'_>,
+        count: usize,
+        nulls: Option<&NullBuffer>,
+    ) -> Result<(), Unfamiliar> {
+        let mut end = self.bytes.len();
+        texts.append_to(&mut self.bytes);
+        let mut suffixes = texts.suffixes();
+        self.ends.reserve(count);
+        for row in 0..count {
+            if nulls.is_none_or(|nulls| nulls.is_valid(row)) {
+                end += texts.prefix.len() + suffixes.next().ok_or(Unfamiliar)?.len();
+            }
+            self.ends.push(i32::try_from(end).map_err(|_| Unfamiliar)?);
+        }
         Ok(())
     }
 
@@ -91,6 +112,21 @@ impl<T: ByteArrayType<Offset = i32>> Gather for Texts<T> {
                     }
                     passed = place + 1;
                     self.texts.push(next_text(&mut rest)?)
+                })
+            }
+            (Layout::Prefixed, None) => self.texts.push_prefixed(
+                &Prefixed::read(values.bytes, values.there)?,
+                rows.count,
+                values.nulls.as_ref(),
+            ),
+            (Layout::Prefixed, Some(only)) => {
+                let texts = Prefixed::read(values.bytes, values.there)?;
+                let (mut suffixes, mut passed) = (texts.suffixes(), 0);
+                values.places(rows, only).into_iter().try_for_each(|place| {
+                    let Some(place) = place else { return self.texts.push(&[]) };
+                    let skipped = place - std::mem::replace(&mut passed, place + 1);
+                    let suffix = suffixes.nth(skipped).ok_or(Unfamiliar)?;
+                    self.texts.push(&[texts.prefix, &texts.bytes[suffix]].concat())
                 })
             }
             (Layout::Numbers, only) => {
@@ -203,7 +239,8 @@ pub(crate) fn plain_texts<T: ByteArrayType<Offset = i32>>(
 }
 
 /// Takes the next text, which has a length prefix of four bytes.
-fn next_text<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], Unfamiliar> {
+#[inline]
+pub(super) fn next_text<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], Unfamiliar> {
     let (length, behind) = rest.split_first_chunk::<LENGTH_BYTES>().ok_or(Unfamiliar)?;
     let length = usize::try_from(u32::from_le_bytes(*length)).map_err(|_| Unfamiliar)?;
     let (text, behind) = behind.split_at_checked(length).ok_or(Unfamiliar)?;

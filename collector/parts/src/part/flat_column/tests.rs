@@ -168,8 +168,8 @@ fn file_with(batch: &RecordBatch, properties: WriterProperties, writer: Writer) 
         }
         Writer::ByHand => {
             let (disk, path) = (Arc::new(FaultyDisk::new(1)), Path::new("/records.parquet"));
-            let strings = first_typed..batch.num_columns();
-            let mut writer = RecordsWriter::create(&*disk, path, batch.schema(), properties, strings).unwrap();
+            let adaptive = 1..batch.num_columns();
+            let mut writer = RecordsWriter::create(&*disk, path, batch.schema(), properties, adaptive).unwrap();
             writer.write_group(batch.columns()).unwrap();
             writer.finish().unwrap();
             let file = disk.open(path, OpenMode::Read).unwrap();

@@ -222,10 +222,10 @@ fn a_part_with_a_message_that_is_no_string_may_hold_any_word() {
     let disk = Arc::new(FaultyDisk::new(1));
     let layout = message_layout();
     let texts = part_of(&disk, 0, &layout, &[messages(&layout, 0, &["user 5 left"])]);
-    let map = messages_of(&layout, 10, &[r#"{"id":"b17"}"#], ValueKind::Map);
+    let map = messages_of(&layout, 10, &[r#"{"id":"b19"}"#], ValueKind::Map);
     let values = part_of(&disk, 1, &layout, &[map]);
     let merged = merged(&disk, 2, &layout, &[&texts, &values]);
-    assert_eq!([&texts, &values, &merged].map(|part| holds(part, "b17")), [false, true, true]);
+    assert_eq!([&texts, &values, &merged].map(|part| holds(part, "b19")), [false, true, true]);
     assert_eq!(shapes_of(&merged).0, [Some(0), None]);
 }
 
@@ -234,12 +234,12 @@ fn a_merged_part_has_the_shapes_of_all_and_finds_their_words() {
     let disk = Arc::new(FaultyDisk::new(1));
     let layout = message_layout();
     let first = part_of(&disk, 0, &layout, &[messages(&layout, 0, &["user 5 left", "disk full"])]);
-    let second = part_of(&disk, 1, &layout, &[messages(&layout, 10, &["a b17", "user 17 left"])]);
+    let second = part_of(&disk, 1, &layout, &[messages(&layout, 10, &["a b19", "user 17 left"])]);
     let merged = merged(&disk, 2, &layout, &[&first, &second]);
     let (numbers, shapes) = shapes_of(&merged);
     assert_eq!(shapes, ["a \u{1a}", "disk full", "user \u{1a} left"]);
     assert_eq!(numbers, [Some(2), Some(1), Some(2), Some(0)], "the id stands behind");
-    assert!(["17", "b17", "5"].into_iter().all(|word| holds(&merged, word)));
+    assert!(["17", "b19", "5"].into_iter().all(|word| holds(&merged, word)));
 }
 
 #[test]
@@ -356,7 +356,7 @@ fn nothing_of_a_hidden_record_stays_not_even_its_shape_its_words_or_its_keys() {
     let hidden = HiddenSequences::new(vec![0, 11], crate::manifest::TombstoneId(1));
     let layout_with_message = message_layout();
     let first =
-        part_of(&disk, 0, &layout_with_message, &[messages(&layout_with_message, 0, &["anna b17", "disk full"])]);
+        part_of(&disk, 0, &layout_with_message, &[messages(&layout_with_message, 0, &["anna b19", "disk full"])]);
     let second =
         part_of(&disk, 1, &layout_with_message, &[messages(&layout_with_message, 10, &["user 5", "anna c18"])]);
     let inputs = [&first, &second];
@@ -364,7 +364,7 @@ fn nothing_of_a_hidden_record_stays_not_even_its_shape_its_words_or_its_keys() {
     assert_eq!(made.left_out, 2);
     let merged = Part::open(disk.clone(), dir(2), layout_with_message, made.written.unwrap().files, cache());
     assert_eq!(shapes_of(&merged).1, ["disk full", "user \u{1a}"]);
-    assert_eq!(["b17", "c18", "5"].map(|word| holds(&merged, word)), [false, false, true]);
+    assert_eq!(["b19", "c18", "5"].map(|word| holds(&merged, word)), [false, false, true]);
 
     let with = |key: &str, sequence| Sample { attributes: vec![attribute(key, text("x"))], ..sample(1, sequence) };
     let part = part_of(&disk, 3, &layout(), &[Arc::new(batch(&[with("secret", 0), with("plain", 1)]))]);
@@ -427,7 +427,7 @@ fn what_variables_have_in_common_is_that_of_all_inputs() {
 fn of_a_shape_that_only_deleted_records_had_no_form_stays() {
     let disk = Arc::new(FaultyDisk::new(1));
     let layout = message_layout();
-    let first = part_of(&disk, 0, &layout, &[messages(&layout, 0, &["anna b17", "user 5"])]);
+    let first = part_of(&disk, 0, &layout, &[messages(&layout, 0, &["anna b19", "user 5"])]);
     let second = part_of(&disk, 1, &layout, &[messages(&layout, 10, &["anna c18", "user 6"])]);
     let hidden = HiddenSequences::new(vec![0], crate::manifest::TombstoneId(1));
     let made = merge_parts(&*disk, &dir(2), &layout, &[&first, &second], &hidden, &SETTINGS, NEVER).unwrap();

@@ -20,7 +20,8 @@ pub(crate) struct Chunk<'c> {
     unpacked_bytes: usize,
     /// Where the pages with values begin.
     data_start: usize,
-    encoding: Encoding,
+    /// Those of the data pages.
+    encodings: Vec<Encoding>,
 }
 
 /// A chunk and its metadata.
@@ -46,7 +47,7 @@ impl<'c> Chunk<'c> {
             packed: Vec::new(),
             unpacked_bytes: 0,
             data_start: 0,
-            encoding: Encoding::PLAIN,
+            encodings: Vec::new(),
         }
     }
 
@@ -82,7 +83,9 @@ impl<'c> Chunk<'c> {
         plain: &[u8],
         piece_bytes: usize,
     ) -> Result<()> {
-        self.encoding = encoding;
+        if !self.encodings.contains(&encoding) {
+            self.encodings.push(encoding);
+        }
         self.put(DATA_PAGE, plain, piece_bytes, |header| {
             // `data_page_header` is field 5, two after the packed length.
             header.push(2 << 4 | TYPE_STRUCT);
@@ -150,7 +153,8 @@ impl<'c> Chunk<'c> {
     pub(crate) fn end(self, described: ColumnDescPtr, records: u64) -> Result<PackedBytes> {
         let has_dictionary = self.data_start > 0;
         // RLE is the encoding of levels.
-        let mut encodings = vec![self.encoding, Encoding::RLE];
+        let mut encodings = self.encodings;
+        encodings.push(Encoding::RLE);
         if has_dictionary {
             encodings.push(Encoding::PLAIN);
         }
@@ -179,6 +183,7 @@ fn encoding_number(encoding: Encoding) -> i32 {
         Encoding::PLAIN => 0,
         Encoding::RLE => 3,
         Encoding::DELTA_BINARY_PACKED => 5,
+        Encoding::DELTA_BYTE_ARRAY => 7,
         Encoding::RLE_DICTIONARY => 8,
         Encoding::BYTE_STREAM_SPLIT => 9,
         _ => unreachable!("pages are laid out in no other way here"),

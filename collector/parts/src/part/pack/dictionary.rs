@@ -34,13 +34,29 @@ pub(super) fn numbered(values: &Values<'_>, bytes_max: usize) -> Result<Option<N
 fn by_key(values: &Values<'_>, distinct: &DictionaryArray<Int32Type>, texts: &StringArray) -> Result<Numbered> {
     let missing = || ParquetError::General("a record has a text that is not among the distinct ones".to_owned());
     let mut table = Table::default();
-    let mut numbers_of: Vec<Option<u32>> = vec![None; texts.len()];
-    let mut numbers = Vec::with_capacity(values.len());
-    for row in values.there(0..values.len()) {
-        let key =
-            usize::try_from(distinct.keys().value(row)).ok().filter(|key| *key < texts.len() && texts.is_valid(*key));
-        let key = key.ok_or_else(missing)?;
-        numbers.push(*numbers_of[key].get_or_insert_with(|| table.number(texts.value(key).as_bytes())));
+    let mut numbers_of = vec![NO_NUMBER; texts.len()];
+    let mut is_whole = true;
+    let mut number = |key: i32| {
+        let key = usize::try_from(key).unwrap_or(usize::MAX);
+        match numbers_of.get_mut(key) {
+            Some(number) if *number != NO_NUMBER => *number,
+            Some(number) if texts.is_valid(key) => {
+                *number = table.number(texts.value(key).as_bytes());
+                *number
+            }
+            _ => {
+                is_whole = false;
+                0
+            }
+        }
+    };
+    let keys = distinct.keys().values();
+    let numbers = match values.nulls() {
+        None => keys.iter().map(|key| number(*key)).collect(),
+        Some(nulls) => nulls.valid_indices().map(|row| number(keys[row])).collect(),
+    };
+    if !is_whole {
+        return Err(missing());
     }
     Ok(table.numbered(numbers))
 }
@@ -64,7 +80,7 @@ fn by_number(values: &Values<'_>, bytes_max: usize) -> Option<Numbered> {
     };
     let (mut distinct, mut bytes) = (0, Vec::new());
     let mut take = |value: u64| {
-        values.put_number(value, &mut bytes);
+        values.put_numbers(&[value], &mut bytes);
         distinct += 1;
         distinct - 1
     };

@@ -40,6 +40,13 @@ pub(crate) fn width_of(number: u64) -> u8 {
     u8::try_from(u64::BITS - number.leading_zeros()).expect("a number has 64 bits at most")
 }
 
+/// The width of `count` indexes into a dictionary of `distinct` values. Like [`put_aligned_deltas`], it keeps narrow indexes
+/// from straddling bytes.
+pub(super) fn index_width(distinct: usize, count: usize) -> u8 {
+    let width = width_of(distinct.saturating_sub(1) as u64);
+    if count < ALIGNED_MIN { width } else { aligned(width) }
+}
+
 /// Writes numbers of `width` bits, at most 31: repetitions as runs, all others bit-packed.
 pub(crate) fn put_hybrid(out: &mut Vec<u8>, width: u8, numbers: &[u32]) {
     if width == 0 && !numbers.is_empty() {
@@ -71,7 +78,10 @@ fn put_groups(out: &mut Vec<u8>, width: u8, numbers: &[u32]) {
     }
     put_varint(out, (numbers.len().div_ceil(GROUP) as u64) << 1 | 1);
     let end = out.len() + numbers.len().div_ceil(GROUP) * usize::from(width);
-    put_bits(out, width, numbers.iter().map(|number| u64::from(*number)));
+    match width {
+        8 => out.extend(numbers.iter().map(|number| number.to_le_bytes()[0])),
+        _ => put_bits(out, width, numbers.iter().map(|number| u64::from(*number))),
+    }
     out.resize(end, 0);
 }
 

@@ -165,40 +165,52 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// A number of this column, laid out plainly.
-    pub(super) fn put_number(&self, number: u64, out: &mut Vec<u8>) {
-        let width = match self.kind {
-            Kind::Numbers(Numbers::Short(_) | Numbers::Bytes(_)) => 4,
-            _ => 8,
-        };
-        out.extend_from_slice(&number.to_le_bytes()[..width]);
+    /// Numbers of this column, laid out plainly.
+    pub(super) fn put_numbers(&self, numbers: &[u64], out: &mut Vec<u8>) {
+        match self.kind {
+            Kind::Numbers(Numbers::Short(_) | Numbers::Bytes(_)) => {
+                out.extend(numbers.iter().flat_map(|number| {
+                    let [a, b, c, d, ..] = number.to_le_bytes();
+                    [a, b, c, d]
+                }));
+            }
+            _ => out.extend(numbers.iter().flat_map(|number| number.to_le_bytes())),
+        }
+    }
+
+    /// The non-null texts of some records; empty for a column of another type.
+    pub(super) fn texts(&self, rows: Range<usize>) -> Vec<&'a [u8]> {
+        let Kind::Texts(texts) = self.kind else { return Vec::new() };
+        let mut found = Vec::with_capacity(rows.len());
+        found.extend(self.there(rows).map(|row| texts.value(row).as_bytes()));
+        found
     }
 
     /// Where a page of plain values that begins with these rows must end, so that it is not much longer than
     /// `bytes_max`.
     pub(super) fn end_within(&self, rows: Range<usize>, bytes_max: usize) -> usize {
-        let length: &dyn Fn(usize) -> usize = match &self.kind {
-            Kind::Texts(texts) => &|row| texts.value(row).len(),
-            Kind::Binaries(binaries) => &|row| binaries.value(row).len(),
+        let ends = match self.kind {
+            Kind::Texts(texts) => texts.value_offsets(),
+            Kind::Binaries(binaries) => binaries.value_offsets(),
             Kind::Numbers(_) | Kind::Flags(_) | Kind::Fixed(_) | Kind::Distinct(..) => return rows.end,
         };
-        let mut bytes = 0;
-        for row in self.there(rows.clone()) {
-            bytes += length(row) + LENGTH_BYTES;
-            if bytes >= bytes_max {
-                return row + 1;
-            }
-        }
-        rows.end
+        let is_full = |end: &usize| {
+            ends[*end].abs_diff(ends[rows.start]) as usize + (end - rows.start) * LENGTH_BYTES >= bytes_max
+        };
+        if is_full(&rows.end) { (rows.start + 1..rows.end).find(is_full).unwrap_or(rows.end) } else { rows.end }
     }
 
     /// The values of some records, laid out plainly.
     pub(super) fn put_plain(&self, rows: Range<usize>, out: &mut Vec<u8>) {
         let there = self.there(rows.clone());
         match self.kind {
-            Kind::Numbers(_) => there.for_each(|row| self.put_number(self.number(row), out)),
+            Kind::Numbers(_) => self.put_numbers(&there.map(|row| self.number(row)).collect::<Vec<u64>>(), out),
             Kind::Texts(texts) => there.for_each(|row| put_text(texts.value(row).as_bytes(), out)),
             Kind::Binaries(binaries) => there.for_each(|row| put_text(binaries.value(row), out)),
+            Kind::Fixed(fixed) if !self.has_nulls() => {
+                let ids = fixed.slice(rows.start, rows.len());
+                out.extend_from_slice(ids.value_data());
+            }
             Kind::Fixed(fixed) => there.for_each(|row| out.extend_from_slice(fixed.value(row))),
             Kind::Distinct(..) => unreachable!("distinct texts are packed as such"),
             Kind::Flags(flags) => {
