@@ -23,7 +23,7 @@ pub const RECORDS_DEFAULT: u64 = 3_600_000;
 /// Batches that are decoded before they are appended.
 const STEP: u64 = 16;
 /// The size at which a head is sealed; equal to the default.
-const HEAD_BYTES: u64 = 128 * MIB;
+const HEAD_BYTES: u64 = 88 * MIB;
 /// 2026-01-01T00:00:00Z, whose day ended long ago.
 pub(crate) const START: Timestamp = Timestamp(1_767_225_600_000_000_000);
 

@@ -69,10 +69,16 @@ impl Maintenance {
     }
 
     pub(crate) fn run(mut self, stop: &StopFlag) {
-        while !stop.wait(ROUND_INTERVAL) {
+        while !stop.wait(self.pause()) {
             self.run_round(stop);
         }
         self.seal_unlogged();
+    }
+
+    /// The pause before the next round. It ends when a head is expected to be full, which may grow by a fifth in a whole one.
+    fn pause(&self) -> Duration {
+        let full_in = self.stores.iter().filter_map(|schedule| schedule.head.full_in).min();
+        full_in.map_or(ROUND_INTERVAL, |full_in| full_in.clamp(ROUND_INTERVAL / 10, ROUND_INTERVAL))
     }
 
     /// Does what is due for each store.

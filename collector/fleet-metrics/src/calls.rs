@@ -12,7 +12,7 @@
 
 use crate::counted::Timing;
 use crate::limits::{CALL_WAIT, MESSAGE_WAIT, WAITING_CALLS_MAX};
-use basics::Timestamp;
+use basics::{TextHash, Timestamp};
 use model::{Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames};
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -163,14 +163,14 @@ struct Waiting {
 /// Values that are kept for a while.
 #[derive(Debug)]
 struct Recent<T> {
-    by_key: HashMap<SpanKey, T>,
+    by_key: HashMap<SpanKey, T, TextHash>,
     /// When each arrived, oldest first. Still includes those that were removed.
     order: VecDeque<(Timestamp, SpanKey)>,
 }
 
 impl<T> Default for Recent<T> {
     fn default() -> Recent<T> {
-        Recent { by_key: HashMap::new(), order: VecDeque::new() }
+        Recent { by_key: HashMap::default(), order: VecDeque::new() }
     }
 }
 
@@ -202,8 +202,8 @@ impl<T> Recent<T> {
 /// Sides that wait for the other.
 #[derive(Debug, Default)]
 pub(crate) struct Calls {
-    /// By the caller's span.
-    waiting: Recent<Waiting>,
+    /// By the caller's span. Boxed, so that the table fits into the processor's cache.
+    waiting: Recent<Box<Waiting>>,
     /// The services of requests, by their own spans.
     requests: Recent<Arc<Service>>,
     /// The parents of proxies' attempts.
@@ -218,7 +218,7 @@ pub(crate) struct Calls {
 impl Calls {
     /// Adds the caller's side, by its own span.
     pub(crate) fn call(&mut self, key: SpanKey, side: Side, now: Timestamp) -> Option<Outcome> {
-        let waiting = self.waiting.get_or_insert(key, now, Waiting::default);
+        let waiting = self.waiting.get_or_insert(key, now, Box::default);
         // The same span may come once more.
         if waiting.paired.is_none() {
             waiting.call.get_or_insert(side);
@@ -229,7 +229,7 @@ impl Calls {
     /// Adds the callee's side, by its parent.
     pub(crate) fn answer(&mut self, parent: SpanKey, side: Side, now: Timestamp) -> Option<Outcome> {
         let key = self.attempts.by_key.get(&parent).copied().unwrap_or(parent);
-        let waiting = self.waiting.get_or_insert(key, now, Waiting::default);
+        let waiting = self.waiting.get_or_insert(key, now, Box::default);
         waiting.answers = waiting.answers.saturating_add(u32::from(!side.is_outbound()));
         if waiting.paired.is_none() && waiting.answer.as_ref().is_none_or(Side::is_outbound) {
             waiting.answer = Some(side);
@@ -298,7 +298,7 @@ impl Calls {
             return None;
         }
         self.attempts.get_or_insert(key, now, || parent);
-        let waiting = self.waiting.get_or_insert(parent, now, Waiting::default);
+        let waiting = self.waiting.get_or_insert(parent, now, Box::default);
         waiting.attempts = waiting.attempts.saturating_add(1);
         let answer = self.waiting.by_key.remove(&key)?.answer?;
         self.answer(parent, answer, now)
@@ -327,7 +327,7 @@ impl Calls {
         let oldest = now.saturating_sub(CALL_WAIT);
         let mut ended = Vec::new();
         while let Some((key, waiting, since)) = self.waiting.expire_next(oldest, WAITING_CALLS_MAX) {
-            let Waiting { call, answer, paired, answers, attempts } = waiting;
+            let Waiting { call, answer, paired, answers, attempts } = *waiting;
             let caller = paired.as_deref().or(call.as_ref());
             let tries = match caller.and_then(|caller| caller.service.proxy) {
                 None => 0,

@@ -101,15 +101,13 @@ impl Tally {
     /// The total of the history, given the value that scrapers see.
     pub(crate) fn total(&self, value: &SeriesValue) -> Native {
         let mut total = match value {
-            SeriesValue::Native(native) => {
-                Native { histogram: native.histogram.clone(), pending: native.pending.clone(), exemplars: Vec::new() }
-            }
+            SeriesValue::Native(native) => native.settled(),
             SeriesValue::Number(count, _) => of_count(*count),
             SeriesValue::Ended | SeriesValue::Histogram(_) | SeriesValue::Summary(_) => Native::for_spans(),
         };
-        total.settle(Growth::Allowed);
-        if self.unscraped.histogram.count > 0.0 {
-            total.absorb(&self.unscraped.histogram, Growth::Allowed);
+        let unscraped = self.unscraped.settled().histogram;
+        if unscraped.count > 0.0 {
+            total.absorb(&unscraped, Growth::Allowed);
         }
         total
     }
@@ -151,7 +149,7 @@ impl Measurement {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 struct LateCount {
     place: u32,
     slot_ms: i64,
@@ -309,15 +307,22 @@ impl Table {
 
     /// Records late counts as corrections at their own time.
     pub(crate) fn record_late(&mut self, sink: &mut dyn SeriesSink) {
-        let mut late = std::mem::take(&mut self.counting.late);
-        late.sort_unstable_by_key(|count| (count.place, count.slot_ms, count.is_scraped));
-        for counts in late.chunk_by(|one, next| one.place == next.place) {
+        let late = std::mem::take(&mut self.counting.late);
+        // Counts are large, so their indexes are sorted, each below the slot of its series.
+        let mut order: Vec<u64> =
+            late.iter().zip(0..).map(|(count, index)| u64::from(count.place) << 32 | index).collect();
+        order.sort_unstable();
+        let mut counts: Vec<LateCount> = Vec::new();
+        for of_series in order.chunk_by(|one, next| one >> 32 == next >> 32) {
+            counts.clear();
+            counts.extend(of_series.iter().map(|key| late[(key & 0xffff_ffff) as usize]));
+            counts.sort_unstable_by_key(|count| (count.slot_ms, count.is_scraped));
             let growth = self.growth();
             let Some(series) = self.series.get_mut(counts[0].place) else { continue };
             let Some(family) = self.families.get(series.family) else { continue };
             let before = series.bytes();
             let allowed = (self.share_bytes / SHARE_BYTES_PER_KEEP_ALIVE).saturating_sub(self.counting.keep_alives);
-            self.counting.keep_alives += record_late_of(series, family, counts, (growth, allowed), sink);
+            self.counting.keep_alives += record_late_of(series, family, &counts, (growth, allowed), sink);
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
         }
     }
@@ -344,6 +349,7 @@ impl Table {
             if let SeriesValue::Native(native) = &mut series.value {
                 native.settle(growth);
             }
+            series.tally.iter_mut().for_each(|tally| tally.unscraped.settle(growth));
             record_total(series, family, time_ms, sink);
             if let SeriesValue::Native(native) = &mut series.value {
                 native.exemplars.sort_unstable_by_key(|kept| std::cmp::Reverse(kept.rank()));
@@ -370,21 +376,19 @@ fn record_late_of(
     let Series { tally: Some(tally), recorded, labels, born, .. } = series else { return 0 };
     let mut keep_alives = 0;
     let named = SeriesName { family: &family.name, source: "", labels };
-    let (mut moved, mut unscraped) = (Native::for_spans(), Native::for_spans());
     for counts in counts.chunk_by(|one, next| one.slot_ms == next.slot_ms) {
-        let (slot_ms, mut delta) = (counts[0].slot_ms, Native::for_spans());
+        let (slot_ms, delta) = (counts[0].slot_ms, sum_of(counts, family.kind));
         for LateCount { measured, is_scraped, .. } in counts {
-            for sum in [&mut delta, &mut moved].into_iter().chain((!is_scraped).then_some(&mut unscraped)) {
+            for sum in [&mut tally.moved].into_iter().chain((!is_scraped).then_some(&mut tally.unscraped)) {
                 match family.kind {
-                    FamilyKind::Histogram => sum.observe(measured.span.value, measured.weight, Growth::Allowed),
+                    FamilyKind::Histogram => sum.observe(measured.span.value, measured.weight, growth),
                     FamilyKind::Gauge | FamilyKind::Counter | FamilyKind::Summary => {
                         sum.histogram.count += f64::from(measured.weight);
                     }
                 }
             }
         }
-        delta.settle(Growth::Allowed);
-        let delta = correction(delta.histogram, family.kind);
+        let delta = correction(delta, family.kind);
         recorded.record_whole(&named, correction_at(slot_ms, &delta), sink);
         let until_ms = (keep_alives < keep_alives_max).then(|| millis(*born));
         for time_ms in until_ms.map(|until_ms| tally.keep_alive(slot_ms, until_ms)).into_iter().flatten() {
@@ -396,11 +400,17 @@ fn record_late_of(
             recorded.record_exemplar(&best.exemplar, None, slot_ms, sink);
         }
     }
-    for (sum, mut more) in [(&mut tally.moved, moved), (&mut tally.unscraped, unscraped)] {
-        more.settle(Growth::Allowed);
-        sum.absorb(&more.histogram, growth);
-    }
     keep_alives
+}
+
+fn sum_of(counts: &[LateCount], kind: FamilyKind) -> NativeHistogram {
+    if kind != FamilyKind::Histogram {
+        return of_count(counts.iter().map(|count| f64::from(count.measured.weight)).sum()).histogram;
+    }
+    let pending = counts.iter().map(|count| (count.measured.span.value, count.measured.weight)).collect();
+    let mut sum = Native { pending, ..Native::for_spans() };
+    sum.settle(Growth::Allowed);
+    sum.histogram
 }
 
 fn record_total(series: &mut Series, family: &Family, time_ms: i64, sink: &mut dyn SeriesSink) {
@@ -412,6 +422,7 @@ fn record_total(series: &mut Series, family: &Family, time_ms: i64, sink: &mut d
     let (named, since_ms) = (SeriesName { family: &family.name, source: "", labels }, tally.since_ms);
     let total = tally.total(value).histogram;
     let zero = (!std::mem::replace(&mut tally.has_begun, true)).then(|| (since_ms, 0, total.emptied()));
+    tally.moved.settle(Growth::Allowed);
     if tally.moved.histogram.count > 0.0 {
         let moved = std::mem::replace(&mut tally.moved, Native::for_spans()).histogram;
         let mut negated = moved.emptied();

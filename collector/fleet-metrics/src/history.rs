@@ -13,7 +13,7 @@ use basics::Timestamp;
 use model::{
     Exemplar, LabelSet, NAME_LABEL, PointExemplar, STALE, SampleValue, SeriesNumber, SeriesSink, SummaryPoint,
 };
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use xxhash_rust::xxh3::Xxh3;
 
 /// The form of a series that is one native histogram, or counted here.
@@ -117,9 +117,11 @@ impl Recorded {
         let is_plausible = (point.saturating_sub(EXEMPLAR_AGE_MAX)..point.saturating_add(FRESH)).contains(&time);
         let number = self.numbers.get(bounds.map_or(0, |bounds| bounds.bucket_of(exemplar.value)));
         if let Some(number) = number.filter(|number| is_plausible && **number != NO_SERIES) {
-            let mut labels = vec![("trace_id".into(), hex(&exemplar.trace_id).into())];
+            static NAMES: LazyLock<[Arc<str>; 2]> = LazyLock::new(|| ["trace_id".into(), "span_id".into()]);
+            let mut labels = Vec::with_capacity(NAMES.len());
+            labels.push((NAMES[0].clone(), hex(&exemplar.trace_id).into()));
             if exemplar.span_id != [0; 8] {
-                labels.push(("span_id".into(), hex(&exemplar.span_id).into()));
+                labels.push((NAMES[1].clone(), hex(&exemplar.span_id).into()));
             }
             let labels = LabelSet::new(labels);
             sink.append_exemplar(*number, &Exemplar { time_ms: millis(time), value: exemplar.value, labels });

@@ -126,8 +126,9 @@ pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
 
 /// An id in lower-case hexadecimal digits.
 pub(crate) fn hex(id: &[u8]) -> String {
-    let halves = id.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    halves.map(|half| char::from_digit(half.into(), 16).unwrap_or('0')).collect()
+    let digit = |half: u8| b"0123456789abcdef"[usize::from(half)];
+    let digits: Vec<[u8; 2]> = id.iter().map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect();
+    String::from_utf8(digits.into_flattened()).expect("digits are ASCII")
 }
 
 /// The names and values in a text of labels; values stay escaped.

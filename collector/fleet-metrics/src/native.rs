@@ -179,7 +179,20 @@ impl Native {
             (new.count, new.sum) = (new.count + f64::from(weight), new.sum + seconds * f64::from(weight));
         }
         new.zero_count = new.count - weight_of(&buckets);
+        if self.histogram.count == 0.0 && self.histogram.bucket_count() == 0 && growth == Growth::Allowed {
+            new.positive.retain(|bucket| bucket.count != 0.0);
+            self.histogram = new;
+            return self.fit(SPAN_BUCKETS_MAX);
+        }
         self.absorb(&new, growth);
+    }
+
+    /// A copy without exemplars, whose histogram has the pending durations.
+    pub(crate) fn settled(&self) -> Native {
+        let mut copy =
+            Native { histogram: self.histogram.clone(), pending: self.pending.clone(), exemplars: Vec::new() };
+        copy.settle(Growth::Allowed);
+        copy
     }
 
     /// Adds other durations to the histogram.

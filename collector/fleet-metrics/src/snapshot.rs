@@ -108,7 +108,7 @@ fn write_series(out: &mut SnapshotWriter, series: &Series) {
     if let Some(tally) = &series.tally {
         out.0.extend([COUNTED, u8::from(tally.has_begun)]);
         out.u64(tally.since_ms.cast_unsigned());
-        return [&tally.total(&series.value), &tally.moved].into_iter().for_each(|native| write_native(out, native));
+        return [tally.total(&series.value), tally.moved.settled()].iter().for_each(|native| write_native(out, native));
     }
     match &series.value {
         SeriesValue::Ended => out.0.push(ENDED),

@@ -16,7 +16,7 @@ use crate::labels::cut;
 use crate::limits::{COUNTED_SERVICES_MAX, LABEL_BYTES_MAX, PRODUCERS_SHARE};
 use crate::numbers;
 use crate::table::{FamilyKind, Table};
-use basics::Timestamp;
+use basics::{TextHash, Timestamp};
 use model::{
     DecodedRecords, Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames, SpanKind, SpanStatus, Stream,
 };
@@ -50,7 +50,7 @@ const RETRIES: CountedMetric =
 #[derive(Debug, Default)]
 pub(crate) struct SpanSeries {
     operations: HashMap<u128, Places<2>, BuildHasherDefault<crate::table::PassThroughHasher>>,
-    edges: HashMap<Edge, Places<4>>,
+    edges: HashMap<Edge, Places<4>, TextHash>,
     pub(crate) calls: Calls,
     pub(crate) repeats: Repeats,
     /// What the table is charged for those two.

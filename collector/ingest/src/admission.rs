@@ -148,7 +148,8 @@ impl Ingest {
         self.signal
     }
 
-    /// Paces admission to a store: while records are written to disk, at most `head_bytes` of new ones are admitted.
+    /// Paces admission to a store: while records are written to disk, at most [`RecordStore::growing_bytes_max`] of new ones
+    /// are admitted.
     pub fn paced_by(mut self, store: Arc<RecordStore>, head_bytes: u64) -> Ingest {
         self.pace = Some(Pace { store, head_bytes, pacer: Pacer::default() });
         self.feeding()
@@ -206,7 +207,7 @@ impl Ingest {
             is_sealing: store.parts().is_sealing(),
             sealed: store.sealed(),
             head_bytes: counted(store.parts().active_stats().memory_bytes),
-            head_bytes_max: counted(*head_bytes),
+            head_bytes_max: counted(store.growing_bytes_max(*head_bytes)),
         };
         let now = self.log.clock.monotonic();
         let wait = pacer.wait(bytes, state, now);

@@ -23,7 +23,7 @@ const NEWEST_SHARE: f64 = 0.5;
 const OVERTIME_SHARE: f64 = 0.1;
 /// The free space in a head counts as at least this share of it, so that waits stay finite.
 const LAST_SHARE: f64 = 0.05;
-/// A request is small when a head takes this many of them: 256 KiB with the default head.
+/// A request is small when a head takes this many of them: 176 KiB with the default head.
 const SMALL_REQUESTS_PER_HEAD: u64 = 512;
 /// The exempt bytes of one tenant in a second, and of all tenants, counted in the largest small requests.
 const EXEMPT_PER_TENANT: u64 = 4;

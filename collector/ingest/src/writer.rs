@@ -204,12 +204,13 @@ impl StoreWriter {
             let number = self.routes.iter().position(|route| route.ingest.signal() == pending.signal);
             let number = number.expect("every signal that is admitted has a store");
             handled.push(self.take_request(&self.routes[number], pending, origin, &mut taken[number]));
+            // At once, while the decoded records are in the processor's cache. The next request reuses their memory.
+            if let Destination::Records(store) = &self.routes[number].destination {
+                store.append(std::mem::take(&mut taken[number].new));
+            }
         }
         let mut stored = 0;
-        for (route, TakenRequests { new, booked }) in self.routes.iter().zip(taken) {
-            if let Destination::Records(store) = &route.destination {
-                store.append(new);
-            }
+        for (route, TakenRequests { booked, .. }) in self.routes.iter().zip(taken) {
             for (tenant, records) in booked {
                 route.ingest.ledger().store(tenant, route.ingest.signal(), records);
                 stored += records;

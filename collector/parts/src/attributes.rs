@@ -15,6 +15,7 @@ mod encode;
 mod entries;
 mod spellings;
 mod strings;
+mod typed;
 
 use crate::batch::Batch;
 use arrow_array::{Array, BinaryArray, BooleanArray, Float64Array, Int64Array, ListArray, StringArray, StructArray};
@@ -23,7 +24,7 @@ use arrow_schema::{DataType, Field, Fields};
 use model::{Attributes, Value, ValueKind};
 use std::ops::Range;
 
-pub(crate) use conform::{Conformed, KeyCounts, conform, frequent, places_in, push_record, renumbered};
+pub(crate) use conform::{Conformed, KeyCounts, RecordAttributes, conform, frequent, places_in, renumbered};
 pub(crate) use encode::{Encoded, encode};
 pub use entries::{AttributeEntries, AttributeEntry};
 pub(crate) use spellings::Spellings;

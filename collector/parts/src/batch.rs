@@ -8,6 +8,8 @@
 //! values were empty, and [`Batch::damage`] reports the error from then on: callers must check it before they use a
 //! result.
 
+mod shared;
+
 use crate::attributes::{AttributeEntries, AttributeLayout, Encoded, Strings, TypedKey, downcast, encode};
 use crate::layout::{COMMON_COLUMNS, Layout};
 use crate::overhang::Overhang;
@@ -58,9 +60,38 @@ pub struct Batch {
 
 #[derive(Debug)]
 enum Columns {
-    InMemory(RecordBatch),
+    InMemory(InMemory),
     Stored(Box<Stored>),
     Written(Box<Written>),
+}
+
+/// The columns of a batch of the head.
+#[derive(Debug)]
+struct InMemory {
+    number: u64,
+    columns: Vec<ArrayRef>,
+    /// The memory of the columns, without what they share.
+    bytes: usize,
+}
+
+impl InMemory {
+    /// Panics when the columns do not fit the fields, or each other.
+    fn new(fields: Vec<FieldRef>, columns: Vec<ArrayRef>) -> InMemory {
+        let records = RecordBatch::try_new(Arc::new(Schema::new(fields)), columns);
+        let (_, columns, _) = records.expect("the caller's columns are those of its layout").into_parts();
+        let bytes = columns.iter().map(|column| column.get_array_memory_size()).sum();
+        InMemory { number: OPENED.fetch_add(1, Ordering::Relaxed), columns, bytes }
+    }
+
+    /// Frees the columns before `first_typed` that are empty or repeat the times.
+    fn sharing(mut self, first_typed: usize) -> InMemory {
+        for index in STREAM..first_typed {
+            if let Some(shared) = shared::shared(&self.columns[index], &self.columns[0]) {
+                self.bytes -= std::mem::replace(&mut self.columns[index], shared).get_buffer_memory_size();
+            }
+        }
+        self
+    }
 }
 
 /// The columns of a row group that is being written.
@@ -103,7 +134,7 @@ impl Stored {
     }
 }
 
-/// How many row groups were opened so far.
+/// How many batches were built or opened so far.
 static OPENED: AtomicU64 = AtomicU64::new(0);
 
 /// Texts of neighbouring records.
@@ -126,7 +157,7 @@ const STREAM: usize = 2;
 impl Batch {
     /// Builds a batch. Panics when the columns do not fit each other, or without any record.
     pub fn build(layout: &Layout, new: NewBatch<'_>) -> Batch {
-        let Encoded { order, rest, typed } = encode(&new.attributes);
+        let Encoded { order, rest, typed, typed_text_bytes } = encode(&new.attributes);
         debug_assert!(is_sorted(&new.time, &new.sequence), "a batch is sorted by (time, sequence)");
         let sequences = sequence_range(&new.sequence);
         let times = time_range(&new.time);
@@ -139,18 +170,16 @@ impl Batch {
         ];
         columns.extend(new.own);
         columns.extend([order, rest]);
+        let text_bytes = columns.iter().map(variable_bytes).sum::<u64>() + typed_text_bytes;
         let mut typed_keys = Vec::with_capacity(typed.len());
         for (key, column) in typed {
-            fields.push(Arc::new(typed_field(&key)));
+            fields.push(Arc::new(typed_field(&key).with_data_type(column.data_type().clone())));
             columns.push(column);
             typed_keys.push(key);
         }
-        let text_bytes = columns.iter().map(variable_bytes).sum();
-        let records = RecordBatch::try_new(Arc::new(Schema::new(fields)), columns)
-            .expect("the caller's columns are those of its layout");
         Batch {
-            records: records.num_rows(),
-            columns: Columns::InMemory(records),
+            records: columns[0].len(),
+            columns: Columns::InMemory(InMemory::new(fields, columns).sharing(layout.attribute_layout().first_typed)),
             streams: new.streams.into(),
             stream_bytes: new.stream_bytes,
             typed_keys: typed_keys.into(),
@@ -191,11 +220,9 @@ impl Batch {
             columns.push(column);
             typed_keys.push(key);
         }
-        let records = RecordBatch::try_new(Arc::new(Schema::new(fields)), columns)
-            .expect("the columns are of the types that the layout says");
         Batch {
             records: rows,
-            columns: Columns::InMemory(records),
+            columns: Columns::InMemory(InMemory::new(fields, columns)),
             streams,
             stream_bytes: 0,
             typed_keys: typed_keys.into(),
@@ -316,10 +343,11 @@ impl Batch {
         Some(stored.group.key_place(key))
     }
 
-    /// A number that is unique among all row groups ever opened; `None` for a batch of the head.
+    /// A number that is unique among all batches ever built or opened; `None` for a row group that is being written.
     pub fn opened_number(&self) -> Option<u64> {
         match &self.columns {
-            Columns::InMemory(_) | Columns::Written(_) => None,
+            Columns::InMemory(memory) => Some(memory.number),
+            Columns::Written(_) => None,
             Columns::Stored(stored) => Some(stored.number),
         }
     }
@@ -445,7 +473,7 @@ impl Batch {
     /// Bytes of memory held, including the streams that are charged to this batch.
     pub fn memory_bytes(&self) -> u64 {
         let (columns, count) = match &self.columns {
-            Columns::InMemory(records) => (records.get_array_memory_size(), records.num_columns()),
+            Columns::InMemory(memory) => (memory.bytes, memory.columns.len()),
             Columns::Written(written) => {
                 (written.columns.iter().map(|column| column.get_array_memory_size()).sum(), written.columns.len())
             }
@@ -464,7 +492,7 @@ impl Batch {
         BATCH_OVERHEAD_BYTES + columns as u64 + keys as u64 + streams as u64 + overhead + self.stream_bytes
     }
 
-    /// Bytes of values of variable length.
+    /// Bytes of values of variable length, as if no column had a dictionary.
     pub(crate) fn text_bytes(&self) -> u64 {
         self.text_bytes
     }
@@ -475,7 +503,7 @@ impl Batch {
 
     pub(crate) fn column(&self, index: usize) -> &dyn Array {
         match &self.columns {
-            Columns::InMemory(records) => records.column(index),
+            Columns::InMemory(memory) => &memory.columns[index],
             Columns::Written(written) => &written.columns[index],
             Columns::Stored(stored) => stored.columns[index].get_or_init(|| match stored.load(index, self) {
                 Ok(column) => column,
@@ -490,21 +518,28 @@ impl Batch {
     /// The distinct strings of a typed column, without reading which record has which. `None` when the column has no
     /// dictionary, or that is unknown.
     pub(crate) fn distinct_strings(&self, number: usize) -> Option<&StringArray> {
-        let Columns::Stored(stored) = &self.columns else { return None };
         let index = self.attribute_layout.first_typed + number;
-        match stored.columns[index].get() {
-            Some(column) => match Strings::of(column) {
-                Strings::Distinct { values, .. } => Some(values),
-                Strings::Each(_) => None,
-            },
-            None => stored.distinct[number].get_or_init(|| stored.group.distinct(index)).as_ref(),
+        if let Columns::Stored(stored) = &self.columns
+            && stored.columns[index].get().is_none()
+        {
+            return stored.distinct[number].get_or_init(|| stored.group.distinct(index)).as_ref();
         }
+        match Strings::of(self.column(index)) {
+            Strings::Distinct { values, .. } => Some(values),
+            Strings::Each(_) => None,
+        }
+    }
+
+    /// True when a column is in memory.
+    pub(crate) fn has_read(&self, index: usize) -> bool {
+        let Columns::Stored(stored) = &self.columns else { return true };
+        stored.columns[index].get().is_some()
     }
 
     /// A shared reference to a column.
     pub(crate) fn column_ref(&self, index: usize) -> ArrayRef {
         match &self.columns {
-            Columns::InMemory(records) => records.column(index).clone(),
+            Columns::InMemory(memory) => memory.columns[index].clone(),
             Columns::Written(written) => written.columns[index].clone(),
             Columns::Stored(stored) => {
                 self.column(index);

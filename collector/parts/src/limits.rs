@@ -6,7 +6,8 @@ use basics::MIB;
 /// stop; beyond it, merging costs more than it saves.
 pub const BATCH_RECORDS_MAX: usize = 4_096;
 /// A batch of this many records is left as it is: merging saves space and time only where batches are small.
-pub const BATCH_RECORDS_FULL: usize = 1_000;
+/// OpenTelemetry's SDKs send 512 at a time.
+pub const BATCH_RECORDS_FULL: usize = 500;
 /// A batch stops growing at this many bytes of text. Offsets in a text column have 31 bits; a batch passes this
 /// ceiling by one record at most, and a record is far smaller than what remains.
 pub const BATCH_TEXT_BYTES_MAX: u64 = 16 * MIB;
@@ -53,8 +54,8 @@ pub const PAGE_BYTES_MAX: usize = 128 << 20;
 /// Most attributes without a column, on average per record, in a row group that our own decoder reads. Senders may
 /// attach a few thousand to a record, and the frequent ones have columns.
 pub const ENTRIES_PER_RECORD_MAX: usize = 256;
-/// The shapes of a part are cached unpacked up to this many bytes of text. Larger ones have an index of their words, or
-/// are unpacked by each search.
+/// Up to this many bytes of text, the shapes of a part are cached unpacked for lists of patterns, and their forms are read
+/// ahead. Larger ones are read on demand.
 pub(crate) const SHAPE_LIST_BYTES_MAX: usize = 1 << 20;
 
 const _: () = assert!(HIDDEN_PER_DELETE_MAX * 2 <= HIDDEN_RECORDS_MAX);

@@ -1,6 +1,6 @@
 //! Chooses small batches of the head and merges them into one.
 
-use crate::attributes::{AttributeEntries, push_record};
+use crate::attributes::{AttributeEntries, RecordAttributes};
 use crate::batch::{Batch, NewBatch};
 use crate::layout::Layout;
 use crate::limits::{BATCH_RECORDS_FULL, BATCH_RECORDS_MAX, BATCH_TEXT_BYTES_MAX};
@@ -45,9 +45,12 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
     for (batch, records) in batches.iter().enumerate() {
         sources.extend((0..records.len()).map(|row| SourceRow { batch, row }));
     }
-    let is_in_order = sources.is_sorted_by_key(|source| batches[source.batch].position(source.row));
+    let common: Vec<_> =
+        batches.iter().map(|batch| (batch.times(), batch.sequences(), batch.stream_indexes())).collect();
+    let position = |source: &SourceRow| (common[source.batch].0[source.row], common[source.batch].1[source.row]);
+    let is_in_order = sources.is_sorted_by_key(position);
     if !is_in_order {
-        sources.sort_by_cached_key(|source| batches[source.batch].position(source.row));
+        sources.sort_by_key(position);
     }
     let (streams, stream_maps) = join_streams(batches);
     let own = (0..layout.own_columns()).map(|column| {
@@ -55,11 +58,11 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
         gather(&columns, &sources, is_in_order)
     });
     let new = NewBatch {
-        time: sources.iter().map(|source| batches[source.batch].times()[source.row]).collect(),
-        sequence: sources.iter().map(|source| batches[source.batch].sequences()[source.row]).collect(),
+        time: sources.iter().map(|source| position(source).0).collect(),
+        sequence: sources.iter().map(|source| position(source).1).collect(),
         stream: sources
             .iter()
-            .map(|source| stream_maps[source.batch][batches[source.batch].stream_indexes()[source.row] as usize])
+            .map(|source| stream_maps[source.batch][common[source.batch].2[source.row] as usize])
             .collect(),
         streams,
         stream_bytes: batches.iter().map(|batch| batch.stream_bytes()).sum(),
@@ -100,11 +103,8 @@ fn join_streams(batches: &[&Batch]) -> (Vec<Arc<Stream>>, Vec<Vec<u32>>) {
 
 fn join_attributes<'a>(batches: &[&'a Batch], sources: &[SourceRow]) -> AttributeEntries<'a> {
     let mut joined = AttributeEntries::with_capacity(sources.len(), sources.len() * 4);
-    let keys: Vec<Vec<u32>> =
-        batches.iter().map(|batch| batch.typed_keys().iter().map(|typed| joined.key(&typed.key)).collect()).collect();
-    for source in sources {
-        push_record(batches[source.batch], source.row, &keys[source.batch], &mut joined);
-    }
+    let attributes: Vec<_> = batches.iter().map(|batch| RecordAttributes::of(batch, &mut joined)).collect();
+    sources.iter().for_each(|source| attributes[source.batch].push(source.row, &mut joined));
     joined
 }
 

@@ -34,7 +34,7 @@ pub use histograms::{HISTOGRAM_COUNTS, RESET_HINTS, ROW_COUNTS, are_same_bounds,
 pub use labels::{LabelTexts, compare_labels};
 pub use lists::RowKinds;
 pub use merge::{MergedSeries, SLICE_COUNTS, merge_series};
-pub use overlap::{exemplar_window, push_arrival, put_in_order, thin_exemplars};
+pub use overlap::{exemplar_window, is_outranked, push_arrival, put_in_order, thin_exemplars};
 pub use part::{FoundRow, GroupFinder, SeriesContext, SeriesPart};
 pub use reader::RowReader;
 pub use schema::SeriesColumns;

@@ -62,7 +62,8 @@ pub(crate) fn assemble(
         return vec![(whole.into_batch(layout, new_stream_bytes), reservation)];
     }
     let mut rows: Vec<usize> = (0..whole.batch.len()).collect();
-    rows.sort_by_key(|row| (whole.time[*row], whole.sequence[*row]));
+    // Sequences ascend with the rows, and the sort is stable.
+    rows.sort_by_key(|row| whole.time[*row]);
     let cuts = whole.cut(&rows);
     let count = cuts.len();
     let mut numbers = KeyNumbers::new(whole.batch.attributes.keys.len());
@@ -239,6 +240,7 @@ impl WholeRequest {
     /// Cuts rows into ranges that each fit a batch. A batch passes the ceiling on text by one record at most.
     fn cut(&self, rows: &[usize]) -> Vec<std::ops::Range<usize>> {
         let mut cuts = Vec::new();
+        let is_text_short = self.text_bytes() <= BATCH_TEXT_BYTES_MAX;
         let mut start = 0;
         let mut bytes = 0;
         for (index, row) in rows.iter().enumerate() {
@@ -247,7 +249,7 @@ impl WholeRequest {
                 start = index;
                 bytes = 0;
             }
-            bytes += self.row_text_bytes(*row);
+            bytes += if is_text_short { 0 } else { self.row_text_bytes(*row) };
         }
         cuts.push(start..rows.len());
         cuts
@@ -285,6 +287,7 @@ impl KeyNumbers {
         self.batch += 1;
     }
 
+    #[inline]
     fn of(&mut self, key: u32, give: impl FnOnce() -> u32) -> u32 {
         let (batch, number) = &mut self.given[key as usize];
         if *batch != self.batch {

@@ -3,7 +3,7 @@
 use basics::MIB;
 use std::time::Duration;
 
-/// A head of records is sealed at this fraction of the memory budget. There are two such stores, and each has a second head while
+/// A head of records is sealed at this fraction of the memory budget. There are two such stores, and each has a smaller second head while
 /// it seals.
 const RECORDS_SHARE_OF_BUDGET: u64 = 8;
 /// A head of metrics is sealed when its samples take this fraction of the memory budget.
@@ -43,11 +43,15 @@ pub(super) struct HeadHistory {
     first_seen: Option<Duration>,
     /// Its size when it last grew noticeably, and that time.
     grown: Option<(u64, Duration)>,
+    /// Its size in the last round, and that time.
+    last: Option<(u64, Duration)>,
+    /// How soon it is full if it grows as it did since the round before; `None` when it did not grow.
+    pub(super) full_in: Option<Duration>,
 }
 
 impl Default for Sealing {
     fn default() -> Self {
-        Sealing { is_on: true, head_bytes: 128 * MIB, head_age: Duration::from_secs(600), seals_at_rest: true }
+        Sealing { is_on: true, head_bytes: 88 * MIB, head_age: Duration::from_secs(600), seals_at_rest: true }
     }
 }
 
@@ -73,6 +77,10 @@ impl Sealing {
 impl HeadHistory {
     /// Notes the present size of the head.
     pub(super) fn observe(&mut self, memory_bytes: u64, now: Duration, sealing: &Sealing) -> HeadFigures {
+        self.full_in = self.last.replace((memory_bytes, now)).and_then(|(bytes, then)| {
+            let rounds = sealing.head_bytes.checked_sub(memory_bytes)? as f64 / memory_bytes.checked_sub(bytes)? as f64;
+            Duration::try_from_secs_f64(now.saturating_sub(then).as_secs_f64() * rounds).ok()
+        });
         let first_seen = *self.first_seen.get_or_insert(now);
         self.grown.take_if(|(bytes, _)| memory_bytes.abs_diff(*bytes) >= sealing.head_bytes / GROWTH_SHARE_OF_HEAD);
         let (_, grown_at) = *self.grown.get_or_insert((memory_bytes, now));

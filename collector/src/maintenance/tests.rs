@@ -34,9 +34,19 @@ fn a_head_is_sealed_when_it_is_large_or_old_or_at_rest_or_holds_back_the_log() {
 }
 
 #[test]
+fn a_growing_head_is_expected_to_be_full_at_its_rate() {
+    let (sealing, mut head) = (Sealing { head_bytes: 1_000, ..Sealing::default() }, HeadHistory::default());
+    let mut full_in = |bytes, second| {
+        head.observe(bytes, Duration::from_secs(second), &sealing);
+        head.full_in
+    };
+    assert_eq!([full_in(100, 0), full_in(400, 1), full_in(400, 2)], [None, Some(Duration::from_secs(2)), None]);
+}
+
+#[test]
 fn heads_fit_into_small_budgets() {
     assert_eq!(Sealing::default().fit_into(64 * MIB).head_bytes, 8 * MIB);
-    assert_eq!(Sealing::default().fit_into(4096 * MIB).head_bytes, 128 * MIB);
+    assert_eq!(Sealing::default().fit_into(4096 * MIB).head_bytes, 88 * MIB);
 }
 
 /// A clock that is set by hand.

@@ -74,12 +74,12 @@ impl ShapeForms {
     }
 
     /// Renumbers the shapes: `new_numbers` is indexed by the old number.
-    pub fn renumbered(&self, new_numbers: &[u32]) -> ShapeForms {
+    pub fn renumbered(self, new_numbers: &[u32]) -> ShapeForms {
         let mut places = vec![NOTHING_YET; self.places.len().max(new_numbers.len())];
         for (place, number) in self.places.iter().zip(new_numbers) {
             places[*number as usize] = *place;
         }
-        ShapeForms { places, forms: self.forms.clone() }
+        ShapeForms { places, forms: self.forms }
     }
 
     /// One past the highest shape number with an entry.

@@ -114,8 +114,8 @@ impl ShapeTable {
             + self.forms.memory_bytes()
     }
 
-    /// Sorts the shapes by their texts, as they are stored.
-    pub fn sorted(&self) -> SortedShapes<'_> {
+    /// Sorts the shapes by their texts, as they are stored. Their forms take megabytes, so they are moved out of the table.
+    pub fn sorted(&mut self) -> SortedShapes<'_> {
         let mut shapes: Vec<(&str, usize)> = Vec::with_capacity(self.ends.len());
         let mut start = 0;
         for (index, end) in self.ends.iter().enumerate() {
@@ -127,7 +127,7 @@ impl ShapeTable {
         for ((_, index), number) in shapes.iter().zip(0..) {
             final_number[*index] = number;
         }
-        let forms = self.forms.renumbered(&final_number);
+        let forms = std::mem::take(&mut self.forms).renumbered(&final_number);
         SortedShapes { texts: shapes.into_iter().map(|(text, _)| text).collect(), final_number, forms }
     }
 

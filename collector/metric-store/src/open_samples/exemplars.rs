@@ -1,7 +1,7 @@
 //! The unsealed exemplars of one series, thinned out as they arrive.
 
 use model::Exemplar;
-use parts::series::{exemplar_window, thin_exemplars};
+use parts::series::{exemplar_window, is_outranked, thin_exemplars};
 use std::collections::BTreeMap;
 
 /// The share of a window in the nodes of the map.
@@ -22,6 +22,9 @@ impl OpenExemplars {
             self.heap_bytes += WINDOW_BYTES;
             Vec::new()
         });
+        if is_outranked(exemplar, kept) {
+            return;
+        }
         let (count, bytes) = (kept.len(), exemplar_bytes(kept));
         kept.push(exemplar.clone());
         thin_exemplars(kept);

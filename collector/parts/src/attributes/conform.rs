@@ -1,12 +1,13 @@
 //! Converts the attributes of a batch to the columns of a part, whatever columns the batch has itself.
 
-use super::encode::encode_as;
-use super::{AttributeEntries, AttributeEntry, Encoded, IN_REST, TypedKey};
+use super::encode::{FirstOccurrences, RestBuilder, RestSize, SCALARS as SCALAR_COUNT, scalar};
+use super::typed::{Cell, typed_column};
+use super::{AttributeColumn, AttributeEntries, AttributeEntry, IN_REST, RestColumn, TypedKey};
 use crate::batch::Batch;
-use arrow_array::builder::BinaryBuilder;
-use arrow_array::{Array, ArrayRef, BinaryArray};
+use arrow_array::{ArrayRef, BinaryArray};
+use basics::TextHash;
 use model::ValueKind;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::Arc;
 
 /// A batch's attributes in the columns of a part.
@@ -18,39 +19,67 @@ pub(crate) struct Conformed {
     pub(crate) typed: Vec<Option<ArrayRef>>,
 }
 
+/// The typed columns of a part, by key.
+struct PartColumns<'a>(HashMap<&'a str, KeyColumns, TextHash>);
+
+#[derive(Clone, Copy)]
+struct KeyColumns {
+    /// Numbers the distinct keys.
+    key: u32,
+    /// The column of each scalar type, or [`IN_REST`].
+    numbers: [u8; SCALAR_COUNT],
+}
+
+impl<'a> PartColumns<'a> {
+    fn of(typed: &'a [TypedKey]) -> PartColumns<'a> {
+        let mut by_key: HashMap<&str, KeyColumns, TextHash> = HashMap::default();
+        for (number, typed) in (0u8..).zip(typed) {
+            let new = KeyColumns { key: number.into(), numbers: [IN_REST; SCALAR_COUNT] };
+            let scalar = scalar(typed.kind).expect("only scalars get a column of their own");
+            by_key.entry(&*typed.key).or_insert(new).numbers[scalar] = number;
+        }
+        PartColumns(by_key)
+    }
+
+    /// The number of a key that has some column, and the column for this type or [`IN_REST`].
+    fn find(&self, key: &str, kind: ValueKind) -> (Option<u32>, u8) {
+        let Some(columns) = self.0.get(key) else { return (None, IN_REST) };
+        (Some(columns.key), scalar(kind).map_or(IN_REST, |scalar| columns.numbers[scalar]))
+    }
+
+    /// See [`places_in`].
+    fn places_of(&self, batch: &Batch) -> Option<Vec<u8>> {
+        let places: Vec<u8> = batch.typed_keys().iter().map(|own| self.find(&own.key, own.kind).1).collect();
+        let rest = batch.rest();
+        let stays = |entry: usize| self.find(rest.key(entry), rest.kind(entry)).1 == IN_REST;
+        (!places.contains(&IN_REST) && (0..rest.len()).all(stays)).then_some(places)
+    }
+}
+
 /// Converts a batch's attributes to the columns of a part.
 ///
-/// Columns are shared, not copied, unless values must move between them and the list.
+/// A column that both have is shared. Only the values that move between a column and the list are copied.
 pub(crate) fn conform(batch: &Batch, typed: &[TypedKey]) -> Conformed {
-    match places_in(batch, typed) {
-        Some(places) => by_columns(batch, &places, typed.len()),
-        None => by_values(batch, typed),
+    let (columns, layout) = (PartColumns::of(typed), batch.attribute_layout());
+    let mut conformed = Conformed {
+        order: batch.column_ref(layout.order),
+        rest: batch.column_ref(layout.rest),
+        typed: vec![None; typed.len()],
+    };
+    let own: Vec<(Option<u32>, u8)> = batch.typed_keys().iter().map(|own| columns.find(&own.key, own.kind)).collect();
+    for (number, (_, place)) in own.iter().enumerate().filter(|(_, (_, place))| *place != IN_REST) {
+        conformed.typed[usize::from(*place)] = Some(batch.column_ref(layout.first_typed + number));
     }
+    match columns.places_of(batch) {
+        Some(places) => conformed.order = renumbered(batch, &places).unwrap_or(conformed.order),
+        None => conformed.move_values(batch, typed, &columns, &own),
+    }
+    conformed
 }
 
 /// Maps each of the batch's columns to one of the part; `None` when some value would have to move.
 pub(crate) fn places_in(batch: &Batch, typed: &[TypedKey]) -> Option<Vec<u8>> {
-    let numbers: HashMap<(&str, ValueKind), u8> =
-        (0..).zip(typed).map(|(number, typed)| ((&*typed.key, typed.kind), number)).collect();
-    let places: Option<Vec<u8>> =
-        batch.typed_keys().iter().map(|own| numbers.get(&(&*own.key, own.kind)).copied()).collect();
-    let rest = batch.rest();
-    let mut looked_at = HashSet::new();
-    let must_move = (0..rest.len()).any(|entry| {
-        let pair = (rest.key(entry), rest.kind(entry));
-        looked_at.insert(pair) && numbers.contains_key(&pair)
-    });
-    places.filter(|_| !must_move)
-}
-
-fn by_columns(batch: &Batch, places: &[u8], count: usize) -> Conformed {
-    let layout = batch.attribute_layout();
-    let mut typed: Vec<Option<ArrayRef>> = vec![None; count];
-    for (number, place) in places.iter().enumerate() {
-        typed[usize::from(*place)] = Some(batch.column_ref(layout.first_typed + number));
-    }
-    let order = renumbered(batch, places).unwrap_or_else(|| batch.column_ref(layout.order));
-    Conformed { order, rest: batch.column_ref(layout.rest), typed }
+    PartColumns::of(typed).places_of(batch)
 }
 
 /// The column `order` with the part's column numbers; `None` when they equal the batch's.
@@ -59,57 +88,105 @@ pub(crate) fn renumbered(batch: &Batch, places: &[u8]) -> Option<ArrayRef> {
         return None;
     }
     let order: &BinaryArray = super::downcast(batch.column(batch.attribute_layout().order));
-    let mut out = BinaryBuilder::with_capacity(order.len(), order.values().len());
-    let mut numbers = Vec::new();
-    for row in 0..order.len() {
-        numbers.clear();
-        let place = |number: &u8| places.get(usize::from(*number)).copied().unwrap_or(IN_REST);
-        numbers.extend(order.value(row).iter().map(place));
-        out.append_value(&numbers);
-    }
-    Some(Arc::new(out.finish()))
+    Some(Arc::new(BinaryArray::new(order.offsets().clone(), placed(order, places).into(), None)))
 }
 
-fn by_values(batch: &Batch, typed: &[TypedKey]) -> Conformed {
-    let mut entries = AttributeEntries::with_capacity(batch.len(), batch.len() * 4);
-    let keys: Vec<u32> = batch.typed_keys().iter().map(|typed| entries.key(&typed.key)).collect();
-    for row in 0..batch.len() {
-        push_record(batch, row, &keys, &mut entries);
-    }
-    let Encoded { order, rest, typed } = encode_as(&mut entries, typed);
-    let typed = typed.into_iter().map(|(_, column)| Some(column).filter(|column| column.null_count() < column.len()));
-    Conformed { order, rest, typed: typed.collect() }
+/// The bytes of `order` with other column numbers.
+fn placed(order: &BinaryArray, places: &[u8]) -> Vec<u8> {
+    let table: [u8; 1 << u8::BITS] = std::array::from_fn(|number| places.get(number).copied().unwrap_or(IN_REST));
+    order.value_data().iter().map(|number| table[usize::from(*number)]).collect()
 }
 
-/// Adds a record's attributes in the order sent. `keys` holds the numbers of the batch's own keys.
-pub(crate) fn push_record<'a>(batch: &'a Batch, row: usize, keys: &[u32], entries: &mut AttributeEntries<'a>) {
-    let rest = batch.rest();
-    let mut in_rest = rest.entries(row);
-    for number in batch.attribute_order(row) {
-        if *number == IN_REST {
-            let Some(entry) = in_rest.next() else { continue };
-            let (bits, text) = rest.parts(entry);
-            let key = entries.key(rest.key(entry));
-            entries.push(AttributeEntry { key, kind: rest.kind(entry), bits, text });
-        } else {
-            let number = usize::from(*number);
-            let column = batch.typed_column(number);
-            // A value or entry that `order` names but that is missing means damage.
-            if !column.is_present(row) {
-                continue;
+impl Conformed {
+    /// Moves values from the batch's list into columns, and those of columns that the part lacks into the list. `own` is
+    /// what [`PartColumns::find`] says of the batch's columns.
+    fn move_values(&mut self, batch: &Batch, typed: &[TypedKey], columns: &PartColumns<'_>, own: &[(Option<u32>, u8)]) {
+        let places: Vec<u8> = own.iter().map(|(_, place)| *place).collect();
+        let order: &BinaryArray = super::downcast(batch.column(batch.attribute_layout().order));
+        let (mut numbers, rest) = (placed(order, &places), batch.rest());
+        let own_columns: Vec<_> = (0..own.len()).map(|number| batch.typed_column(number)).collect();
+        let mut list = RestBuilder::new(batch.len(), RestSize::default());
+        let mut moved: Vec<Vec<(usize, AttributeEntry<'_>)>> = vec![Vec::new(); typed.len()];
+        let mut firsts = FirstOccurrences::new(typed.len());
+        for (row, ends) in order.value_offsets().windows(2).enumerate() {
+            let numbers = &mut numbers[super::entry_index(ends[0])..super::entry_index(ends[1])];
+            let mut in_rest = rest.entries(row);
+            let may_move = numbers.contains(&IN_REST);
+            // An entry or a value that `order` names is missing only in a damaged part.
+            for (old, new) in order.value(row).iter().zip(numbers).take_while(|_| may_move) {
+                if let Some((key, place)) = own.get(usize::from(*old)) {
+                    if let Some(key) = key {
+                        firsts.is_first(row, *key);
+                    }
+                    let (column, TypedKey { key, kind }) =
+                        (&own_columns[usize::from(*old)], &batch.typed_keys()[usize::from(*old)]);
+                    if *place == IN_REST && column.is_present(row) {
+                        let (bits, text) = column.parts(row);
+                        list.push(key, &AttributeEntry { key: 0, kind: *kind, bits, text });
+                    }
+                } else if let Some(entry) = in_rest.next() {
+                    let (kind, (bits, text)) = (rest.kind(entry), rest.parts(entry));
+                    let (key, place) = columns.find(rest.key(entry), kind);
+                    let is_first = key.is_some_and(|key| firsts.is_first(row, key));
+                    let value = AttributeEntry { key: 0, kind, bits, text };
+                    if is_first && matches!(self.typed.get(usize::from(place)), Some(None)) {
+                        *new = place;
+                        moved[usize::from(place)].push((row, value));
+                    } else {
+                        list.push(rest.key(entry), &value);
+                    }
+                }
             }
-            let (bits, text) = column.parts(row);
-            entries.push(AttributeEntry { key: keys[number], kind: batch.typed_keys()[number].kind, bits, text });
+            list.end_record();
+        }
+        for (number, values) in moved.iter().enumerate().filter(|(_, values)| !values.is_empty()) {
+            let cells: Vec<Cell<'_>> = values.iter().map(|(row, value)| (*row, value)).collect();
+            self.typed[number] = Some(typed_column(typed[number].kind, batch.len(), &cells));
+        }
+        self.order = Arc::new(BinaryArray::new(order.offsets().clone(), numbers.into(), None));
+        self.rest = list.finish();
+    }
+}
+
+/// Copies the attributes of a batch's records. Its columns are looked up once.
+pub(crate) struct RecordAttributes<'a> {
+    order: &'a BinaryArray,
+    rest: RestColumn<'a>,
+    /// Each with the number of its key, and its type.
+    typed: Vec<(u32, ValueKind, AttributeColumn<'a>)>,
+}
+
+impl<'a> RecordAttributes<'a> {
+    pub(crate) fn of(batch: &'a Batch, entries: &mut AttributeEntries<'a>) -> RecordAttributes<'a> {
+        let keys = batch.typed_keys().iter().enumerate();
+        RecordAttributes {
+            order: super::downcast(batch.column(batch.attribute_layout().order)),
+            rest: batch.rest(),
+            typed: keys.map(|(number, own)| (entries.key(&own.key), own.kind, batch.typed_column(number))).collect(),
         }
     }
-    entries.end_record();
+
+    /// Adds a record's attributes in the order sent.
+    pub(crate) fn push(&self, row: usize, entries: &mut AttributeEntries<'a>) {
+        let (rest, mut in_rest) = (self.rest, self.rest.entries(row));
+        for number in self.order.value(row) {
+            if let Some((key, kind, column)) = self.typed.get(usize::from(*number)) {
+                let (bits, text) = column.parts(row);
+                entries.push(AttributeEntry { key: *key, kind: *kind, bits, text });
+            } else if let Some(entry) = in_rest.next() {
+                let ((bits, text), key) = (rest.parts(entry), entries.key(rest.key(entry)));
+                entries.push(AttributeEntry { key, kind: rest.kind(entry), bits, text });
+            }
+        }
+        entries.end_record();
+    }
 }
 
 /// The pairs of key and type that most records of some batches have, the most frequent first.
 ///
 /// A pair that fewer than one in `records_per_value_max` records have gets no column.
 pub(crate) fn frequent(batches: &[Arc<Batch>], records_per_value_max: usize) -> Vec<TypedKey> {
-    let mut counts: HashMap<(&str, ValueKind), usize> = HashMap::new();
+    let mut counts: HashMap<(&str, ValueKind), usize, TextHash> = HashMap::default();
     let mut records = 0;
     for batch in batches {
         records += batch.len();
@@ -145,7 +222,7 @@ fn most_frequent(
 /// Counts pairs of key and type over a sequence of batches, without holding them.
 #[derive(Debug, Default)]
 pub(crate) struct KeyCounts {
-    counts: HashMap<Box<str>, [usize; SCALARS.len()]>,
+    counts: HashMap<Box<str>, [usize; SCALARS.len()], TextHash>,
     records: usize,
 }
 

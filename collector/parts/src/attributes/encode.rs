@@ -1,11 +1,10 @@
 //! Encodes attributes as columns in two passes: one counts keys and chooses the columns, the other fills them.
 
+use super::typed::{Cell, typed_column};
 use super::{AttributeEntries, AttributeEntry, IN_REST, TypedKey, rest_entry, rest_fields};
 use crate::limits::{ATTRIBUTE_COLUMNS_MAX, RECORDS_PER_VALUE_MAX};
-use arrow_array::builder::{
-    BinaryBuilder, BooleanBuilder, Float64Builder, Int64Builder, StringBuilder, UInt8Builder, UInt64Builder,
-};
-use arrow_array::{ArrayRef, ListArray, StructArray};
+use arrow_array::builder::{StringBuilder, UInt8Builder, UInt64Builder};
+use arrow_array::{ArrayRef, BinaryArray, ListArray, StructArray};
 use arrow_buffer::OffsetBuffer;
 use model::ValueKind;
 use std::cmp::Reverse;
@@ -16,29 +15,13 @@ pub(crate) struct Encoded {
     pub(crate) order: ArrayRef,
     pub(crate) rest: ArrayRef,
     pub(crate) typed: Vec<(TypedKey, ArrayRef)>,
+    /// Bytes that the typed columns of strings would take without dictionaries.
+    pub(crate) typed_text_bytes: u64,
 }
 
 /// Puts the attributes into columns, which are chosen by frequency.
 pub(crate) fn encode(entries: &AttributeEntries<'_>) -> Encoded {
     fill(entries, &plan(entries))
-}
-
-/// Puts the attributes into these columns, and all others into the list.
-pub(crate) fn encode_as<'a>(entries: &mut AttributeEntries<'a>, typed: &'a [TypedKey]) -> Encoded {
-    let keys: Vec<u32> = typed.iter().map(|typed| entries.key(&typed.key)).collect();
-    let mut plan = Plan {
-        columns: Vec::with_capacity(typed.len()),
-        numbers: vec![[IN_REST; SCALARS]; entries.keys.len()],
-        rest_count: 0,
-        rest_text_bytes: 0,
-        rest_key_bytes: 0,
-    };
-    for (number, (key, typed)) in (0u8..).zip(keys.into_iter().zip(typed)) {
-        let scalar = scalar(typed.kind).expect("only scalars get a column of their own");
-        plan.numbers[key as usize][scalar] = number;
-        plan.columns.push(Planned { key, kind: typed.kind, count: 0, text_bytes: 0 });
-    }
-    fill(entries, &plan)
 }
 
 /// True for the types that may get a column of their own.
@@ -47,30 +30,31 @@ pub(crate) fn is_scalar(kind: ValueKind) -> bool {
 }
 
 fn fill(entries: &AttributeEntries<'_>, plan: &Plan) -> Encoded {
-    let mut columns: Vec<ColumnBuilder> =
-        plan.columns.iter().map(|planned| ColumnBuilder::new(planned, entries.ends.len())).collect();
-    let mut rest = RestBuilder::new(plan, entries.ends.len());
-    let mut order = BinaryBuilder::with_capacity(entries.ends.len(), entries.entries.len());
-    let mut numbers = Vec::new();
+    let records = entries.ends.len();
+    let mut columns: Vec<Vec<Cell<'_>>> =
+        plan.columns.iter().map(|planned| Vec::with_capacity(planned.count)).collect();
+    let mut rest = RestBuilder::new(records, plan.rest);
+    let mut order = Vec::with_capacity(entries.entries.len());
     let mut firsts = FirstOccurrences::new(entries.keys.len());
     for (row, record) in entries.records().enumerate() {
-        numbers.clear();
         for entry in record {
             let number = if firsts.is_first(row, entry.key) { plan.number_of(entry) } else { IN_REST };
-            numbers.push(number);
+            order.push(number);
             match columns.get_mut(usize::from(number)) {
-                Some(column) => column.push(row, entry),
+                Some(column) => column.push((row, entry)),
                 None => rest.push(entries.keys[entry.key as usize], entry),
             }
         }
         rest.end_record();
-        order.append_value(&numbers);
     }
-    let typed = plan.columns.iter().zip(columns).map(|(planned, column)| {
+    let order = BinaryArray::new(OffsetBuffer::from_lengths(entries.records().map(<[_]>::len)), order.into(), None);
+    let typed = plan.columns.iter().zip(columns).map(|(planned, cells)| {
         let key = entries.keys[planned.key as usize].into();
-        (TypedKey { key, kind: planned.kind }, column.finish(entries.ends.len()))
+        (TypedKey { key, kind: planned.kind }, typed_column(planned.kind, records, &cells))
     });
-    Encoded { typed: typed.collect(), order: Arc::new(order.finish()), rest: rest.finish() }
+    let strings = plan.columns.iter().filter(|planned| planned.kind == ValueKind::Str);
+    let typed_text_bytes = strings.map(|planned| (planned.text_bytes + (records + 1) * size_of::<i32>()) as u64).sum();
+    Encoded { typed: typed.collect(), typed_text_bytes, order: Arc::new(order), rest: rest.finish() }
 }
 
 struct Planned {
@@ -84,9 +68,15 @@ struct Plan {
     columns: Vec<Planned>,
     /// For each key and scalar type the number of its column.
     numbers: Vec<[u8; SCALARS]>,
-    rest_count: usize,
-    rest_text_bytes: usize,
-    rest_key_bytes: usize,
+    rest: RestSize,
+}
+
+/// What a list column will hold.
+#[derive(Clone, Copy, Default)]
+pub(super) struct RestSize {
+    count: usize,
+    text_bytes: usize,
+    key_bytes: usize,
 }
 
 impl Plan {
@@ -95,10 +85,10 @@ impl Plan {
     }
 }
 
-const SCALARS: usize = 4;
+pub(super) const SCALARS: usize = 4;
 
 /// A dense number for the types that may get a column.
-fn scalar(kind: ValueKind) -> Option<usize> {
+pub(super) fn scalar(kind: ValueKind) -> Option<usize> {
     match kind {
         ValueKind::Str => Some(0),
         ValueKind::Bool => Some(1),
@@ -113,13 +103,8 @@ const SCALAR_KINDS: [ValueKind; SCALARS] = [ValueKind::Str, ValueKind::Bool, Val
 /// Counts values, and gives columns to the most frequent pairs of key and type.
 fn plan(entries: &AttributeEntries<'_>) -> Plan {
     let mut counts = vec![[(0usize, 0usize); SCALARS]; entries.keys.len()];
-    let mut plan = Plan {
-        columns: Vec::new(),
-        numbers: vec![[IN_REST; SCALARS]; entries.keys.len()],
-        rest_count: 0,
-        rest_text_bytes: 0,
-        rest_key_bytes: 0,
-    };
+    let mut plan =
+        Plan { columns: Vec::new(), numbers: vec![[IN_REST; SCALARS]; entries.keys.len()], rest: RestSize::default() };
     let mut firsts = FirstOccurrences::new(entries.keys.len());
     for (row, record) in entries.records().enumerate() {
         for entry in record {
@@ -159,89 +144,31 @@ fn plan(entries: &AttributeEntries<'_>) -> Plan {
 
 impl Plan {
     fn add_to_rest(&mut self, key: &str, count: usize, text_bytes: usize) {
-        self.rest_count += count;
-        self.rest_text_bytes += text_bytes;
-        self.rest_key_bytes += key.len() * count;
+        self.rest.count += count;
+        self.rest.text_bytes += text_bytes;
+        self.rest.key_bytes += key.len() * count;
     }
 }
 
 /// Tells the first attribute of a record with some key from later ones.
-struct FirstOccurrences {
+pub(super) struct FirstOccurrences {
     /// For each key the last record that had it, plus one.
     last: Vec<usize>,
 }
 
 impl FirstOccurrences {
-    fn new(keys: usize) -> FirstOccurrences {
+    pub(super) fn new(keys: usize) -> FirstOccurrences {
         FirstOccurrences { last: vec![0; keys] }
     }
 
-    fn is_first(&mut self, row: usize, key: u32) -> bool {
+    #[inline]
+    pub(super) fn is_first(&mut self, row: usize, key: u32) -> bool {
         std::mem::replace(&mut self.last[key as usize], row + 1) != row + 1
     }
 }
 
-enum ColumnBuilder {
-    Str(StringBuilder, usize),
-    Bool(BooleanBuilder),
-    Int(Int64Builder),
-    Double(Float64Builder),
-}
-
-impl ColumnBuilder {
-    fn new(planned: &Planned, records: usize) -> ColumnBuilder {
-        match planned.kind {
-            ValueKind::Bool => ColumnBuilder::Bool(BooleanBuilder::with_capacity(records)),
-            ValueKind::Int => ColumnBuilder::Int(Int64Builder::with_capacity(records)),
-            ValueKind::Double => ColumnBuilder::Double(Float64Builder::with_capacity(records)),
-            ValueKind::Str | ValueKind::Empty | ValueKind::Bytes | ValueKind::Array | ValueKind::Map => {
-                ColumnBuilder::Str(StringBuilder::with_capacity(records, planned.text_bytes), 0)
-            }
-        }
-    }
-
-    fn push(&mut self, row: usize, entry: &AttributeEntry<'_>) {
-        self.pad_to(row);
-        match self {
-            ColumnBuilder::Str(builder, filled) => {
-                builder.append_value(entry.text);
-                *filled += 1;
-            }
-            ColumnBuilder::Bool(builder) => builder.append_value(entry.bits != 0),
-            ColumnBuilder::Int(builder) => builder.append_value(entry.bits.cast_signed()),
-            ColumnBuilder::Double(builder) => builder.append_value(f64::from_bits(entry.bits)),
-        }
-    }
-
-    /// Fills the records before `row` that have no value.
-    fn pad_to(&mut self, row: usize) {
-        use arrow_array::builder::ArrayBuilder;
-        match self {
-            ColumnBuilder::Str(builder, filled) => {
-                while *filled < row {
-                    builder.append_null();
-                    *filled += 1;
-                }
-            }
-            ColumnBuilder::Bool(builder) if builder.len() < row => builder.append_nulls(row - builder.len()),
-            ColumnBuilder::Int(builder) if builder.len() < row => builder.append_nulls(row - builder.len()),
-            ColumnBuilder::Double(builder) if builder.len() < row => builder.append_nulls(row - builder.len()),
-            ColumnBuilder::Bool(_) | ColumnBuilder::Int(_) | ColumnBuilder::Double(_) => {}
-        }
-    }
-
-    fn finish(mut self, records: usize) -> ArrayRef {
-        self.pad_to(records);
-        match self {
-            ColumnBuilder::Str(mut builder, _) => Arc::new(builder.finish()),
-            ColumnBuilder::Bool(mut builder) => Arc::new(builder.finish()),
-            ColumnBuilder::Int(mut builder) => Arc::new(builder.finish()),
-            ColumnBuilder::Double(mut builder) => Arc::new(builder.finish()),
-        }
-    }
-}
-
-struct RestBuilder {
+/// Builds the list column.
+pub(super) struct RestBuilder {
     keys: StringBuilder,
     kinds: UInt8Builder,
     bits: UInt64Builder,
@@ -251,18 +178,18 @@ struct RestBuilder {
 }
 
 impl RestBuilder {
-    fn new(plan: &Plan, records: usize) -> RestBuilder {
+    pub(super) fn new(records: usize, size: RestSize) -> RestBuilder {
         RestBuilder {
-            keys: StringBuilder::with_capacity(plan.rest_count, plan.rest_key_bytes),
-            kinds: UInt8Builder::with_capacity(plan.rest_count),
-            bits: UInt64Builder::with_capacity(plan.rest_count),
-            texts: StringBuilder::with_capacity(plan.rest_count, plan.rest_text_bytes),
+            keys: StringBuilder::with_capacity(size.count, size.key_bytes),
+            kinds: UInt8Builder::with_capacity(size.count),
+            bits: UInt64Builder::with_capacity(size.count),
+            texts: StringBuilder::with_capacity(size.count, size.text_bytes),
             lengths: Vec::with_capacity(records),
             length: 0,
         }
     }
 
-    fn push(&mut self, key: &str, entry: &AttributeEntry<'_>) {
+    pub(super) fn push(&mut self, key: &str, entry: &AttributeEntry<'_>) {
         self.keys.append_value(key);
         self.kinds.append_value(entry.kind as u8);
         self.bits.append_value(entry.bits);
@@ -270,11 +197,12 @@ impl RestBuilder {
         self.length += 1;
     }
 
-    fn end_record(&mut self) {
+    #[inline]
+    pub(super) fn end_record(&mut self) {
         self.lengths.push(std::mem::take(&mut self.length));
     }
 
-    fn finish(mut self) -> ArrayRef {
+    pub(super) fn finish(mut self) -> ArrayRef {
         let columns: Vec<ArrayRef> = vec![
             Arc::new(self.keys.finish()),
             Arc::new(self.kinds.finish()),

@@ -1,5 +1,6 @@
 //! The attributes of many records, before they are encoded as columns.
 
+use basics::TextHash;
 use model::ValueKind;
 use std::collections::HashMap;
 
@@ -22,7 +23,7 @@ pub struct AttributeEntries<'a> {
     pub(crate) keys: Vec<&'a str>,
     pub(crate) entries: Vec<AttributeEntry<'a>>,
     pub(crate) ends: Vec<usize>,
-    numbers: HashMap<&'a str, u32>,
+    numbers: HashMap<&'a str, u32, TextHash>,
 }
 
 impl<'a> AttributeEntries<'a> {
@@ -46,12 +47,14 @@ impl<'a> AttributeEntries<'a> {
     }
 
     /// Adds an attribute to the current record.
+    #[inline]
     pub fn push(&mut self, entry: AttributeEntry<'a>) {
         debug_assert!((entry.key as usize) < self.keys.len(), "a key's number comes from key()");
         self.entries.push(entry);
     }
 
     /// Ends the current record; the next attribute belongs to the next one.
+    #[inline]
     pub fn end_record(&mut self) {
         self.ends.push(self.entries.len());
     }

@@ -1,7 +1,7 @@
 //! The strings of a typed column.
 //!
-//! A batch of the head has one for each record. A row group of a part has the distinct strings of the file's
-//! dictionary, and an index into them for each record. So a predicate is evaluated once for each distinct string.
+//! Where strings repeat, a batch has the distinct ones, and an index into them for each record. So a predicate is
+//! evaluated once for each distinct string.
 
 use super::downcast;
 use arrow_array::types::Int32Type;
@@ -32,6 +32,7 @@ impl<'a> Strings<'a> {
     }
 
     /// Which records have a string.
+    #[inline]
     pub fn nulls(&self) -> Option<&'a NullBuffer> {
         match *self {
             Strings::Each(column) => column.nulls(),
@@ -40,11 +41,13 @@ impl<'a> Strings<'a> {
     }
 
     /// True when the record has a string.
+    #[inline]
     pub fn is_valid(&self, row: usize) -> bool {
         self.nulls().is_none_or(|nulls| nulls.is_valid(row))
     }
 
     /// The string of a record that has one.
+    #[inline]
     pub fn value(&self, row: usize) -> &'a str {
         match *self {
             Strings::Each(column) => column.value(row),
@@ -61,6 +64,7 @@ impl Strings<'_> {
 }
 
 /// A record's index into the distinct strings. The reader of the file has checked its bounds.
+#[inline]
 fn place(number: i32) -> usize {
     usize::try_from(number).expect("places are counted from zero")
 }

@@ -122,6 +122,33 @@ fn columns_of_strings_are_listed_whatever_their_key() {
     assert_eq!(found, ["x", "y"]);
 }
 
+/// The strings of the key `k` in 1,000 records; every seventh has none.
+fn check_strings(of_row: impl Fn(usize) -> String) -> Batch {
+    check(
+        (0..1_000)
+            .map(|row| (row % 7 != 3).then(|| attribute("k", text(&of_row(row)))).into_iter().collect())
+            .collect(),
+    )
+}
+
+#[test]
+fn strings_that_repeat_are_kept_once() {
+    let long = "x".repeat(1_000);
+    let repeated = check_strings(|row| format!("{}{long}", row % 5));
+    assert_eq!(repeated.distinct_strings(0).map(Array::len), Some(5));
+    assert!(repeated.memory_bytes() < 100_000, "{}", repeated.memory_bytes());
+    assert!(repeated.text_bytes() > 850_000, "a row group may have to hold them all");
+    assert_eq!(check_strings(|row| format!("user-{row}")).distinct_strings(0), None);
+}
+
+#[test]
+fn strings_that_differ_where_the_hash_does_not_look_stay_apart() {
+    let alike =
+        |count: usize| move |row: usize| format!("same start {:02} and the rest of it is the same too", row % count);
+    assert_eq!(check_strings(alike(4)).distinct_strings(0).map(Array::len), Some(4));
+    assert_eq!(check_strings(alike(40)).distinct_strings(0), None, "too many collide");
+}
+
 #[test]
 fn a_key_has_one_number_however_often_it_is_asked_for() {
     let mut entries = AttributeEntries::default();

@@ -1,6 +1,7 @@
 use super::*;
 use crate::tests::{Sample, attribute, batch, batch_with_streams_of, layout, read, sample, shown, stream, text};
 use model::Value;
+use proptest::prelude::*;
 
 #[test]
 fn a_batch_shows_its_records_in_the_order_of_answers() {
@@ -70,4 +71,53 @@ fn a_stream_is_paid_for_by_the_batch_that_brought_it() {
 #[test]
 fn a_batch_without_records_is_not_made() {
     assert!(std::panic::catch_unwind(|| batch(&[])).is_err());
+}
+
+#[test]
+fn empty_columns_take_no_memory() {
+    let with = |text: &str| -> Vec<Sample> {
+        (0..1_000).map(|sequence| Sample { text: text.into(), ..sample(0, sequence) }).collect()
+    };
+    let empty = batch(&with(""));
+    assert_eq!(shown(&read(&empty)), shown(&with("")));
+    assert!(empty.memory_bytes() + 5_000 <= batch(&with("x")).memory_bytes(), "a byte and an offset for each");
+    check_memory(&with(""));
+}
+
+/// The batch with the attribute columns of a part.
+fn conformed(mut batch: Batch, typed: &[TypedKey]) -> Batch {
+    let (new, records) = (crate::attributes::conform(&batch, typed), batch.len());
+    let Columns::InMemory(memory) = &mut batch.columns else { unreachable!() };
+    memory.columns.truncate(batch.attribute_layout.order);
+    memory.columns.extend([new.order, new.rest]);
+    let or_null = |(column, key): (Option<ArrayRef>, _)| {
+        column.unwrap_or_else(|| new_null_array(typed_field(key).data_type(), records))
+    };
+    memory.columns.extend(new.typed.into_iter().zip(typed).map(or_null));
+    Batch { typed_keys: typed.into(), ..batch }
+}
+
+fn typed_keys() -> impl Strategy<Value = Vec<TypedKey>> {
+    let kinds = [ValueKind::Str, ValueKind::Bool, ValueKind::Int, ValueKind::Double];
+    let of_key = |key: &&str| kinds.map(|kind| TypedKey { key: (*key).into(), kind });
+    let all: Vec<TypedKey> = testkit::generate::KEYS.iter().flat_map(of_key).collect();
+    let count = all.len();
+    proptest::sample::subsequence(all, 0..=count).prop_shuffle()
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::cases(128))]
+
+    #[test]
+    fn attributes_fit_the_columns_of_any_part(all in proptest::collection::vec(crate::tests::attributes(), 1..40), typed in typed_keys()) {
+        let sent: Vec<Sample> = (0..).zip(all).map(|(sequence, attributes)| Sample { attributes, ..sample(0, sequence) }).collect();
+        let batch = conformed(batch(&sent), &typed);
+        prop_assert_eq!(shown(&read(&batch)), shown(&sent));
+        for (row, sample) in sent.iter().enumerate() {
+            for (number, TypedKey { key, kind }) in typed.iter().enumerate() {
+                let first = sample.attributes.iter().find(|(name, _)| name == key);
+                prop_assert_eq!(batch.typed_column(number).is_present(row), first.is_some_and(|(_, value)| value.kind() == *kind));
+            }
+        }
+    }
 }

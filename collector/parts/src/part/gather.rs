@@ -1,6 +1,6 @@
 //! The columns of one row group, gathered from batches.
 
-use crate::attributes::{Conformed, Strings, TypedKey, conform};
+use crate::attributes::{Conformed, Strings, TypedKey, conform, downcast};
 use crate::batch::{Batch, typed_field};
 use crate::layout::Layout;
 use crate::part::group_facts::GroupFacts;
@@ -13,12 +13,14 @@ use crate::part::write::RowAt;
 use arrow_array::builder::StringBuilder;
 use arrow_array::types::Int32Type;
 use arrow_array::{
-    Array, ArrayRef, DictionaryArray, Int32Array, StringArray, TimestampNanosecondArray, UInt32Array, UInt64Array,
-    new_null_array,
+    Array, ArrayRef, DictionaryArray, FixedSizeBinaryArray, Int32Array, StringArray, TimestampNanosecondArray,
+    UInt32Array, UInt64Array, new_null_array,
 };
+use arrow_buffer::{BooleanBufferBuilder, NullBuffer};
 use arrow_schema::DataType;
 use arrow_select::interleave::interleave;
 use model::ValueKind;
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -30,8 +32,8 @@ pub(crate) struct Group {
     pub(crate) facts: GroupFacts,
 }
 
-/// Gathers row groups. A batch's attributes are converted to the part's columns once, however many row groups it ends
-/// up in.
+/// Gathers row groups. A batch's attributes are converted to the part's columns once, and kept as long as each row
+/// group has some of its records.
 pub(crate) struct Gatherer<'a> {
     layout: &'a Layout,
     /// By the batch's address. Holding the batch keeps its address from being reused.
@@ -54,17 +56,24 @@ impl<'a> Gatherer<'a> {
     ) -> Group {
         let used = UsedBatches::of(batches.len(), rows);
         let batches: Vec<&Arc<Batch>> = used.batches.iter().map(|batch| &batches[*batch]).collect();
+        let mut before = std::mem::take(&mut self.conformed);
         for batch in &batches {
-            let conformed = || ((*batch).clone(), conform(batch, typed));
-            self.conformed.entry(Arc::as_ptr(batch)).or_insert_with(conformed);
+            let known = before.remove(&Arc::as_ptr(batch));
+            self.conformed
+                .insert(Arc::as_ptr(batch), known.unwrap_or_else(|| ((*batch).clone(), conform(batch, typed))));
         }
+        drop(before);
         let conformed: Vec<&Conformed> = batches.iter().map(|batch| &self.conformed[&Arc::as_ptr(batch)].1).collect();
-        let time: Vec<i64> = used.places.iter().map(|(batch, row)| batches[*batch].times()[*row]).collect();
-        let sequence: Vec<u64> = used.places.iter().map(|(batch, row)| batches[*batch].sequences()[*row]).collect();
-        let stream = stream_numbers(&batches, &used.places, streams);
+        let time = used.values(|batch| batches[batch].times());
+        let sequence = used.values(|batch| batches[batch].sequences());
+        let stream = stream_numbers(&batches, &used, streams);
         let own_column = |index| {
             let own: Vec<&dyn Array> = batches.iter().map(|batch| batch.own_column(index)).collect();
-            pick(&own, &used.places)
+            match own[0].data_type() {
+                DataType::FixedSizeBinary(8) => pick_ids::<8>(&own, &used),
+                DataType::FixedSizeBinary(16) => pick_ids::<16>(&own, &used),
+                _ => pick(&own, &used.places),
+            }
         };
         let own: Vec<ArrayRef> = (0..self.layout.own_columns()).map(own_column).collect();
         let mut facts = GroupFacts {
@@ -108,7 +117,7 @@ impl<'a> Gatherer<'a> {
                 let arrays: Vec<Option<ArrayRef>> = conformed.iter().map(of_batch).collect();
                 let strings: Vec<Option<Strings<'_>>> =
                     arrays.iter().map(|array| array.as_deref().map(Strings::of)).collect();
-                let (picked, bytes) = pick_strings(&strings, &used.places);
+                let (picked, bytes) = pick_strings(&strings, &used);
                 distinct_bytes += bytes;
                 picked
             } else {
@@ -136,13 +145,22 @@ const DESCRIBED_END: usize = 6;
 struct UsedBatches {
     batches: Vec<usize>,
     places: Vec<(usize, usize)>,
+    /// The same by batch, so that a column is looked at once for each batch.
+    moves: Vec<Vec<Move>>,
+}
+
+/// The row of a record in its batch, and in the row group.
+#[derive(Clone, Copy)]
+struct Move {
+    from: u32,
+    to: u32,
 }
 
 impl UsedBatches {
     fn of(count: usize, rows: &[RowAt]) -> UsedBatches {
         let mut numbers: Vec<Option<usize>> = vec![None; count];
         let mut batches = Vec::new();
-        let places = rows
+        let places: Vec<(usize, usize)> = rows
             .iter()
             .map(|at| {
                 let number = *numbers[at.batch()].get_or_insert_with(|| {
@@ -152,7 +170,35 @@ impl UsedBatches {
                 (number, at.row())
             })
             .collect();
-        UsedBatches { batches, places }
+        let mut moves = vec![Vec::new(); batches.len()];
+        for (to, (batch, row)) in (0..).zip(&places) {
+            moves[*batch].push(Move { from: u32::try_from(*row).expect("a batch has fewer than 2^32 records"), to });
+        }
+        UsedBatches { batches, places, moves }
+    }
+
+    /// The values of the records, from the column of each batch.
+    fn values<'c, T: Copy + Default + 'c>(&self, column_of: impl Fn(usize) -> &'c [T]) -> Vec<T> {
+        let mut values = vec![T::default(); self.places.len()];
+        for (batch, moves) in self.moves.iter().enumerate() {
+            let column = column_of(batch);
+            moves.iter().for_each(|at| values[at.to as usize] = column[at.from as usize]);
+        }
+        values
+    }
+
+    /// The batches that have a column of strings, each with its records that have a value there.
+    fn with_strings<'c>(&self, columns: &[Option<Strings<'c>>]) -> Vec<(Strings<'c>, Cow<'_, [Move]>)> {
+        let mut found = Vec::new();
+        for (column, moves) in columns.iter().zip(&self.moves) {
+            let Some(column) = column else { continue };
+            let moves = match column.nulls().filter(|nulls| nulls.null_count() > 0) {
+                Some(nulls) => moves.iter().copied().filter(|at| nulls.is_valid(at.from as usize)).collect(),
+                None => Cow::Borrowed(moves.as_slice()),
+            };
+            found.push((*column, moves));
+        }
+        found
     }
 }
 
@@ -161,77 +207,104 @@ fn pick(columns: &[&dyn Array], places: &[(usize, usize)]) -> ArrayRef {
         .expect("columns of one layout have one type, and a row group's texts stay far below what offsets can count")
 }
 
+fn pick_ids<const WIDTH: usize>(columns: &[&dyn Array], used: &UsedBatches) -> ArrayRef
+where
+    [u8; WIDTH]: Default,
+{
+    let ids = used.values(|batch| downcast::<FixedSizeBinaryArray>(columns[batch]).value_data().as_chunks::<WIDTH>().0);
+    let width = i32::try_from(WIDTH).expect("ids are short");
+    Arc::new(FixedSizeBinaryArray::new(width, ids.into_flattened().into(), None))
+}
+
+/// Strings are not sampled when the dictionaries of their batches show that each occurs this often on average.
+const KNOWN_REPEATS_MIN: usize = 4;
+
 /// Picks strings from columns with or without a dictionary. The result has a dictionary unless nearly all differ, so
 /// few strings are copied. For a dictionary, also returns the bytes that the strings would take without it.
-fn pick_strings(columns: &[Option<Strings<'_>>], places: &[(usize, usize)]) -> (ArrayRef, u64) {
-    let found = |(batch, row): &(usize, usize)| {
-        columns[*batch].filter(|column| column.is_valid(*row)).map(|column| column.value(*row))
-    };
-    let there = || places.iter().filter_map(found);
-    let (count, bytes) = there().fold((0, 0), |(count, bytes), text| (count + 1, bytes + text.len()));
-    if !are_varied(count, there)
-        && let Some(distinct) = distinct_strings(columns, places)
+fn pick_strings(columns: &[Option<Strings<'_>>], used: &UsedBatches) -> (ArrayRef, u64) {
+    let (columns, records) = (used.with_strings(columns), used.places.len());
+    let count: usize = columns.iter().map(|(_, moves)| moves.len()).sum();
+    let distinct_max = columns.iter().map(|(column, moves)| match column {
+        Strings::Distinct { values, .. } => values.len().min(moves.len()),
+        Strings::Each(_) => moves.len(),
+    });
+    let there = || columns.iter().flat_map(|(column, moves)| moves.iter().map(|at| column.value(at.from as usize)));
+    if (distinct_max.sum::<usize>() * KNOWN_REPEATS_MIN <= count || !are_varied(count, there))
+        && let Some(distinct) = distinct_strings(&columns, records, count)
     {
-        return (distinct, (bytes + (places.len() + 1) * size_of::<i32>()) as u64);
+        return distinct;
     }
-    let mut picked = StringBuilder::with_capacity(places.len(), bytes);
-    places.iter().for_each(|place| picked.append_option(found(place)));
+    let (mut texts, mut bytes) = (vec![None; records], 0);
+    for (column, moves) in &columns {
+        for at in moves.iter() {
+            let text = column.value(at.from as usize);
+            bytes += text.len();
+            texts[at.to as usize] = Some(text);
+        }
+    }
+    let mut picked = StringBuilder::with_capacity(records, bytes);
+    texts.into_iter().for_each(|text| picked.append_option(text));
     (Arc::new(picked.finish()), 0)
 }
 
-/// `None` when the distinct strings are too large for a dictionary.
-fn distinct_strings(columns: &[Option<Strings<'_>>], places: &[(usize, usize)]) -> Option<ArrayRef> {
-    let mut known = TextNumbers::default();
-    let mut distinct: Vec<&str> = Vec::new();
-    let mut bytes = 0;
-    // For each batch with a dictionary, the new numbers of its strings.
-    let mut of_batches: Vec<Vec<Option<i32>>> = columns
-        .iter()
-        .map(|column| match column {
-            Some(Strings::Distinct { values, .. }) => vec![None; values.len()],
-            Some(Strings::Each(_)) | None => Vec::new(),
-        })
-        .collect();
-    let mut numbers = Vec::with_capacity(places.len());
-    for (batch, row) in places {
-        let Some(column) = columns[*batch].filter(|column| column.is_valid(*row)) else {
-            numbers.push(None);
-            continue;
-        };
-        let own = match column {
-            Strings::Distinct { numbers, .. } => {
-                of_batches[*batch].get_mut(usize::try_from(numbers.value(*row)).unwrap_or(usize::MAX))
-            }
-            Strings::Each(_) => None,
-        };
-        if let Some(Some(number)) = own {
-            numbers.push(Some(*number));
-            continue;
-        }
-        let text = column.value(*row);
+/// `None` when the distinct strings are too large for a dictionary. `count` of the records have a string.
+fn distinct_strings<'c>(
+    columns: &[(Strings<'c>, Cow<'_, [Move]>)],
+    records: usize,
+    count: usize,
+) -> Option<(ArrayRef, u64)> {
+    let (mut known, mut distinct, mut distinct_bytes) = (TextNumbers::default(), Vec::new(), 0);
+    let mut number_of = |text: &'c str| {
         let (number, is_new) = known.number(text.as_bytes());
         if is_new {
             distinct.push(text);
-            bytes += text.len() + size_of::<i32>();
-            if bytes > DICTIONARY_BYTES {
-                return None;
+            distinct_bytes += text.len() + size_of::<i32>();
+        }
+        i32::try_from(number).ok().filter(|_| distinct_bytes <= DICTIONARY_BYTES)
+    };
+    let (mut numbers, mut bytes) = (vec![0; records], (records + 1) * size_of::<i32>());
+    for (column, moves) in columns {
+        match *column {
+            Strings::Each(texts) => {
+                for at in moves.iter() {
+                    let text = texts.value(at.from as usize);
+                    bytes += text.len();
+                    numbers[at.to as usize] = number_of(text)?;
+                }
+            }
+            Strings::Distinct { numbers: own, values } => {
+                // The new number and the length of each string that some record has.
+                let mut renumbered: Vec<Option<(i32, usize)>> = vec![None; values.len()];
+                for at in moves.iter() {
+                    let own = own.values()[at.from as usize].cast_unsigned() as usize;
+                    let (number, length) = match renumbered[own] {
+                        Some(known) => known,
+                        None => *renumbered[own].insert((number_of(values.value(own))?, values.value(own).len())),
+                    };
+                    bytes += length;
+                    numbers[at.to as usize] = number;
+                }
             }
         }
-        let number = i32::try_from(number).expect("a row group has fewer than 2^31 records");
-        if let Some(own) = own {
-            *own = Some(number);
-        }
-        numbers.push(Some(number));
     }
+    let nulls = (count < records).then(|| {
+        let mut valid = BooleanBufferBuilder::new(records);
+        valid.append_n(records, false);
+        columns.iter().flat_map(|(_, moves)| moves.iter()).for_each(|at| valid.set_bit(at.to as usize, true));
+        NullBuffer::new(valid.finish())
+    });
     let values = Arc::new(StringArray::from_iter_values(distinct));
-    Some(Arc::new(DictionaryArray::<Int32Type>::new(Int32Array::from(numbers), values)))
+    Some((Arc::new(DictionaryArray::<Int32Type>::new(Int32Array::new(numbers.into(), nulls), values)), bytes as u64))
 }
 
-fn stream_numbers(batches: &[&Arc<Batch>], places: &[(usize, usize)], streams: &mut StreamNumbers) -> Vec<u32> {
-    let maps: Vec<Vec<u32>> =
-        batches.iter().map(|batch| batch.streams().iter().map(|stream| streams.number(stream)).collect()).collect();
-    let number = |(batch, row): &(usize, usize)| maps[*batch][batches[*batch].stream_indexes()[*row] as usize];
-    places.iter().map(number).collect()
+fn stream_numbers(batches: &[&Arc<Batch>], used: &UsedBatches, streams: &mut StreamNumbers) -> Vec<u32> {
+    let mut numbers = vec![0; used.places.len()];
+    for (batch, moves) in batches.iter().zip(&used.moves) {
+        let map: Vec<u32> = batch.streams().iter().map(|stream| streams.number(stream)).collect();
+        let indexes = batch.stream_indexes();
+        moves.iter().for_each(|at| numbers[at.to as usize] = map[indexes[at.from as usize] as usize]);
+    }
+    numbers
 }
 
 /// The columns `service`, `resource` and `scope`: each distinct stream of the row group once, and an index into that

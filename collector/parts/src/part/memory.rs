@@ -3,7 +3,7 @@
 //! The factors were measured with a counting allocator (docs/decisions/0015); a test in `signals` compares them with real seals
 //! and merges. Tables of shapes are not included: their size is unknown beforehand, and [`PartSettings::fit_into`] limits it.
 
-use crate::head::HeadStats;
+use crate::head::{Head, HeadSnapshot, HeadStats};
 use crate::manifest::PartEntry;
 use crate::part::{PartSettings, Summaries};
 use basics::MIB;
@@ -19,9 +19,12 @@ const MERGE_SHARE_OF_TEXT: u64 = 8;
 const MERGE_BASE_BYTES_MAX: u64 = 4 * MIB;
 
 /// The memory that sealing a head needs besides the head itself.
-pub(crate) fn of_seal(head: HeadStats, settings: &PartSettings) -> u64 {
-    let groups = group_count(head.memory_bytes, head.records, settings);
-    head.memory_bytes / SEAL_SHARE_OF_HEAD + of_group(head.memory_bytes, head.records, groups)
+pub(crate) fn of_seal(head: &Head, settings: &PartSettings) -> u64 {
+    let HeadStats { memory_bytes, records, .. } = head.stats();
+    // A row group may have no dictionary where the batches have one.
+    let of_tenant = |head: &HeadSnapshot| head.batches().iter().map(|batch| batch.text_bytes()).sum::<u64>();
+    let text_bytes = memory_bytes.max(head.snapshots().iter().map(|(_, head)| of_tenant(head)).sum());
+    memory_bytes / SEAL_SHARE_OF_HEAD + of_group(text_bytes, records, group_count(text_bytes, records, settings))
 }
 
 /// The memory that merging these parts needs: one row group of each input whose times overlap, and one of the output.

@@ -75,10 +75,10 @@ pub(crate) fn rebuild(
     let counts = open(FileFacts::default()).record_counts().map_err(RebuildFailure::Records)?;
     let groups: Vec<GroupFacts> =
         counts.into_iter().map(|records| GroupFacts { records, ..GroupFacts::default() }).collect();
-    let makeshift =
+    let mut makeshift =
         RecoveredIndex { groups, streams: StreamNumbers::default(), shapes: ShapeTable::new(settings.shapes) };
     let facts = makeshift.write(&**disk, &index_path, settings).map_err(RebuildFailure::Output)?;
-    let found = look(&open(facts), layout, settings).map_err(RebuildFailure::Records)?;
+    let mut found = look(&open(facts), layout, settings).map_err(RebuildFailure::Records)?;
     disk.remove_file(&index_path).map_err(PartError::disk("remove", &index_path)).map_err(RebuildFailure::Output)?;
     let facts = found.write(&**disk, &index_path, settings).map_err(RebuildFailure::Output)?;
     drop(found);
@@ -103,7 +103,7 @@ struct RecoveredIndex {
 
 impl RecoveredIndex {
     /// Writes as much of an index as a merge needs.
-    fn write(&self, disk: &dyn Disk, path: &Path, settings: &PartSettings) -> Result<FileFacts, PartError> {
+    fn write(&mut self, disk: &dyn Disk, path: &Path, settings: &PartSettings) -> Result<FileFacts, PartError> {
         let mut index = IndexWriter::create(disk, path)?;
         index.add(Section::Groups, 0, &group_facts::encode(&self.groups))?;
         index.add(Section::Streams, 0, &self.streams.encode(settings.zstd_level))?;

@@ -31,7 +31,7 @@ struct Recent<'a> {
 
 /// The length of a text, and its first and last bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Ends {
+pub(crate) struct Ends {
     length: usize,
     first: u64,
     last: u64,
@@ -56,7 +56,7 @@ impl<'a> TextNumbers<'a> {
         // the comparison alone takes about 80 ns on processors with masked loads.
         if let Some(recent) = self.recent.get(place)
             && recent.ends == ends
-            && (ends.length <= 2 * END_BYTES || recent.text == text)
+            && (ends.are_all() || recent.text == text)
         {
             return (recent.number, false);
         }
@@ -81,12 +81,28 @@ impl<'a> TextNumbers<'a> {
 
 impl Ends {
     #[inline]
-    fn of(text: &[u8]) -> Ends {
+    pub(crate) fn of(text: &[u8]) -> Ends {
         let (first, last) = match (text.first_chunk::<END_BYTES>(), text.last_chunk::<END_BYTES>()) {
             (Some(first), Some(last)) => (u64::from_le_bytes(*first), u64::from_le_bytes(*last)),
             _ => (short(text), 0),
         };
         Ends { length: text.len(), first, last }
+    }
+
+    /// True when they cover the whole text.
+    #[inline]
+    pub(crate) fn are_all(&self) -> bool {
+        self.length <= 2 * END_BYTES
+    }
+
+    /// A hash of 16 bits, of these ends of `text` and of its middle. It does not resist chosen collisions.
+    #[inline]
+    pub(crate) fn hash_with_middle(&self, text: &[u8]) -> usize {
+        let middle = text[text.len() / 2..].first_chunk().map_or(0, |middle| u64::from_le_bytes(*middle));
+        let mix = |hash: u64, word: u64| (hash.rotate_left(29) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        let [high, low, ..] =
+            [self.first, middle, self.last, 0].into_iter().fold(self.length as u64, mix).to_be_bytes();
+        u16::from_be_bytes([high, low]).into()
     }
 
     /// The cache slot of a text with these ends.

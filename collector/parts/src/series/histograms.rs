@@ -17,6 +17,8 @@ pub const ROW_COUNTS: usize = 1 << 16;
 pub const HISTOGRAM_COUNTS: usize = 12;
 /// A run continues across this many samples in which its bucket is empty. A new run would cost as much.
 const GAP_MAX: usize = 32;
+/// The slots of the cache of runs. Histograms mostly have at most 160 buckets on a side.
+const RECENT_RUNS: usize = 512;
 
 /// The reset hints by their number in a file.
 pub const RESET_HINTS: [ResetHint; 5] =
@@ -100,8 +102,8 @@ struct Runs {
     all: Vec<Run>,
     /// The latest run of each bucket.
     latest: BTreeMap<BucketKey, usize>,
-    /// The runs of the previous sample, by key. The next sample mostly continues them.
-    previous: Vec<usize>,
+    /// A cache of `latest`, by the low bits of the bucket's index.
+    recent: Vec<usize>,
     counts: usize,
 }
 
@@ -110,11 +112,12 @@ impl Runs {
         let negative = histogram.negative.iter().map(|bucket| ((NEGATIVE, bucket.index), bucket.count));
         let positive = histogram.positive.iter().map(|bucket| ((POSITIVE, bucket.index), bucket.count));
         let cells = negative.chain([((ZERO, 0), histogram.zero_count)]).chain(positive);
-        let current = Vec::with_capacity(histogram.bucket_count() + 1);
-        let mut previous = std::mem::replace(&mut self.previous, current).into_iter().peekable();
+        self.recent.resize(RECENT_RUNS, usize::MAX);
         for (key, count) in cells.filter(|(_, count)| count.to_bits() != 0) {
-            while previous.next_if(|run| self.all[*run].key < key).is_some() {}
-            let known = previous.next_if(|run| self.all[*run].key == key).or_else(|| self.latest.get(&key).copied());
+            let side_start = usize::from(key.0 != POSITIVE) * RECENT_RUNS / 2;
+            let slot = (key.1.cast_unsigned() as usize).wrapping_add(side_start) % RECENT_RUNS;
+            let recent = Some(self.recent[slot]).filter(|run| self.all.get(*run).is_some_and(|run| run.key == key));
+            let known = recent.or_else(|| self.latest.get(&key).copied());
             let is_near = |run: &usize| place <= self.all[*run].first + self.all[*run].counts.len() + GAP_MAX;
             let number = known.filter(is_near).unwrap_or_else(|| {
                 self.latest.insert(key, self.all.len());
@@ -125,7 +128,7 @@ impl Runs {
             self.counts += place + 1 - run.first - run.counts.len();
             run.counts.resize(place - run.first, 0.0);
             run.counts.push(count);
-            self.previous.push(number);
+            self.recent[slot] = number;
         }
     }
 }

@@ -59,15 +59,27 @@ pub fn exemplar_window(time_ms: i64) -> i64 {
     time_ms.div_euclid(EXEMPLAR_WINDOW_MS)
 }
 
+/// True when [`thin_exemplars`] would drop `exemplar` beside these of its window. False does not mean that it would keep it.
+pub fn is_outranked(exemplar: &Exemplar, others: &[Exemplar]) -> bool {
+    let is_better = |other: &&Exemplar| doubling(other) == doubling(exemplar) && size(other) < size(exemplar);
+    others.iter().filter(is_better).count() >= DOUBLING_EXEMPLARS_MAX
+}
+
+/// The sign is the lowest bit, so that magnitudes are compared first.
+fn size(exemplar: &Exemplar) -> Reverse<u64> {
+    Reverse(exemplar.value.to_bits().rotate_left(1))
+}
+
+fn doubling(exemplar: &Exemplar) -> u64 {
+    exemplar.value.abs().to_bits() >> (f64::MANTISSA_DIGITS - 1)
+}
+
 /// Keeps a few exemplars of each window, and sorts them by time.
 ///
 /// The largest value of each power of two comes first, from the highest down; second ones fill what room is left. The result
 /// is the same whether exemplars are thinned out at once or in any steps.
 pub fn thin_exemplars(exemplars: &mut Vec<Exemplar>) {
     let window = |exemplar: &Exemplar| exemplar_window(exemplar.time_ms);
-    // The sign is the lowest bit, so that magnitudes are compared first.
-    let size = |exemplar: &Exemplar| Reverse(exemplar.value.to_bits().rotate_left(1));
-    let doubling = |exemplar: &Exemplar| exemplar.value.abs().to_bits() >> (f64::MANTISSA_DIGITS - 1);
     exemplars.sort_by(|one, other| {
         (window(one), size(one), &one.labels, one.time_ms).cmp(&(
             window(other),

@@ -195,7 +195,7 @@ impl PartKind for Records {
 
     fn seal_memory_bytes(&self, head: &Head) -> u64 {
         let summarizer = memory::of_summarizer(self.layout.summaries(), head.stats().records, &self.settings);
-        memory::of_seal(head.stats(), &self.settings) + summarizer
+        memory::of_seal(head, &self.settings) + summarizer
     }
 
     fn write_head(store: &PartStore, frozen: &FrozenHead<Records>, out: &mut SealWriter<'_>) -> Result<(), StoreError> {

@@ -165,3 +165,23 @@ fn a_repeated_stream_is_held_and_charged_once() {
     let found = records(&store);
     assert!(Arc::ptr_eq(&found[0].stream, &found[1].stream));
 }
+
+#[test]
+fn the_head_that_grows_during_a_seal_shares_its_memory_with_the_frozen_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = RecordStore::open(Signal::Logs, Arc::new(basics::OsDisk), dir.path()).unwrap();
+    let fill_to = |bytes: u64| {
+        while store.stats().memory_bytes < bytes {
+            store.append(vec![new_logs(store.appended(), log_batch_of(&[record(1, &"x".repeat(10_000))]))]);
+        }
+    };
+    fill_to(600_000);
+    assert!(store.freeze());
+    fill_to(750_000);
+    assert!(!store.is_sealing_behind(600_000));
+    fill_to(800_000);
+    assert!(store.is_sealing_behind(600_000));
+    assert!(!store.is_sealing_behind(1_200_000), "a head that was frozen early leaves more");
+    store.seal().unwrap();
+    assert!(!store.is_sealing_behind(600_000));
+}

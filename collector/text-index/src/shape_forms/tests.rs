@@ -17,8 +17,9 @@ fn forms_are_kept_by_shape_and_place() {
     assert_eq!((of_third[0].tail(), of_third[1].head()), (&b"ms"[..], &b"a1"[..]));
     assert_eq!(forms.of(1), Some(&[][..]));
     assert!(forms.of(2).is_none() && forms.of(9).is_none());
+    let before = [0, 3].map(|shape| forms.of(shape).unwrap().to_vec());
     let renumbered = forms.renumbered(&[2, 0, 1, 3]);
-    assert_eq!((renumbered.of(2), renumbered.of(3)), (forms.of(0), forms.of(3)));
+    assert_eq!([2, 3].map(|shape| renumbered.of(shape).unwrap().to_vec()), before);
     assert!(renumbered.of(1).is_none());
     assert_eq!(renumbered.of(0), Some(&[][..]));
 }

@@ -14,6 +14,7 @@ use model::{DecodedRecords, Signal, SpanColumns, TextColumn};
 ///
 /// Never fails on a request that [`super::survey`] accepted, when `rejected` holds at least what it rejected.
 pub fn decode(signal: Signal, body: &[u8], rejected: &[u32]) -> Result<DecodedRecords, WireError> {
+    prefetch(body);
     // No space is allocated for rejected records: a request may consist of nothing else.
     let records = count_records(body)?.saturating_sub(rejected.len());
     let mut decoder = Decoder {
@@ -46,6 +47,17 @@ pub(super) struct Decoder<'a> {
     pub(super) severity_texts: UncheckedTexts,
     pub(super) event_names: UncheckedTexts,
     ordinals: Ordinals<'a>,
+}
+
+/// Reads a request into the processor's cache. Another thread received it, and a walk from field to field would wait for each
+/// record's first bytes in turn.
+fn prefetch(body: &[u8]) {
+    const CACHE_LINE_BYTES: usize = 64;
+    const CACHED_BYTES_MAX: usize = 4 << 20;
+    let (lines, _) = body.as_chunks::<CACHE_LINE_BYTES>();
+    std::hint::black_box(
+        lines.iter().take(CACHED_BYTES_MAX / CACHE_LINE_BYTES).fold(0_u8, |all, [first, ..]| all | first),
+    );
 }
 
 /// Counts the records without looking into them, so that columns are allocated once.
