@@ -8,11 +8,11 @@ use super::memo::Memo;
 use super::number::Number;
 use super::value_test::{Looked, ValueTest, WORK_PER_VALUE};
 use crate::guard::{QueryGuard, Stop};
-use arrow_array::StringArray;
+use arrow_array::{Array, StringArray};
 use std::cmp::Ordering;
 use text_index::{Needle, required_word_keys};
 
-/// Comparing a text of up to this length costs no more than a scalar does.
+/// Strings of up to this average length are counted as scalars are; longer ones count their bytes, one by one.
 const SHORT_BYTES_MAX: usize = 64;
 
 /// The whole value.
@@ -81,7 +81,7 @@ impl ValueTest for EqualsTest {
     }
 
     fn look(&self, column: &StringArray, start: usize, candidates: Mask, guard: &QueryGuard) -> Result<Looked, Stop> {
-        if self.text.len() > SHORT_BYTES_MAX {
+        if column.value_data().len() > column.len() * SHORT_BYTES_MAX {
             return Ok(Looked { passed: Mask::EMPTY, open: candidates });
         }
         guard.spend(candidates.count() * WORK_PER_VALUE)?;

@@ -47,7 +47,7 @@ def with_duckdb(word, services, files):
         "trace_ids": rows(f"SELECT count(DISTINCT hex(trace_id)) {known}")[0][0],
         "request_ids": sorted(row[0] for row in rows(f'SELECT "str:request.id" {known}')),
         "parts": sorted(row[0] for row in rows(f'SELECT "double:part" {known} AND "double:part" IS NOT NULL')),
-        "sizes": [row[0] for row in rows(f'SELECT "int:size" {known} AND "int:size" IS NOT NULL ORDER BY time')],
+        "sizes": [row[0] for row in rows(f'SELECT "int:size" {known} AND "int:size" IS NOT NULL ORDER BY sequence')],
         "resource": sorted(json.loads(row[0])["replicas"] for row in rows(f"SELECT DISTINCT resource {known}")),
     }
 
@@ -87,7 +87,7 @@ def with_chdb(word, services, files):
         "trace_ids": rows(f"SELECT count(DISTINCT trace_id) {known}")[0][0],
         "request_ids": sorted(row[0] for row in rows(f"SELECT `str:request.id` {known}")),
         "parts": sorted(float(row[0]) for row in rows(f"SELECT `double:part` {known} AND `double:part` IS NOT NULL")),
-        "sizes": [row[0] for row in rows(f"SELECT `int:size` {known} AND `int:size` IS NOT NULL ORDER BY time")],
+        "sizes": [row[0] for row in rows(f"SELECT `int:size` {known} AND `int:size` IS NOT NULL ORDER BY sequence")],
         "resource": sorted(json.loads(row[0])["replicas"] for row in rows(f"SELECT DISTINCT resource {known}")),
     }
 
@@ -119,6 +119,7 @@ def with_polars(word, services, files):
 def counted(word, services, columns, records):
     records = [record for record in records if record["service"] in services]
     records.sort(key=lambda record: (record["time"], record["sequence"]))
+    as_sent = sorted(records, key=lambda record: record["sequence"])
     pattern = re.compile(f"(^|[^a-z]){re.escape(word)}([^a-z]|$)")
     entries = [entry for record in records for entry in record["rest"] if entry["key"].startswith("rare.")]
     return {
@@ -134,7 +135,7 @@ def counted(word, services, columns, records):
         "trace_ids": len({record["trace_id"] for record in records}),
         "request_ids": sorted(record["str:request.id"] for record in records),
         "parts": sorted(record["double:part"] for record in records if record["double:part"] is not None),
-        "sizes": [record["int:size"] for record in records if record["int:size"] is not None],
+        "sizes": [record["int:size"] for record in as_sent if record["int:size"] is not None],
         "resource": sorted({json.loads(record["resource"])["replicas"] for record in records}),
     }
 

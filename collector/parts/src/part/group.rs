@@ -30,7 +30,7 @@ use parquet::errors::ParquetError;
 use parquet::file::metadata::ColumnChunkMetaData;
 use std::ops::Range;
 use std::sync::Arc;
-use text_index::{WordSet, CharacterSet, EscapedWords, ShapeAnswer, ShapeList, ShapeMatcher};
+use text_index::{CharacterSet, EscapedWords, ShapeAnswer, ShapeList, ShapeMatcher, WordSet};
 
 /// A row group of a part. Cheap to make and to copy; it reads nothing by itself.
 #[derive(Debug, Clone)]
