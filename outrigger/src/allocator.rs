@@ -4,8 +4,8 @@
 //! requests that doubles the resident memory, and a container is killed for it. So while more than half of the memory
 //! budget is resident, pages are returned when they are freed. Above the whole budget, older free pages are collected too.
 //!
-//! Far below the budget, a large process keeps freed pages as long as they do not raise its peak: the pages of a sealed head
-//! then serve the next one, and whatever is free is returned before the process grows (docs/decisions/0040).
+//! Far below the budget, a large process keeps freed pages as long as they do not raise its peak: whatever is free
+//! is returned before the process grows (docs/decisions/0040).
 
 use service::Shutdown;
 use service::telemetry::resident_bytes;
