@@ -23,11 +23,7 @@ pub(crate) fn anywhere(test: &TextTest, slice: Slice<'_>, candidates: Mask, guar
     if test.number().is_some() {
         passed = passed.or(in_numbers(test, slice, candidates.and_not(passed), guard)?);
     }
-    let may_be_in_values = match (slice.columns().batch().group(), test.index()) {
-        (Some(group), Some(index)) => index.may_be_in_values(group),
-        _ => true,
-    };
-    if !may_be_in_values {
+    if test.index().is_some_and(|index| !index.may_be_in_values_of(slice)) {
         return Ok(passed);
     }
     let folded = test.index().map_or_else(CharacterSet::default, IndexTest::characters);

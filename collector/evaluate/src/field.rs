@@ -8,7 +8,7 @@ use super::level::level;
 use super::mask::Mask;
 use super::record_field::record_field;
 use super::slice::Slice;
-use super::stream::stream;
+use super::stream::{known_stream, stream};
 use super::value_test::{ValueTest, stored_passes, strings_that_pass};
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::StringArray;
@@ -27,7 +27,7 @@ pub(crate) fn field(
         // Times are only compared; compiling a filter removes every other test of them.
         Field::Time => Ok(Mask::EMPTY),
         Field::Body => body(test, slice, candidates, guard),
-        Field::Service => stream(slice, candidates, guard, |stream| match stream.service() {
+        Field::Service => known_stream(test.memo(), slice, candidates, guard, |stream| match stream.service() {
             Some(name) => stored_passes(test, ValueKind::Str, name, guard),
             None => Ok(false),
         }),

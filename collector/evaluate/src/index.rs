@@ -3,24 +3,28 @@
 //! For each record of a row group, the message's shape says that the message matches, that it does not, or that its
 //! variables decide; the words and letters of the row group show whether the variables can match. Only undecided
 //! ("open") records are read as text. The index may leave too many open, never too few; an unreadable index leaves all
-//! open. So does an older part whose words lack those that follow escapes, if it has any.
+//! open.
+
+mod verdicts;
+
+pub use verdicts::SharedVerdicts;
 
 use super::mask::Mask;
 use super::regex::Automaton;
 use super::slice::Slice;
 use crate::guard::QueryGuard;
-use crate::limits::{AUTOMATON_BYTES_MAX, OPEN_GROUPS_MAX};
+use crate::limits::AUTOMATON_BYTES_MAX;
 use arrow_array::Array;
 use basics::Reservation;
 use parts::StoredGroup;
-use std::cell::RefCell;
-use std::collections::HashMap;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 use text_index::{
-    CharacterSet, NEEDLES_MAX, Needle, NeedleSet, ShapeMatcher, ShapeNeedle, fold, required_trigrams,
+    CharacterSet, EscapedWords, Needle, NeedleSet, ShapeMatcher, ShapeNeedle, fold, required_trigrams,
     required_word_keys,
 };
+use verdicts::{VerdictCache, Verdicts};
 
 /// The needles that occur in every matching text.
 #[derive(Debug, Clone)]
@@ -36,10 +40,11 @@ pub(crate) struct IndexTest {
     automaton: Option<Arc<Automaton>>,
     /// The automaton's memory.
     automaton_memory: RefCell<Option<Rc<Reservation>>>,
-    /// The verdicts on the shapes of each part. Few parts are read at a time.
-    verdicts: RefCell<HashMap<usize, Rc<Verdicts>>>,
+    verdicts: Arc<VerdictCache>,
     /// The result for the last row group, which is read in slices, keyed by the number it was opened under.
     last_group: RefCell<Option<(u64, InGroup)>>,
+    /// The same for [`IndexTest::may_be_in_values`].
+    last_values: Cell<Option<(u64, bool)>>,
 }
 
 /// What the index tells of a row group's messages.
@@ -52,25 +57,8 @@ struct InGroup {
     /// No message matches.
     is_out: bool,
     /// The verdicts on its shapes; `None` if unknown.
-    verdicts: Option<Rc<Verdicts>>,
+    verdicts: Option<Arc<Verdicts>>,
 }
-
-/// The verdicts on a part's shapes, by number, and their memory.
-#[derive(Debug)]
-struct Verdicts {
-    by_shape: Vec<Verdict>,
-    /// The most recently requested classes.
-    classes: RefCell<Option<(NeedleSet, Rc<[u8]>)>>,
-    _memory: Reservation,
-}
-
-/// The verdict on a shape: a bit for each needle that can only occur with the help of variables, or one of the special
-/// values.
-type Verdict = u8;
-
-const NEVER: Verdict = 1 << 7;
-const ALWAYS: Verdict = 1 << 6;
-const _: () = assert!(NEEDLES_MAX <= 6);
 
 /// What is known of the messages of some records.
 #[derive(Debug, Clone, Copy)]
@@ -115,9 +103,15 @@ impl IndexTest {
             characters,
             automaton,
             automaton_memory: RefCell::default(),
-            verdicts: RefCell::default(),
+            verdicts: Arc::default(),
             last_group: RefCell::default(),
+            last_values: Cell::default(),
         }
+    }
+
+    /// Uses the verdicts that other workers of the scan use for their test of this number.
+    pub(crate) fn share_verdicts(&mut self, shared: &SharedVerdicts, number: usize) {
+        self.verdicts = shared.of_test(number);
     }
 
     /// Words that occur in a variable or value of every matching record; none if shapes may hold them.
@@ -151,7 +145,18 @@ impl IndexTest {
 
     /// False when no string among the attributes of a row group matches.
     pub(crate) fn may_be_in_values(&self, group: &StoredGroup) -> bool {
-        self.may_be_in_ids(group) && group.may_hold_value_letters(&self.trigrams).unwrap_or(true)
+        // The letters are far smaller than the words, which a first search would have to read.
+        group.may_hold_value_letters(&self.trigrams).unwrap_or(true) && self.may_be_in_ids(group)
+    }
+
+    /// Like [`IndexTest::may_be_in_values`], for each slice of a batch.
+    pub(crate) fn may_be_in_values_of(&self, slice: Slice<'_>) -> bool {
+        let batch = slice.columns().batch();
+        let Some((group, number)) = batch.group().zip(batch.opened_number()) else { return true };
+        let known = self.last_values.get().filter(|(last, _)| *last == number);
+        let known = known.unwrap_or_else(|| (number, self.may_be_in_values(group)));
+        self.last_values.set(Some(known));
+        known.1
     }
 
     /// False when no id of a row group matches.
@@ -179,30 +184,11 @@ impl IndexTest {
         if is_out {
             return Known { passed: Mask::EMPTY, open: Mask::EMPTY };
         }
-        let (Some(shapes), Some(verdicts)) = (batch.shapes(), verdicts) else { return all_open };
-        let start = slice.rows().start;
-        let mut known = Known { passed: Mask::EMPTY, open: Mask::EMPTY };
-        let numbers = shapes.values();
-        let nulls = shapes.nulls().filter(|nulls| nulls.null_count() > 0);
-        if nulls.is_none() {
-            return by_shape(&numbers[slice.rows()], &verdicts.classes(absent), strings);
-        }
-        for row in strings.rows() {
-            let at = start + row;
-            if nulls.is_some_and(|nulls| nulls.is_null(at)) {
-                if in_unshaped {
-                    known.open.set(row);
-                }
-                continue;
-            }
-            let verdict = verdicts.of(numbers[at]);
-            if verdict == ALWAYS {
-                known.passed.set(row);
-            } else if is_open(verdict, absent) {
-                known.open.set(row);
-            }
-        }
-        known
+        let (Some(verdicts), Some(shapes)) = (verdicts, batch.shapes()) else { return all_open };
+        let shaped = slice.valid(shapes.nulls()).and(strings);
+        let Known { passed, open } = verdicts.of_records(&shapes.values()[slice.rows()], shaped, absent);
+        let unshaped = if in_unshaped { strings.and_not(shaped) } else { Mask::EMPTY };
+        Known { passed, open: open.or(unshaped) }
     }
 
     fn in_group(&self, group: &StoredGroup, number: Option<u64>, guard: &QueryGuard) -> InGroup {
@@ -212,8 +198,10 @@ impl IndexTest {
             return known.clone();
         }
         let (absent, in_unshaped) = (self.absent_from_variables(group), self.may_be_in_unshaped(group));
-        let is_out = self.in_variables_only().any(|(number, _)| absent & 1 << number != 0) && !in_unshaped;
-        let verdicts = if is_out { None } else { self.verdicts(group, guard) };
+        let lacks_variable = self.in_variables_only().any(|(number, _)| absent & 1 << number != 0);
+        let verdicts = if lacks_variable && !in_unshaped { None } else { self.verdicts(group, guard) };
+        let lacks_shape = verdicts.as_ref().is_some_and(|verdicts| !verdicts.may_match(absent));
+        let is_out = (lacks_variable || lacks_shape) && !in_unshaped;
         let known = InGroup { absent, in_unshaped, is_out, verdicts };
         if let Some(number) = number.filter(|_| known.is_out || known.verdicts.is_some()) {
             *self.last_group.borrow_mut() = Some((number, known.clone()));
@@ -222,57 +210,25 @@ impl IndexTest {
     }
 
     /// `None` when the index cannot be read, or when there is no memory for what it tells: the texts decide then.
-    fn verdicts(&self, group: &StoredGroup, guard: &QueryGuard) -> Option<Rc<Verdicts>> {
-        let key = group.part_key();
-        if let Some(known) = self.verdicts.borrow().get(&key) {
-            return Some(known.clone());
-        }
-        let shapes = group.shape_count().ok()?;
-        // A verdict and a class.
-        let memory = guard.reserve(2 * u64::from(shapes)).ok()?;
-        if self.automaton.is_some() && self.automaton_memory.borrow().is_none() {
-            *self.automaton_memory.borrow_mut() = Some(Rc::new(guard.reserve(2 * AUTOMATON_BYTES_MAX as u64).ok()?));
-        }
-        let count = shapes as usize;
-        guard.spend(count).ok()?;
-        let mut by_shape = vec![NEVER; count];
-        if let Some(automaton) = &self.automaton {
-            automaton.begin_part();
-        }
-        let answer = group.find_shapes(&self.matcher).ok()?;
-        let always = answer.always.into_iter().map(|number| (number, ALWAYS));
-        for (number, verdict) in always.chain(answer.depends) {
-            if let Some(place) = by_shape.get_mut(number as usize) {
-                *place = verdict;
-            }
-        }
-        let verdicts = Rc::new(Verdicts { by_shape, classes: RefCell::default(), _memory: memory });
-        let mut known = self.verdicts.borrow_mut();
-        // Keep as many parts as can have open row groups; earlier ones are finished, or are computed again.
-        if known.len() >= OPEN_GROUPS_MAX {
-            known.clear();
-        }
-        known.insert(key, verdicts.clone());
+    fn verdicts(&self, group: &StoredGroup, guard: &QueryGuard) -> Option<Arc<Verdicts>> {
+        let escaped = self.matcher.escaped_words(|keys| group.may_hold_message_words(keys).unwrap_or(true));
+        let (verdicts, work) = self.verdicts.get(group.part_key(), escaped, || self.judge(group, escaped, guard))?;
+        // The guard may park this thread, so it is not asked while other workers wait for the verdicts.
+        guard.spend(work).ok()?;
         Some(verdicts)
     }
-}
 
-impl Verdicts {
-    /// A number that no shape has is damage that the checksum did not see; the text decides.
-    fn of(&self, number: u32) -> Verdict {
-        self.by_shape.get(number as usize).copied().unwrap_or_default()
-    }
-
-    fn classes(&self, absent: NeedleSet) -> Rc<[u8]> {
-        let mut last = self.classes.borrow_mut();
-        match &*last {
-            Some((known, classes)) if *known == absent => classes.clone(),
-            _ => {
-                let classes = classes(&self.by_shape, absent);
-                *last = Some((absent, classes.clone()));
-                classes
+    fn judge(&self, group: &StoredGroup, escaped: EscapedWords, guard: &QueryGuard) -> Option<Verdicts> {
+        let shapes = group.shape_count().ok()?;
+        let memory = guard.reserve(u64::from(shapes)).ok()?;
+        if let Some(automaton) = &self.automaton {
+            if self.automaton_memory.borrow().is_none() {
+                let memory = guard.reserve(2 * AUTOMATON_BYTES_MAX as u64).ok()?;
+                *self.automaton_memory.borrow_mut() = Some(Rc::new(memory));
             }
+            automaton.begin_part();
         }
+        Some(Verdicts::new(shapes, group.find_shapes(&self.matcher, escaped).ok()?, memory))
     }
 }
 
@@ -283,43 +239,8 @@ fn characters_of(text: &str) -> CharacterSet {
     words.fold(CharacterSet::default(), CharacterSet::or)
 }
 
-/// True when the text decides: all needles that depend on variables may be in them.
-fn is_open(verdict: Verdict, absent: NeedleSet) -> bool {
-    verdict & (NEVER | ALWAYS | absent) == 0
-}
-
 fn may_be_in_variables(needle: &ShapeNeedle, group: &StoredGroup) -> bool {
-    let words = group.may_hold_message_words(needle.variable_keys());
-    words.unwrap_or(true) && group.may_hold_letters(needle.variable_trigrams()).unwrap_or(true)
-}
-
-/// Decides records that all have a shape, as in most row groups.
-fn by_shape(numbers: &[u32], classes: &[u8], strings: Mask) -> Known {
-    let mut known = Known { passed: Mask::EMPTY, open: Mask::EMPTY };
-    for (word, numbers) in numbers.chunks(u64::BITS as usize).enumerate() {
-        let (mut passed, mut open) = (0, 0);
-        for number in numbers.iter().rev() {
-            // A number that no shape has is damage that the checksum did not see; the text decides.
-            let class = u64::from(classes.get(*number as usize).copied().unwrap_or(OPEN));
-            passed = passed << 1 | class & 1;
-            open = open << 1 | class >> 1;
-        }
-        known.passed.set_word(word, passed);
-        known.open.set_word(word, open);
-    }
-    Known { passed: known.passed.and(strings), open: known.open.and(strings) }
-}
-
-/// Classes of shapes in a row group: their messages match, or are open. Those of other shapes do not match.
-const PASSED: u8 = 1;
-const OPEN: u8 = 2;
-
-/// The class of each shape where these needles are in no variable.
-fn classes(verdicts: &[Verdict], absent: NeedleSet) -> Rc<[u8]> {
-    let class = |verdict: &Verdict| match *verdict {
-        ALWAYS => PASSED,
-        verdict if is_open(verdict, absent) => OPEN,
-        _ => 0,
-    };
-    verdicts.iter().map(class).collect()
+    let (keys, trigrams) = (needle.variable_keys(), needle.variable_trigrams());
+    (keys.is_empty() || group.may_hold_message_words(keys).unwrap_or(true))
+        && (trigrams.is_empty() || group.may_hold_letters(trigrams).unwrap_or(true))
 }

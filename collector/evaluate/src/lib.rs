@@ -57,6 +57,7 @@ pub use body_path::{json_fields, logfmt_fields, value_at_path};
 pub use cut_short::CutShort;
 pub use error::QueryError;
 pub use guard::{QueryGuard, Stop};
+pub use index::SharedVerdicts;
 pub use mask::Mask;
 pub use number::Number;
 pub use question::Question;

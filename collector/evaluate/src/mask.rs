@@ -36,9 +36,22 @@ impl Mask {
         Mask { words }
     }
 
+    /// The bits of the 64 records from 64 times `word` on.
+    pub(crate) fn word(&self, word: usize) -> u64 {
+        self.words[word]
+    }
+
     /// Sets 64 records at once: the bits are those of the records from 64 times `word` on.
     pub(crate) fn set_word(&mut self, word: usize, bits: u64) {
         self.words[word] = bits;
+    }
+
+    /// Adds consecutive records; there is at least one.
+    pub(crate) fn set_range(&mut self, rows: std::ops::Range<usize>) {
+        for word in rows.start / 64..rows.end.div_ceil(64) {
+            let (before, behind) = (rows.start.saturating_sub(word * 64), (word * 64 + 64).saturating_sub(rows.end));
+            self.words[word] |= u64::MAX << before & u64::MAX >> behind;
+        }
     }
 
     pub(crate) fn set(&mut self, row: usize) {

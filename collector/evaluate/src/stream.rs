@@ -1,12 +1,24 @@
-//! Conditions on a record's stream, decided once for each stream of a slice.
+//! Conditions on a record's stream, decided once for each stream of a slice or of a part.
 
 use super::mask::Mask;
+use super::memo::Memo;
 use super::slice::Slice;
 use crate::guard::{QueryGuard, Stop};
 use model::Stream;
 
 /// The candidates whose stream passes.
 pub(crate) fn stream(
+    slice: Slice<'_>,
+    candidates: Mask,
+    guard: &QueryGuard,
+    passes: impl Fn(&Stream) -> Result<bool, Stop>,
+) -> Result<Mask, Stop> {
+    known_stream(None, slice, candidates, guard, passes)
+}
+
+/// Like [`stream`]. With a memo, which no other condition on streams may use, each stream of a part is decided once.
+pub(crate) fn known_stream(
+    memo: Option<&Memo>,
     slice: Slice<'_>,
     candidates: Mask,
     guard: &QueryGuard,
@@ -21,14 +33,32 @@ pub(crate) fn stream(
     }
     guard.spend(candidates.count())?;
     let streams = &batch.stream_indexes()[slice.rows()];
-    let mut verdicts: Vec<Option<bool>> = vec![None; batch.streams().len()];
-    candidates.try_retain(|row| {
-        let index = streams[row] as usize;
-        if let Some(verdict) = verdicts[index] {
-            return Ok(verdict);
+    let mut of_part = memo.zip(batch.group()).map(|(memo, group)| memo.streams(group.part_key()));
+    let mut of_slice = Vec::new();
+    let verdicts = of_part.as_deref_mut().unwrap_or(&mut of_slice);
+    verdicts.resize(batch.streams().len(), None);
+    let (mut passed, span) = (Mask::EMPTY, candidates.span());
+    let mut start = span.start;
+    // The records of a stream mostly follow each other.
+    while start < span.end {
+        let index = streams[start] as usize;
+        let end = start + run_length(&streams[start..span.end]);
+        let verdict = match verdicts[index] {
+            Some(verdict) => verdict,
+            None => *verdicts[index].insert(passes(&batch.streams()[index])?),
+        };
+        if verdict {
+            passed.set_range(start..end);
         }
-        let verdict = passes(&batch.streams()[index])?;
-        verdicts[index] = Some(verdict);
-        Ok(verdict)
-    })
+        start = end;
+    }
+    Ok(passed.and(candidates))
+}
+
+/// How many numbers equal the first, which exists. Whole blocks are compared without a branch.
+fn run_length(numbers: &[u32]) -> usize {
+    let first = numbers[0];
+    let is_equal = |block: &&[u32; 16]| block.iter().fold(0, |differences, number| differences | (number ^ first)) == 0;
+    let blocks = 16 * numbers.as_chunks::<16>().0.iter().take_while(is_equal).count();
+    blocks + numbers[blocks..].iter().take_while(|number| **number == first).count()
 }

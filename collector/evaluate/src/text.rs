@@ -101,6 +101,10 @@ impl TextTest {
         TextTest { is_of_text_form: true, ..self }
     }
 
+    pub(crate) fn index_mut(&mut self) -> Option<&mut IndexTest> {
+        self.index.as_mut()
+    }
+
     pub(crate) fn prefilter(&self) -> &Prefilter {
         &self.prefilter
     }

@@ -24,7 +24,7 @@ pub(crate) use sources::{Picked, Sources};
 
 use crate::work::Work;
 use basics::Reservation;
-use evaluate::{CutShort, QueryError, QueryGuard, Question, Stop};
+use evaluate::{CutShort, QueryError, QueryGuard, Question, SharedVerdicts, Stop};
 use model::{Filter, RecordPosition, Signal, TimeRange};
 use plan::ReadPlan;
 use signals::Snapshot;
@@ -164,11 +164,11 @@ impl Scan {
         if let [guard] = &guards[..] {
             return Ok(vec![run(self.own_worker(guard))?]);
         }
-        let (filter, window) = (&self.filter, self.window);
+        let (filter, window, verdicts) = (&self.filter, self.window, SharedVerdicts::default());
         let shares = self.sources.split(workers.count()).into_iter().zip(guards).collect();
         let results = workers.map(shares, |(sources, guard): (Sources, QueryGuard)| {
             sources.begin_on_this_thread();
-            let result = Question::compile(filter)
+            let result = Question::for_worker(filter, &verdicts)
                 .and_then(|question| run(Worker { question: &question, sources: &sources, window, guard: &guard }));
             sources.close_all();
             (result, sources.own_work())

@@ -13,3 +13,4 @@ mod language_page;
 mod pace;
 mod sample_part;
 mod simulated_day;
+mod word_counts;

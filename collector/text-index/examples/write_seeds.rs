@@ -10,7 +10,5 @@ fn main() -> std::io::Result<()> {
     std::fs::write(folder.join("shape_index/no_shapes"), ShapeIndex::encode(&[], 3))?;
     let mut trigrams = LetterTrigrams::new();
     trigrams.insert("x1timeout");
-    let mut letters = Vec::new();
-    trigrams.write_to(&mut letters);
-    std::fs::write(folder.join("word_set/trigrams"), letters)
+    std::fs::write(folder.join("word_set/trigrams"), trigrams.encode())
 }

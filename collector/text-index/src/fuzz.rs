@@ -1,6 +1,6 @@
 //! Entry points for fuzzing: any stored bytes are safe to read, and any text is safe to split.
 
-use crate::{LetterTrigrams, Needle, ShapeForms, ShapeIndex, ShapeMatcher, ShapeText, Splitter, WordSet};
+use crate::{EscapedWords, LetterTrigrams, Needle, ShapeForms, ShapeIndex, ShapeMatcher, ShapeText, Splitter, WordSet};
 
 /// Reads any bytes as stored shapes, once as they are and once with valid checksums, so that the code behind the
 /// checksums is reached.
@@ -18,9 +18,9 @@ fn read_shapes(bytes: Vec<u8>) {
     if index.for_each(&mut |_, _| handed_out += 1).is_ok() {
         assert_eq!(handed_out, count, "a whole index hands out all of its shapes");
     }
-    for needle in ["timeout", "node-23", "*"] {
+    for needle in ["timeout ", "node-23", "검색", "*"] {
         let matcher = ShapeMatcher::new(Needle { text: needle, is_open_start: false, is_open_end: true });
-        if let Ok(answer) = index.find(&matcher, None) {
+        if let Ok(answer) = index.find(&matcher, EscapedWords::Possible, None) {
             assert!(
                 answer
                     .always

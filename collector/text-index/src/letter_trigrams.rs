@@ -9,7 +9,7 @@ use crate::fold::fold;
 use crate::matcher::Needle;
 
 const WHAT: &str = "letter trigrams";
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 const LETTERS: usize = 26;
 const TRIGRAMS: usize = LETTERS * LETTERS * LETTERS;
 const BITMAP_BYTES: usize = TRIGRAMS.div_ceil(8);
@@ -28,8 +28,8 @@ impl Default for LetterTrigrams {
 }
 
 impl LetterTrigrams {
-    /// Length of the stored form.
-    pub const STORED_BYTES: usize = HEADER_BYTES + BITMAP_BYTES;
+    /// Memory that a set holds.
+    pub const MEMORY_BYTES: usize = BITMAP_BYTES;
 
     /// The empty set.
     pub fn new() -> LetterTrigrams {
@@ -69,13 +69,12 @@ impl LetterTrigrams {
             .all(|trigram| self.bits.get(usize::from(trigram / 8)).is_some_and(|byte| byte & (1 << (trigram % 8)) != 0))
     }
 
-    /// Appends the stored form.
-    pub fn write_to(&self, out: &mut Vec<u8>) {
+    /// The stored form. Few bits are set, so it is compressed.
+    pub fn encode(&self) -> Vec<u8> {
         let version = VERSION.to_le_bytes();
-        let sum = crc32c::crc32c_append(crc32c::crc32c(&version), &self.bits[..]);
-        out.extend_from_slice(&version);
-        out.extend_from_slice(&sum.to_le_bytes());
-        out.extend_from_slice(&self.bits[..]);
+        let packed = zstd::bulk::compress(&self.bits[..], 1).expect("memory takes what is written to it");
+        let sum = crc32c::crc32c_append(crc32c::crc32c(&version), &packed);
+        [&version[..], &sum.to_le_bytes(), &packed].concat()
     }
 
     /// Reads the stored form, which must be the whole of `bytes`.
@@ -85,13 +84,13 @@ impl LetterTrigrams {
             return Err(StoredError::Version { what: WHAT, found: version, known: VERSION });
         }
         let expected = number_at(WHAT, bytes, 4)?;
-        let bits = bytes.get(HEADER_BYTES..).and_then(|rest| <&[u8; BITMAP_BYTES]>::try_from(rest).ok());
-        let bits = bits.ok_or(StoredError::Damaged { what: WHAT, offset: HEADER_BYTES })?;
-        let found = crc32c::crc32c_append(crc32c::crc32c(&bytes[..4]), bits);
+        let packed = &bytes[HEADER_BYTES..];
+        let found = crc32c::crc32c_append(crc32c::crc32c(&bytes[..4]), packed);
         if found != expected {
             return Err(StoredError::Checksum { what: WHAT, offset: 0, expected, found });
         }
-        Ok(LetterTrigrams { bits: Box::new(*bits) })
+        let bits = zstd::bulk::decompress(packed, BITMAP_BYTES).ok().and_then(|bits| bits.try_into().ok());
+        Ok(LetterTrigrams { bits: bits.ok_or(StoredError::Damaged { what: WHAT, offset: HEADER_BYTES })? })
     }
 }
 

@@ -69,7 +69,8 @@ pub use splitter::{PLACEHOLDER, SPLITTER_VERSION, Split, Splitter};
 pub use variable_form::{CharacterSet, VariableForm};
 pub use word_collector::WordCollector;
 pub use word_keys::{
-    for_each_key_behind_escapes, for_each_key_in_variables, for_each_word_key, for_each_word_key_as_written, key_of_plain_word, required_word_keys,
+    for_each_key_behind_escapes, for_each_key_in_variables, for_each_word_key, for_each_word_key_as_written,
+    key_of_plain_word, required_word_keys,
 };
 pub use word_set::WordSet;
 pub use words::words;

@@ -1,7 +1,7 @@
-//! The stored shapes of a part: their texts in order, and for many of them an index of their words.
+//! The stored shapes of a part: their texts in order, and an index of their words.
 //!
 //! A shape's number is its position in the order of the texts (by byte). The texts are stored in compressed blocks of
-//! 256; each block and the index of words has a checksum that is verified whenever it is read, so damage is found
+//! 256; each block, of texts or of words, has a checksum that is verified whenever it is read, so damage is found
 //! before it can mislead a search. Laid out in docs/formats/shape-index.md.
 //!
 //! Start at [`ShapeIndex::encode`], then [`ShapeIndex::open`].
@@ -10,16 +10,16 @@ mod layout;
 mod list;
 
 use crate::error::StoredError;
-use crate::limits::{MERGED_SHAPES, SHAPE_BYTES_MAX, SHAPES_PER_BLOCK, WORD_INDEX_SHAPES_MIN};
+use crate::limits::{MERGED_SHAPES, SHAPE_BYTES_MAX, SHAPES_PER_BLOCK};
 use crate::shape_forms::ShapeForms;
-use crate::shape_matcher::{NeedleSet, ShapeMatcher, ShapeVerdict};
+use crate::shape_matcher::{EscapedWords, NeedleSet, ShapeMatcher, ShapeVerdict};
 use crate::shape_text::ShapeText;
-use crate::word_index::WordIndex;
-use layout::{Layout, PackedRange};
+use crate::word_index::{self, ESCAPED};
+use layout::{Layout, PackedRange, Unpacker};
 pub use list::ShapeList;
-use std::sync::OnceLock;
 
 const WHAT: &str = "block of shapes";
+const WHAT_WORDS: &str = "block of words";
 
 /// Makes the checksums of arbitrary bytes valid, for fuzzing.
 pub(crate) fn mend_checksums(bytes: &mut [u8]) {
@@ -31,7 +31,6 @@ pub(crate) fn mend_checksums(bytes: &mut [u8]) {
 pub struct ShapeIndex {
     bytes: Vec<u8>,
     layout: Layout,
-    words: OnceLock<WordIndex>,
 }
 
 /// The numbers of shapes, ascending, by their verdict for a search. The texts of all other shapes do not match.
@@ -54,22 +53,18 @@ impl ShapeAnswer {
 }
 
 impl ShapeIndex {
-    /// The stored form of texts, which are in order, each once, and within the limits that
-    /// [`crate::ShapeTable`] keeps. Two forms of the same texts need not be equal byte for byte.
+    /// The stored form of texts, which are in order, each once, without digits, and within the limits that
+    /// [`crate::ShapeTable`] keeps.
     pub fn encode(texts: &[&str], zstd_level: i32) -> Vec<u8> {
         assert!(texts.is_sorted_by(|left, right| left < right), "shapes are stored in order, each once");
         assert!(texts.iter().all(|text| text.len() <= SHAPE_BYTES_MAX), "no shape is longer than a table takes");
-        let words = match texts.len() < WORD_INDEX_SHAPES_MIN {
-            true => None,
-            false => WordIndex::encode(texts, zstd_level),
-        };
-        layout::encode(texts, words, zstd_level)
+        layout::encode(texts, word_index::encode(texts), zstd_level)
     }
 
     /// Opens the stored form: checks its head, and the rest when it is read.
     pub fn open(bytes: Vec<u8>) -> Result<ShapeIndex, StoredError> {
         let layout = Layout::read(&bytes)?;
-        Ok(ShapeIndex { bytes, layout, words: OnceLock::new() })
+        Ok(ShapeIndex { bytes, layout })
     }
 
     /// How many shapes there are.
@@ -80,11 +75,6 @@ impl ShapeIndex {
     /// Bytes of all texts, unpacked.
     pub fn text_bytes(&self) -> usize {
         self.layout.blocks.iter().map(|block| block.plain_bytes).sum()
-    }
-
-    /// True when words are looked up, not scanned for.
-    pub fn has_word_index(&self) -> bool {
-        self.layout.words.is_some()
     }
 
     /// The text of a number; `None` when there is no such shape.
@@ -98,9 +88,9 @@ impl ShapeIndex {
 
     /// Calls `each` with all shapes in the order of their numbers.
     pub fn for_each(&self, each: &mut dyn FnMut(u32, &str)) -> Result<(), StoredError> {
-        let mut first = 0;
+        let (mut first, mut unpacker) = (0, Unpacker::new(&self.bytes));
         for block in &self.layout.blocks {
-            let texts = self.unpack_block(block)?;
+            let texts = unpack_block(&mut unpacker, block)?;
             for (number, text) in (first..).zip(texts.iter()) {
                 each(number, text);
             }
@@ -116,8 +106,19 @@ impl ShapeIndex {
         Ok(list)
     }
 
-    /// Judges all shapes, with the forms of their variables where they are known.
-    pub fn find(&self, matcher: &ShapeMatcher, forms: Option<&ShapeForms>) -> Result<ShapeAnswer, StoredError> {
+    /// False when [`ShapeIndex::find`] can do as well without the forms of variables, which may take long to read.
+    pub fn needs_forms(&self, matcher: &ShapeMatcher, escaped: EscapedWords) -> bool {
+        matcher.reads_variables() || escaped == EscapedWords::Possible || self.layout.words.is_empty()
+    }
+
+    /// Judges all shapes, with the forms of their variables where they are known. The verdicts hold for the texts that
+    /// `escaped` is true of.
+    pub fn find(
+        &self,
+        matcher: &ShapeMatcher,
+        escaped: EscapedWords,
+        forms: Option<&ShapeForms>,
+    ) -> Result<ShapeAnswer, StoredError> {
         let mut answer = ShapeAnswer::default();
         let forms_of = |number| forms.and_then(|forms| forms.of(number));
         if matcher.is_only_in_variables() {
@@ -128,41 +129,62 @@ impl ShapeIndex {
         }
         let mut judge =
             |number, text: &str| answer.take(number, matcher.verdict(ShapeText::new(text, forms_of(number))));
-        match self.candidates(matcher)? {
-            Some(candidates) => self.for_some(&candidates, &mut judge)?,
-            None => self.for_each(&mut judge)?,
+        let Some(mut with_words) = self.numbers_with_all(&matcher.words())? else {
+            self.for_each(&mut judge)?;
+            return Ok(answer);
+        };
+        let mut undecided = match escaped {
+            EscapedWords::Absent => Vec::new(),
+            EscapedWords::Possible => self.numbers_with_all(&[ESCAPED])?.unwrap_or_default(),
+        };
+        undecided.retain(|number| with_words.binary_search(number).is_err());
+        if !matcher.is_one_word() {
+            undecided.append(&mut with_words);
+            undecided.sort();
         }
+        self.for_some(&undecided, &mut judge)?;
+        answer.always.append(&mut with_words);
+        answer.always.sort();
         Ok(answer)
     }
 
-    /// The shapes that the index of words cannot rule out.
-    fn candidates(&self, matcher: &ShapeMatcher) -> Result<Option<Vec<u32>>, StoredError> {
-        let wanted = matcher.words();
-        let Some(place) = self.layout.words.as_ref().filter(|_| !wanted.is_empty()) else { return Ok(None) };
-        let words = match self.words.get() {
-            Some(words) => words,
-            None => {
-                let opened = WordIndex::open(place.checked("index of words", &self.bytes)?, place.plain_bytes)?;
-                self.words.get_or_init(|| opened)
-            }
-        };
-        let numbers = words.numbers_with_all(&wanted, matcher.looks_behind_escapes())?;
-        match numbers.last().is_none_or(|last| *last < self.layout.count) {
-            true => Ok(Some(numbers)),
-            false => Err(StoredError::Damaged { what: "index of words", offset: place.offset }),
+    /// The shapes that hold all of these folded words, ascending; `None` without words, or without an index of them.
+    fn numbers_with_all(&self, words: &[&str]) -> Result<Option<Vec<u32>>, StoredError> {
+        let blocks = &self.layout.words;
+        if blocks.is_empty() {
+            return Ok(None);
         }
+        let mut unpacker = Unpacker::new(&self.bytes);
+        let mut found: Option<Vec<u32>> = None;
+        for word in words {
+            let block = &blocks[word_index::block_of(word, blocks.len())];
+            let numbers = word_index::numbers_with(&unpacker.unpack(WHAT_WORDS, block)?, word, self.count());
+            let mut numbers = numbers.ok_or(StoredError::Damaged { what: WHAT_WORDS, offset: block.offset })?;
+            if let Some(before) = found.take() {
+                let mut before = before.into_iter().peekable();
+                numbers.retain(|number| {
+                    while before.next_if(|other| other < number).is_some() {}
+                    before.peek() == Some(number)
+                });
+            }
+            if found.insert(numbers).is_empty() {
+                break;
+            }
+        }
+        Ok(found)
     }
 
     /// Calls `each` with the shapes of these numbers, which are ascending and below the count.
     pub fn for_some(&self, numbers: &[u32], each: &mut dyn FnMut(u32, &str)) -> Result<(), StoredError> {
         let index_of = |number: &u32| usize::try_from(*number).unwrap_or(usize::MAX);
+        let mut unpacker = Unpacker::new(&self.bytes);
         for wanted in numbers.chunk_by(|a, b| index_of(a) / SHAPES_PER_BLOCK == index_of(b) / SHAPES_PER_BLOCK) {
             let Some(block) =
                 wanted.first().and_then(|number| self.layout.blocks.get(index_of(number) / SHAPES_PER_BLOCK))
             else {
                 continue;
             };
-            let texts = self.unpack_block(block)?;
+            let texts = unpack_block(&mut unpacker, block)?;
             for number in wanted {
                 if let Some(text) = texts.get(index_of(number) % SHAPES_PER_BLOCK) {
                     each(*number, text);
@@ -171,16 +193,14 @@ impl ShapeIndex {
         }
         Ok(())
     }
-
-    fn unpack_block(&self, place: &PackedRange) -> Result<ShapeList, StoredError> {
-        let damaged = StoredError::Damaged { what: WHAT, offset: place.offset };
-        let packed = place.checked(WHAT, &self.bytes)?;
-        let plain = zstd::bulk::decompress(packed, place.plain_bytes).map_err(|_| damaged.clone())?;
-        ShapeList::of_block(plain, place.entries).ok_or(damaged)
-    }
 }
 
-const _: () = assert!(SHAPES_PER_BLOCK * (SHAPE_BYTES_MAX + 2) < MERGED_SHAPES.text_bytes_max);
+fn unpack_block(unpacker: &mut Unpacker<'_>, block: &PackedRange) -> Result<ShapeList, StoredError> {
+    let texts = ShapeList::of_block(unpacker.unpack(WHAT, block)?, block.entries);
+    texts.ok_or(StoredError::Damaged { what: WHAT, offset: block.offset })
+}
+
+const _: () = assert!(SHAPES_PER_BLOCK * (SHAPE_BYTES_MAX + 1) < MERGED_SHAPES.text_bytes_max);
 
 #[cfg(test)]
 mod tests;

@@ -24,6 +24,7 @@ use crate::matcher::Needle;
 use crate::readings::Readings;
 use crate::shape_text::ShapeText;
 use crate::variable_form::VariableForm;
+use crate::word_keys::{key_of, marked_as_escaped};
 use needle::Occurs;
 use std::fmt;
 use std::sync::Arc;
@@ -38,6 +39,16 @@ pub enum ShapeVerdict {
     /// A text of the shape matches only when it holds these needles with the help of its variables. If the set is
     /// empty, it may match or not, whatever its variables are.
     Depends(NeedleSet),
+}
+
+/// Whether some texts may hold a word of a search that only appears once their escapes are resolved, as `ERROR` does in
+/// `\nERROR`. If not, a shape with escapes needs the search's words like any other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum EscapedWords {
+    /// None of the texts does.
+    Absent,
+    /// Some may.
+    Possible,
 }
 
 /// Some of the needles of a matcher: bit 0 is the first one, and so on up to [`NEEDLES_MAX`].
@@ -96,9 +107,15 @@ impl ShapeMatcher {
         ShapeMatcher { needles, decides: Decides::Judge(Arc::new(judge)), readings }
     }
 
-    /// True when the readings with resolved escapes count too.
-    pub fn looks_behind_escapes(&self) -> bool {
-        self.readings == Readings::All
+    /// Checks the keys of some texts' variables ([`crate::for_each_key_in_variables`]) for the search's words.
+    /// `may_hold_all` is false when one of the keys that it is given is not among them.
+    pub fn escaped_words(&self, may_hold_all: impl Fn(&[u64]) -> bool) -> EscapedWords {
+        let words = self.words();
+        let is_escaped = |word: &&str| may_hold_all(&[key_of(word), marked_as_escaped(key_of(word))]);
+        match self.readings == Readings::All && (words.is_empty() || words.iter().any(is_escaped)) {
+            true => EscapedWords::Possible,
+            false => EscapedWords::Absent,
+        }
     }
 
     /// Judges the texts of a shape.
@@ -145,10 +162,19 @@ impl ShapeMatcher {
         !self.needles.is_empty() && self.needles.iter().all(ShapeNeedle::is_only_in_variables)
     }
 
-    /// Folded words that every shape holds unless its verdict is [`ShapeVerdict::Never`]. Shapes with escapes are
-    /// exempt when all readings count.
-    pub(crate) fn words(&self) -> Vec<String> {
-        let mut words: Vec<String> = self.needles.iter().flat_map(ShapeNeedle::words).cloned().collect();
+    /// True when the search is for one word, so that every shape with that word is [`ShapeVerdict::Always`].
+    pub(crate) fn is_one_word(&self) -> bool {
+        matches!((&self.decides, &self.needles[..]), (Decides::Needles, [needle]) if needle.is_one_word())
+    }
+
+    /// True when the verdict on a shape that holds all of [`ShapeMatcher::words`] may depend on its forms.
+    pub(crate) fn reads_variables(&self) -> bool {
+        matches!(self.decides, Decides::Judge(_)) || self.needles.iter().any(ShapeNeedle::may_overlap_variable)
+    }
+
+    /// Folded words that the shape of every matching text holds, unless they are [`EscapedWords`] there.
+    pub(crate) fn words(&self) -> Vec<&str> {
+        let mut words: Vec<&str> = self.needles.iter().flat_map(ShapeNeedle::words).map(String::as_str).collect();
         words.sort_unstable();
         words.dedup();
         words

@@ -17,6 +17,13 @@ proptest! {
     #![proptest_config(testkit::random_cases::cases(256))]
 
     #[test]
+    fn a_range_adds_its_records(before in rows(), start in 0..SLICE_RECORDS, length in 1..200usize) {
+        let (mut mask, range) = (mask_of(&before), start..SLICE_RECORDS.min(start + length));
+        mask.set_range(range.clone());
+        prop_assert_eq!(mask, mask_of(&before.into_iter().chain(range).collect()));
+    }
+
+    #[test]
     fn a_mask_is_a_set(left in rows(), right in rows()) {
         let (mask, other) = (mask_of(&left), mask_of(&right));
         prop_assert_eq!(mask.rows().collect::<Vec<_>>(), left.iter().copied().collect::<Vec<_>>());

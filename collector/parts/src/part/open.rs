@@ -179,7 +179,8 @@ impl Part {
     /// sections.
     pub(crate) fn read_ahead(&self) -> Result<u64, PartError> {
         let contents = self.contents()?;
-        let mut bytes = contents.memory_bytes() + self.files.index.bytes;
+        let letters = 2 * contents.groups.len() * LetterTrigrams::MEMORY_BYTES;
+        let mut bytes = contents.memory_bytes() + self.files.index.bytes + letters as u64;
         // An error in one section is recorded for maintenance; the others are still read.
         for group in 0..contents.groups.len() {
             drop(contents.message_words(group));
@@ -192,13 +193,12 @@ impl Part {
         if let Ok(rollup) = contents.rollup(&self.layout, None) {
             bytes += rollup.as_ref().as_ref().map_or(0, Rollup::memory_bytes);
         }
-        if let Ok(forms) = contents.forms() {
-            bytes += forms.as_ref().as_ref().map_or(0, |forms| forms.memory_bytes() as u64);
-        }
-        if contents.shapes().is_ok_and(|shapes| shapes.text_bytes() <= SHAPE_LIST_BYTES_MAX)
-            && let Ok(list) = contents.shape_list()
-        {
+        // Many shapes take megabytes when unpacked, and searches for words and phrases do without both.
+        if let Ok(Some(list)) = contents.small_shape_list() {
             bytes += list.memory_bytes() as u64;
+            if let Ok(forms) = contents.forms() {
+                bytes += forms.as_ref().as_ref().map_or(0, |forms| forms.memory_bytes() as u64);
+            }
         }
         Ok(bytes)
     }
@@ -397,7 +397,7 @@ impl Contents {
 
     fn read_letters(&self, section: Section, group: usize) -> Result<(Option<LetterTrigrams>, u64), PartError> {
         match self.told(self.index.section(section, u32::try_from(group).unwrap_or(u32::MAX)))? {
-            Some(bytes) => Ok((Some(self.stored(LetterTrigrams::read(&bytes))?), bytes.len() as u64)),
+            Some(bytes) => Ok((Some(self.stored(LetterTrigrams::read(&bytes))?), LetterTrigrams::MEMORY_BYTES as u64)),
             None => Ok((None, 0)),
         }
     }

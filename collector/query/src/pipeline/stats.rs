@@ -126,6 +126,10 @@ impl Stats {
             return Ok(true);
         }
         let fields = self.fields_beside_steps();
+        if fields.is_empty() {
+            self.add(&View::stored(columns, first), records.count() as u64, guard, held)?;
+            return Ok(true);
+        }
         let mut alike = std::mem::take(&mut self.alike);
         guard.spend(records.count() * fields.len())?;
         let place = |key: &str| place_in(columns.batch(), key);

@@ -2,8 +2,10 @@
 //! parts.
 
 use super::fixture::{NOW, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text};
+use crate::matching::matches_of;
+use crate::scan::{Scan, Window};
 use crate::search;
-use model::{Record, Value};
+use model::{Record, TimeRange, Value};
 use signals::Snapshot;
 
 fn found(snapshot: &Snapshot, question: &str) -> usize {
@@ -80,6 +82,30 @@ fn the_name_of_an_exception_in_json_is_found() {
     let within = vec![("a".into(), Value::Array(vec![text(r"x\nOSError")]))];
     check(record_with(&[("deep", Value::Map(within))]), &["OSError", "deep:OSError"], &["SError"]);
     check(record(r#"{"log":"{\"msg\":\"a\\nIOError\"}"}"#), &["IOError", "body.log:IOError"], &["OError"]);
+}
+
+#[test]
+fn a_word_behind_an_escape_is_found_though_a_uuid_has_it_too() {
+    check(
+        record(r"node-23\ncafe in 3f2504e0-cafe-11d3-9a0c-0305e82c3301"),
+        &["\"23 cafe in\"", "\"node-23 cafe\""],
+        &[],
+    );
+}
+
+#[test]
+fn coloured_messages_are_read_only_where_an_escape_hides_the_word() {
+    // The variables hold all letters of both words, so only the row groups' words can tell.
+    let coloured = |number| record(&format!("\u{1b}[36mqueue\u{1b}[0m sent {number}timeoutrefused"));
+    let mut records: Vec<Record> = (0..40).map(coloured).collect();
+    records.extend([record("timeout 1"), record("\u{1b}[31mrefused\u{1b}[0m 2")]);
+    let snapshot = sealed_snapshot_of(&records);
+    for (question, groups) in [("timeout", 0), ("refused", 1)] {
+        let (filter, window) = (search_lang::parse(question, NOW).unwrap(), Window::of(TimeRange::ALL));
+        let scan = Scan::new(&snapshot, &filter, window).unwrap();
+        let (answer, _) = matches_of(&scan, None, &patient_guard()).unwrap();
+        assert_eq!((answer.matched, scan.sources.work().groups_with_texts), (1, groups), "{question}");
+    }
 }
 
 #[test]

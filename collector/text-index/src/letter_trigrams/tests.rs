@@ -23,9 +23,7 @@ fn letters_in_a_row_are_found_in_any_case() {
 #[test]
 fn they_are_read_as_they_were_written_and_each_flipped_bit_is_found() {
     let trigrams = of(&["abc1", "zzz2", "aaa3"]);
-    let mut bytes = Vec::new();
-    trigrams.write_to(&mut bytes);
-    assert_eq!(bytes.len(), LetterTrigrams::STORED_BYTES);
+    let bytes = trigrams.encode();
     assert_eq!(LetterTrigrams::read(&bytes).unwrap(), trigrams);
     for bit in 0..bytes.len() * 8 {
         let mut damaged = bytes.clone();

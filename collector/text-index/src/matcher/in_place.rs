@@ -65,7 +65,7 @@ impl InPlace {
             }
             from += found + 1;
         }
-        if is_unsure || self.has_lookalikes && text.chars().any(is_lookalike) {
+        if is_unsure || self.has_lookalikes && !text.is_ascii() && text.chars().any(is_lookalike) {
             Verdict::Unsure
         } else {
             Verdict::Absent

@@ -1,21 +1,23 @@
 //! The layout of the stored shapes.
 
+use super::list::END;
 use crate::error::{StoredError, check_sum, length_at, number_at};
-use crate::limits::{MERGED_SHAPES, SHAPE_BYTES_MAX, SHAPES_PER_BLOCK, WORD_INDEX_BYTES_MAX};
+use crate::limits::{MERGED_SHAPES, SHAPE_BYTES_MAX, SHAPES_PER_BLOCK, WORD_BLOCK_BYTES_MAX, WORD_BLOCKS_MAX};
 use crate::splitter::SPLITTER_VERSION;
-use crate::word_index::PackedWords;
+use zstd::bulk::{Compressor, Decompressor};
 
 const WHAT: &str = "shape index";
 const MAGIC: &[u8; 8] = b"OTRSHAPE";
-const VERSION: u32 = 2;
-const HEADER_BYTES: usize = 32;
+const VERSION: u32 = 3;
+const HEADER_BYTES: usize = 24;
 const ENTRY_BYTES: usize = 12;
 
 #[derive(Debug)]
 pub(super) struct Layout {
     pub(super) count: u32,
     pub(super) blocks: Vec<PackedRange>,
-    pub(super) words: Option<PackedRange>,
+    /// The blocks of the index of words; none when there is no such index.
+    pub(super) words: Vec<PackedRange>,
 }
 
 /// Packed bytes within the stored form.
@@ -25,17 +27,28 @@ pub(super) struct PackedRange {
     packed_bytes: usize,
     pub(super) plain_bytes: usize,
     sum: u32,
-    /// Shapes in a block; 0 for the index of words.
+    /// Shapes in a block; 0 for a block of words.
     pub(super) entries: usize,
 }
 
-impl PackedRange {
-    /// The packed bytes, if they are those that were written.
-    pub(super) fn checked<'a>(&self, what: &'static str, bytes: &'a [u8]) -> Result<&'a [u8], StoredError> {
-        let damaged = StoredError::Damaged { what, offset: self.offset };
-        let packed = bytes.get(self.offset..).and_then(|rest| rest.get(..self.packed_bytes)).ok_or(damaged)?;
-        check_sum(what, self.offset, packed, self.sum)?;
-        Ok(packed)
+/// Unpacks blocks of one stored form, and reuses its memory.
+pub(super) struct Unpacker<'a> {
+    bytes: &'a [u8],
+    zstd: Decompressor<'static>,
+}
+
+impl<'a> Unpacker<'a> {
+    pub(super) fn new(bytes: &'a [u8]) -> Unpacker<'a> {
+        Unpacker { bytes, zstd: Decompressor::default() }
+    }
+
+    /// The unpacked bytes of a block, if it is as it was written.
+    pub(super) fn unpack(&mut self, what: &'static str, block: &PackedRange) -> Result<Vec<u8>, StoredError> {
+        let damaged = || StoredError::Damaged { what, offset: block.offset };
+        let packed = self.bytes.get(block.offset..).and_then(|rest| rest.get(..block.packed_bytes));
+        let packed = packed.ok_or_else(damaged)?;
+        check_sum(what, block.offset, packed, block.sum)?;
+        self.zstd.decompress(packed, block.plain_bytes).map_err(|_| damaged())
     }
 }
 
@@ -59,41 +72,31 @@ fn entry(packed: &[u8], plain_bytes: usize) -> [u8; ENTRY_BYTES] {
     entry
 }
 
-pub(super) fn encode(texts: &[&str], words: Option<PackedWords>, zstd_level: i32) -> Vec<u8> {
+pub(super) fn encode(texts: &[&str], words: Vec<Vec<u8>>, zstd_level: i32) -> Vec<u8> {
     let count = u32::try_from(texts.len()).ok().filter(|count| *count <= MERGED_SHAPES.count_max);
     let count = count.expect("no more shapes than a table takes");
     let mut out = MAGIC.to_vec();
-    for number in [VERSION, SPLITTER_VERSION, count] {
+    for number in [VERSION, SPLITTER_VERSION, count, u32::try_from(words.len()).expect("blocks of words are few")] {
         out.extend_from_slice(&number.to_le_bytes());
     }
-    match &words {
-        Some(words) => out.extend_from_slice(&entry(&words.packed, words.plain_bytes)),
-        None => out.extend_from_slice(&[0; ENTRY_BYTES]),
-    }
+    let mut zstd = Compressor::new(zstd_level).expect("zstd accepts any level");
     let mut blocks = Vec::new();
-    for texts in texts.chunks(SHAPES_PER_BLOCK) {
-        let plain = plain_block(texts);
-        let packed = zstd::bulk::compress(&plain, zstd_level).expect("memory takes what is written to it");
+    for plain in texts.chunks(SHAPES_PER_BLOCK).map(plain_block).chain(words) {
+        let packed = zstd.compress(&plain).expect("memory takes what is written to it");
         out.extend_from_slice(&entry(&packed, plain.len()));
-        blocks.push(packed);
+        blocks.extend_from_slice(&packed);
     }
     out.extend_from_slice(&crc32c::crc32c(&out).to_le_bytes());
-    for block in blocks {
-        out.extend_from_slice(&block);
-    }
-    if let Some(words) = words {
-        out.extend_from_slice(&words.packed);
-    }
+    out.extend_from_slice(&blocks);
     out
 }
 
 fn plain_block(texts: &[&str]) -> Vec<u8> {
     let mut plain = Vec::new();
     for text in texts {
-        plain.extend_from_slice(&u16::try_from(text.len()).expect("a shape is short").to_le_bytes());
-    }
-    for text in texts {
+        assert!(!text.as_bytes().contains(&END), "a shape holds no digit");
         plain.extend_from_slice(text.as_bytes());
+        plain.push(END);
     }
     plain
 }
@@ -115,26 +118,25 @@ impl Layout {
         }
         let count = number_at(WHAT, bytes, 16)?;
         let entries = usize::try_from(count).ok().filter(|_| count <= MERGED_SHAPES.count_max).ok_or(damaged(16))?;
-        let head_bytes = HEADER_BYTES + entries.div_ceil(SHAPES_PER_BLOCK) * ENTRY_BYTES;
+        let words = Some(length_at(WHAT, bytes, 20)?).filter(|words| *words <= WORD_BLOCKS_MAX).ok_or(damaged(20))?;
+        let head_bytes = HEADER_BYTES + (entries.div_ceil(SHAPES_PER_BLOCK) + words) * ENTRY_BYTES;
         let sum = number_at(WHAT, bytes, head_bytes)?;
         check_sum(WHAT, 0, &bytes[..head_bytes], sum)?;
-        let mut layout = Layout { count, blocks: Vec::new(), words: None };
+        let mut layout = Layout { count, blocks: Vec::new(), words: Vec::new() };
         let mut offset = head_bytes + 4;
         for (at, first) in (HEADER_BYTES..head_bytes).step_by(ENTRY_BYTES).zip((0..).step_by(SHAPES_PER_BLOCK)) {
             let mut place = read_entry(bytes, at, offset)?;
-            place.entries = SHAPES_PER_BLOCK.min(entries - first);
-            if place.plain_bytes > place.entries * (SHAPE_BYTES_MAX + 2) {
+            place.entries = SHAPES_PER_BLOCK.min(entries.saturating_sub(first));
+            let (blocks, bytes_max) = match place.entries {
+                0 => (&mut layout.words, WORD_BLOCK_BYTES_MAX),
+                entries => (&mut layout.blocks, entries * (SHAPE_BYTES_MAX + 1)),
+            };
+            if place.plain_bytes > bytes_max {
                 return Err(damaged(at));
             }
             offset = offset.checked_add(place.packed_bytes).ok_or(damaged(at))?;
-            layout.blocks.push(place);
+            blocks.push(place);
         }
-        let words = read_entry(bytes, HEADER_BYTES - ENTRY_BYTES, offset)?;
-        if words.plain_bytes > WORD_INDEX_BYTES_MAX {
-            return Err(damaged(HEADER_BYTES - ENTRY_BYTES));
-        }
-        offset = offset.checked_add(words.packed_bytes).ok_or(damaged(HEADER_BYTES - ENTRY_BYTES))?;
-        layout.words = (words.packed_bytes > 0).then_some(words);
         if offset != bytes.len() {
             return Err(damaged(bytes.len()));
         }
@@ -153,13 +155,13 @@ pub(super) fn mend_checksums(bytes: &mut [u8]) {
         }
     };
     let count = length_at(WHAT, bytes, 16).unwrap_or(usize::MAX);
-    if count > bytes.len() * SHAPES_PER_BLOCK {
+    let words = length_at(WHAT, bytes, 20).unwrap_or(usize::MAX);
+    if count > bytes.len() * SHAPES_PER_BLOCK || words > WORD_BLOCKS_MAX {
         return;
     }
-    let head_bytes = HEADER_BYTES + count.div_ceil(SHAPES_PER_BLOCK) * ENTRY_BYTES;
+    let head_bytes = HEADER_BYTES + (count.div_ceil(SHAPES_PER_BLOCK) + words) * ENTRY_BYTES;
     let mut offset = head_bytes + 4;
-    let entries = (HEADER_BYTES..head_bytes).step_by(ENTRY_BYTES).chain([HEADER_BYTES - ENTRY_BYTES]);
-    for at in entries {
+    for at in (HEADER_BYTES..head_bytes).step_by(ENTRY_BYTES) {
         let Ok(length) = length_at(WHAT, bytes, at) else { return };
         let sum = sum_of(bytes, offset, length);
         put(bytes, at + 8, sum);

@@ -1,11 +1,11 @@
 //! Shapes' texts in memory, by number.
 
-use super::ShapeAnswer;
-use crate::shape_forms::ShapeForms;
-use crate::shape_matcher::ShapeMatcher;
-use crate::shape_text::ShapeText;
+use memchr::memchr_iter;
 
-/// Concatenated texts.
+/// Follows each text. No shape holds a digit, and a terminator compresses better than a length.
+pub(super) const END: u8 = b'0';
+
+/// Concatenated texts, each followed by [`END`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ShapeList {
     texts: String,
@@ -21,20 +21,14 @@ impl ShapeList {
     pub(super) fn push(&mut self, text: &str) {
         self.texts.push_str(text);
         self.ends.push(self.texts.len());
+        self.texts.push(char::from(END));
     }
 
-    /// The texts of an unpacked block: lengths of 16 bits, then the texts. `None` when it is not one.
+    /// The texts of an unpacked block. `None` when it is not one.
     pub(super) fn of_block(plain: Vec<u8>, entries: usize) -> Option<ShapeList> {
-        let (lengths, texts) = plain.split_at_checked(entries * 2)?;
-        let mut ends = Vec::with_capacity(entries);
-        let mut end = 0;
-        for length in lengths.as_chunks::<2>().0 {
-            end += usize::from(u16::from_le_bytes(*length));
-            ends.push(end);
-        }
-        let texts = String::from_utf8(texts.to_vec()).ok()?;
-        let is_whole = end == texts.len() && ends.iter().all(|end| texts.is_char_boundary(*end));
-        is_whole.then_some(ShapeList { texts, ends })
+        let ends: Vec<usize> = memchr_iter(END, &plain).collect();
+        let is_whole = ends.len() == entries && plain.last() == Some(&END);
+        is_whole.then_some(ShapeList { texts: String::from_utf8(plain).ok()?, ends })
     }
 
     /// How many texts there are.
@@ -45,7 +39,7 @@ impl ShapeList {
     /// The text of a number.
     pub fn get(&self, number: usize) -> Option<&str> {
         let end = *self.ends.get(number)?;
-        let start = number.checked_sub(1).map_or(0, |before| self.ends[before]);
+        let start = number.checked_sub(1).map_or(0, |before| self.ends[before] + 1);
         Some(&self.texts[start..end])
     }
 
@@ -54,19 +48,9 @@ impl ShapeList {
         let mut start = 0;
         self.ends.iter().map(move |end| {
             let text = &self.texts[start..*end];
-            start = *end;
+            start = *end + 1;
             text
         })
-    }
-
-    /// Judges all shapes, with the forms of their variables where they are known.
-    pub fn find(&self, matcher: &ShapeMatcher, forms: Option<&ShapeForms>) -> ShapeAnswer {
-        let mut answer = ShapeAnswer::default();
-        for (number, text) in (0..).zip(self.iter()) {
-            let forms = forms.and_then(|forms| forms.of(number));
-            answer.take(number, matcher.verdict(ShapeText::new(text, forms)));
-        }
-        answer
     }
 
     /// Memory that the list holds.

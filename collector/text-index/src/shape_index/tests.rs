@@ -2,7 +2,7 @@ use super::*;
 use crate::limits::WORD_INDEX_WORDS_MAX;
 use crate::splitter::PLACEHOLDER;
 use crate::tests::{needle_of, rich_text_and_term};
-use crate::{Matcher, Needle, ShapeTable, Splitter};
+use crate::{Needle, ShapeTable, Splitter, for_each_key_in_variables};
 use proptest::prelude::*;
 
 const LEVEL: i32 = 3;
@@ -55,16 +55,15 @@ fn check(index: &ShapeIndex, needle: Needle<'_>) -> ShapeAnswer {
     let matcher = ShapeMatcher::new(needle);
     let mut want = ShapeAnswer::default();
     index.for_each(&mut |number, text| want.take(number, matcher.verdict(ShapeText::new(text, None)))).unwrap();
-    assert_eq!(index.find(&matcher, None).unwrap(), want, "{needle:?}");
-    assert_eq!(index.unpack().unwrap().find(&matcher, None), want, "{needle:?}");
+    assert_eq!(index.find(&matcher, EscapedWords::Possible, None).unwrap(), want, "{needle:?}");
     want
 }
 
 #[test]
 fn an_index_of_words_answers_as_a_scan_does() {
-    let texts = many_texts(WORD_INDEX_SHAPES_MIN);
+    let texts = many_texts(32_768);
     let index = opened(&slices(&texts));
-    assert!(index.has_word_index());
+    assert!(index.layout.words.len() > 1);
     assert_eq!(check(&index, whole("FAILED")).always.len(), texts.len());
     assert_eq!(check(&index, whole("abcba")).always.len(), 1 + check(&index, whole("user abcba")).always.len());
     assert_eq!(check(&index, whole("user aabaa failed")).always.len(), 8);
@@ -77,21 +76,24 @@ fn an_index_of_words_answers_as_a_scan_does() {
 }
 
 #[test]
-fn few_shapes_and_shapes_of_too_many_words_are_scanned() {
-    let texts = many_texts(WORD_INDEX_SHAPES_MIN - 1);
-    assert!(!opened(&slices(&texts)).has_word_index());
-    let mut texts: Vec<String> = many_texts(WORD_INDEX_SHAPES_MIN)
-        .iter()
-        .enumerate()
-        .map(|(number, text)| {
-            let more: String =
-                (0..4).map(|digit| char::from(b'a' + u8::try_from((number >> (4 * digit)) & 15).unwrap())).collect();
-            format!("{text} x{more} y{more} z{more}")
-        })
-        .collect();
-    texts.sort();
-    assert!(texts.len() * 3 > WORD_INDEX_WORDS_MAX);
-    assert!(!opened(&slices(&texts)).has_word_index());
+fn shapes_of_too_many_words_are_scanned() {
+    let texts = many_texts(WORD_INDEX_WORDS_MAX);
+    let index = opened(&slices(&texts));
+    assert!(index.layout.words.is_empty());
+    assert_eq!(check(&index, whole("user aabaa")).always.len(), 16);
+    assert!(index.needs_forms(&ShapeMatcher::new(whole("user")), EscapedWords::Absent));
+}
+
+#[test]
+fn a_word_is_found_without_the_texts_of_shapes() {
+    let mut bytes = ShapeIndex::encode(&["disk full", "full\\n", "job\\nfull"], LEVEL);
+    let block = ShapeIndex::open(bytes.clone()).unwrap().layout.blocks[0].offset;
+    bytes[block] ^= 1;
+    let (index, matcher) = (ShapeIndex::open(bytes).unwrap(), ShapeMatcher::new(whole("Full")));
+    let want = ShapeAnswer { always: vec![0, 1], depends: Vec::new() };
+    assert_eq!(index.find(&matcher, EscapedWords::Absent, None), Ok(want));
+    assert!(!index.needs_forms(&matcher, EscapedWords::Absent));
+    assert!(index.find(&matcher, EscapedWords::Possible, None).is_err(), "the last shape must be judged");
 }
 
 #[test]
@@ -101,7 +103,10 @@ fn each_flipped_bit_of_a_small_index_is_found() {
     for at in 0..bytes.len() {
         let mut damaged = bytes.clone();
         damaged[at] ^= 1 << (at % 8);
-        let read = ShapeIndex::open(damaged).and_then(|index| index.unpack());
+        let read = ShapeIndex::open(damaged).and_then(|index| {
+            index.unpack()?;
+            index.find(&ShapeMatcher::new(whole("failed")), EscapedWords::Absent, None)
+        });
         assert!(read.is_err(), "byte {at}");
     }
     for length in (0..bytes.len()).step_by(7) {
@@ -111,28 +116,17 @@ fn each_flipped_bit_of_a_small_index_is_found() {
 }
 
 #[test]
-fn damage_in_the_index_of_words_is_found_when_it_is_asked() {
-    let texts = many_texts(WORD_INDEX_SHAPES_MIN);
-    let bytes = ShapeIndex::encode(&slices(&texts), LEVEL);
-    let place = ShapeIndex::open(bytes.clone()).unwrap().layout.words.unwrap();
-    for step in 0..64 {
-        let at = place.offset + (bytes.len() - place.offset) * step / 64;
-        let mut damaged = bytes.clone();
-        damaged[at] ^= 1 << (step % 8);
-        let index = ShapeIndex::open(damaged).unwrap();
-        let error = index.find(&ShapeMatcher::new(whole("failed")), None).unwrap_err();
-        assert!(matches!(error, StoredError::Checksum { what: "index of words", .. }), "{error}");
-        assert_eq!(index.unpack().unwrap().count(), texts.len());
-    }
-}
-
-#[test]
 fn damage_says_where_and_what() {
     let mut bytes = ShapeIndex::encode(&["a", "b"], LEVEL);
     let last = bytes.len() - 1;
     bytes[last] ^= 1;
+    let index = ShapeIndex::open(bytes.clone()).unwrap();
+    let error = index.find(&ShapeMatcher::new(whole("a")), EscapedWords::Absent, None).unwrap_err().to_string();
+    assert!(error.starts_with("block of words at byte "), "{error}");
+    assert_eq!(index.unpack().unwrap().count(), 2);
+    bytes[52] ^= 1;
     let error = ShapeIndex::open(bytes).unwrap().text(0).unwrap_err().to_string();
-    assert!(error.starts_with("block of shapes at byte 48 has checksum "), "{error}");
+    assert!(error.starts_with("block of shapes at byte 52 has checksum "), "{error}");
     let mut bytes = ShapeIndex::encode(&["a", "b"], LEVEL);
     bytes[12] = 9;
     let error = ShapeIndex::open(bytes).unwrap_err().to_string();
@@ -140,7 +134,7 @@ fn damage_says_where_and_what() {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::cases(1024))]
 
     /// The whole road: split, number, sort, store, open, find.
     #[test]
@@ -152,11 +146,15 @@ proptest! {
         let sorted = table.sorted();
         let index = opened(&sorted.texts);
         for (_, term) in &all {
-            let needle = needle_of(term);
-            let (answer, matcher) = (index.find(&ShapeMatcher::new(needle), None).unwrap(), Matcher::new(needle));
+            let matcher = ShapeMatcher::new(needle_of(term));
             for ((text, _), number) in all.iter().zip(&numbers) {
                 let Some(number) = number.map(|number| sorted.final_number[usize::try_from(number).unwrap()]) else { continue };
-                let is_match = matcher.is_match(text);
+                // The text is a row group of its own, so that no other text's keys hide a missing one.
+                let mut keys = Vec::new();
+                for_each_key_in_variables(splitter.split(text).unwrap(), &mut |key| keys.push(key));
+                let escaped = matcher.escaped_words(|wanted| wanted.iter().all(|key| keys.contains(key)));
+                let answer = index.find(&matcher, escaped, None).unwrap();
+                let is_match = testkit::naive::term_matches(term, text);
                 prop_assert!(is_match || !answer.always.contains(&number), "{:?} in {:?}", term, text);
                 prop_assert!(!is_match || answer.always.contains(&number) || answer.depends.iter().any(|(depends, _)| *depends == number), "{:?} in {:?}", term, text);
             }

@@ -9,7 +9,7 @@
 //! That is true of a text as written. For its other readings it is only known that their runs of ASCII letters and
 //! digits occur in the text ([`crate::any_reading`]), each whole in a variable or whole outside of them. So a shape
 //! with escapes is ruled out by a run that is in neither ([`Runs`]); its texts are checked when the shape as written
-//! does not hold the needle.
+//! does not hold the needle. Most such shapes are never judged, because their row group has no [`crate::EscapedWords`].
 
 mod alignment;
 mod runs;
@@ -23,7 +23,7 @@ use crate::shape_text::ShapeText;
 use crate::splitter::PLACEHOLDER;
 use crate::variable_form::{CharacterSet, VariableForm};
 use crate::word_keys::{for_each_required_word, key_of};
-use runs::Runs;
+use runs::{Place, Runs};
 use spans::Span;
 
 /// Where a needle occurs.
@@ -130,10 +130,12 @@ impl ShapeNeedle {
         if !self.needs_variables && self.matcher.is_match_as_written(shape.text()) {
             Occurs::Always
         } else if self.readings == Readings::All && has_escapes(shape.text().as_bytes()) {
-            match self.runs.may_be_in(shape) {
-                true if self.needs_variables => Occurs::Depends,
-                true => Occurs::Perhaps,
-                false => Occurs::Never,
+            let is_one_run = || self.needle.text().bytes().all(|byte| byte.is_ascii_alphanumeric());
+            match self.runs.place_in(shape) {
+                Place::Nowhere => Occurs::Never,
+                Place::Shape | Place::Variables if self.needs_variables => Occurs::Depends,
+                Place::Variables if is_one_run() => Occurs::Depends,
+                Place::Shape | Place::Variables => Occurs::Perhaps,
             }
         } else if self.may_complete_in_variables(shape) {
             Occurs::Depends
@@ -191,6 +193,16 @@ impl ShapeNeedle {
     /// Like `variable_keys`, as letter trigrams for [`crate::LetterTrigrams::may_hold_all`].
     pub fn variable_trigrams(&self) -> &[u16] {
         &self.variable_trigrams
+    }
+
+    /// True when the needle is exactly one of [`ShapeNeedle::words`].
+    pub(super) fn is_one_word(&self) -> bool {
+        matches!(&self.words[..], [word] if word == self.needle.text())
+    }
+
+    /// True when some piece of the needle may lie in a variable.
+    pub(super) fn may_overlap_variable(&self) -> bool {
+        !self.spans.is_empty()
     }
 
     /// Folded words that a shape must hold if any of its texts holds the needle.

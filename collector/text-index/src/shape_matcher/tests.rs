@@ -128,6 +128,7 @@ fn what_stands_behind_escapes_is_left_to_the_text() {
     check("bad port", r"job failed\nValueError: bad port", Always);
     check("ERROR disk", "\u{1b}[<_>\u{1b}[<_> disk full", perhaps);
     check("disk full", "\u{1b}[<_>\u{1b}[<_> disk full", Always);
+    check("*error*", "\u{1b}[<_> disk full", Depends);
     check("node-23", r"at\nnode-<_>", Depends);
     check("node-23", r"at\nnode", Never);
     let red = ["\u{1b}[31mERROR\u{1b}[0m disk", "\u{1b}[32mINFO\u{1b}[0m disk"];

@@ -10,6 +10,17 @@ use memchr::memmem::Finder;
 #[derive(Debug, Clone)]
 pub(super) struct Runs(Vec<Run>);
 
+/// Where the runs of a needle may lie.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Place {
+    /// The shape's text holds all of them.
+    Shape,
+    /// It lacks some, which its variables may hold.
+    Variables,
+    /// One is in neither.
+    Nowhere,
+}
+
 #[derive(Debug, Clone)]
 struct Run {
     finder: Finder<'static>,
@@ -30,13 +41,18 @@ impl Runs {
         Runs(runs.map(run).collect())
     }
 
-    /// False when a run lies neither in the shape's text nor in a variable.
-    pub(super) fn may_be_in(&self, shape: ShapeText<'_>) -> bool {
+    /// Where the runs may lie in the texts of a shape.
+    pub(super) fn place_in(&self, shape: ShapeText<'_>) -> Place {
         let text = fold(shape.text());
         let in_variables = |run: &Run| match shape.forms() {
             Some(forms) => forms.iter().any(|form| form.characters().may_fold_to(run.characters)),
             None => text.contains(PLACEHOLDER),
         };
-        self.0.iter().all(|run| !run.has_digit && run.finder.find(text.as_bytes()).is_some() || in_variables(run))
+        let mut missing = self.0.iter().filter(|run| run.has_digit || run.finder.find(text.as_bytes()).is_none());
+        match missing.next() {
+            None => Place::Shape,
+            Some(run) if in_variables(run) && missing.all(in_variables) => Place::Variables,
+            Some(_) => Place::Nowhere,
+        }
     }
 }
