@@ -135,7 +135,7 @@ impl RecordStore {
     /// Both together stay within four thirds of a head, unless the frozen one has grown far beyond its size.
     pub fn growing_bytes_max(&self, head_bytes: u64) -> u64 {
         let frozen_bytes = self.stats().memory_bytes.saturating_sub(self.parts.active_stats().memory_bytes);
-        head_bytes.saturating_add(head_bytes / 3).saturating_sub(frozen_bytes).clamp(head_bytes / 4, head_bytes)
+        head_bytes.saturating_add(head_bytes / 3).saturating_sub(frozen_bytes).clamp(head_bytes.div_ceil(4), head_bytes)
     }
 
     /// True while a frozen head is being sealed and the active one has reached [`RecordStore::growing_bytes_max`].

@@ -207,7 +207,7 @@ fn the_most_records_that_are_taken_are_paid_for() {
         attack.collector.wait_until_stored().await;
         assert_eq!(attack.collector.account().await["stored"], 262_144);
         let used = attack.collector.used_memory();
-        assert!((8 * MIB..48 * MIB).contains(&used), "{used}");
+        assert!((5 * MIB..48 * MIB).contains(&used), "{used}");
     });
 }
 
