@@ -23,6 +23,22 @@ fn an_order_is_published_pulled_and_settled() {
 }
 
 #[test]
+fn a_percent_encoded_topic_is_the_same_topic_and_ids_are_version_7_uuids() {
+    let bridge = Harness::new();
+    for (sequence, topic) in [(1, "orders"), (2, "%6frders")] {
+        let answer = bridge.request("POST", &format!("/api/v1/queue/topics/{topic}/messages"), &[], b"x");
+        assert_eq!((answer.status, answer.header("content-type")), (201, Some("application/json")));
+        let stored = answer.json().unwrap();
+        assert_eq!(stored["sequence"], sequence);
+        let groups: Vec<&str> = stored["id"].as_str().unwrap().split('-').collect();
+        assert_eq!(groups.iter().map(|group| group.len()).collect::<Vec<_>>(), [8, 4, 4, 4, 12]);
+        assert!(groups[2].starts_with('7') && groups[3].starts_with(['8', '9', 'a', 'b']), "{groups:?}");
+        let millis = u128::from_str_radix(&groups[..2].concat(), 16).unwrap();
+        assert!(millis.abs_diff(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()) < 3_600_000, "{groups:?}");
+    }
+}
+
+#[test]
 fn a_consumer_may_start_before_the_first_publisher() {
     let bridge = Harness::new();
     assert!(bridge.pull(json!({})).is_empty());

@@ -269,6 +269,21 @@ fn an_expired_message_is_never_handed_out_and_is_counted() {
 }
 
 #[test]
+fn new_messages_keep_their_order_among_refused_ones_and_duplicates() {
+    let queue = Queue::new();
+    let keyed = |id: &str| NewMessage { is_id_idempotent: true, ..message(id) };
+    let reused = NewMessage { payload: "changed".into(), ..keyed("a") };
+    let batch = [message(""), keyed("a"), keyed("a"), message("longer"), reused, message(""), keyed("b"), keyed("b")];
+    let (sender, receiver) = std::sync::mpsc::sync_channel(1);
+    queue.engine.publish(&tenant(), &name("orders"), &batch, Box::new(move |all| sender.send(all).unwrap())).unwrap();
+    let verdicts = receiver.recv().unwrap().unwrap().into_iter();
+    let found: Vec<_> = verdicts.map(|verdict| verdict.ok().map(|new| (new.sequence, new.is_duplicate))).collect();
+    let (new, again) = (|sequence| Some((sequence, false)), |sequence| Some((sequence, true)));
+    assert_eq!(found, [None, new(1), again(1), new(2), None, None, new(3), again(3)]);
+    assert_eq!(queue.kept_ids(), ["a", "longer", "b"]);
+}
+
+#[test]
 fn a_repeated_publish_with_the_same_key_is_one_message() {
     let queue = Queue::new();
     let once = NewMessage { is_id_idempotent: true, ..message("order-1") };
