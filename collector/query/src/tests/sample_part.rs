@@ -266,6 +266,10 @@ fn answers_as_it_did(sample: &str) {
         assert_eq!(found, want, "the answer has changed");
     }
     assert_eq!(found.len(), want.len());
+    // A search does without a section of the index that it cannot read, and gives the same answer.
+    for part in store.snapshot(TENANT).parts() {
+        assert_eq!(part.part().index_damage(), None, "a format within the index has changed");
+    }
     assert_eq!((store.sealed(), store.part_stats().parts, store.part_stats().records), (11, 3, 60));
     // What was stored then is merged and sealed on by the present program.
     let records: Vec<Record> = (60..66).map(|number| sample_record(number + 6, false)).collect();
