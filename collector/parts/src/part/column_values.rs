@@ -339,6 +339,26 @@ struct Fixed {
 impl Gather for Fixed {
     fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
         let (width, bytes) = (self.width, values.bytes);
+        if values.page.layout == Layout::Numbers && values.nulls.is_none() {
+            let (count, distinct) = values.dictionary()?.values()?;
+            if width.checked_mul(count) != Some(distinct.len()) {
+                return Err(Unfamiliar);
+            }
+            let numbers = read_places(bytes, rows.count)?;
+            let mut take = |place: usize| {
+                let number = place_of(numbers.get(place)).ok().filter(|number| *number < count).ok_or(Unfamiliar)?;
+                // Trace ids have this width, and a copy of a known length needs no call.
+                match distinct[number * width..].first_chunk::<16>() {
+                    Some(id) if width == id.len() => self.bytes.extend_from_slice(id),
+                    _ => self.bytes.extend_from_slice(&distinct[number * width..][..width]),
+                }
+                Ok(())
+            };
+            return match rows.only {
+                None => (0..rows.count).try_for_each(take),
+                Some(only) => only.iter().try_for_each(|row| take(row - rows.first)),
+            };
+        }
         let are_all = width.checked_mul(rows.count) == Some(bytes.len());
         if values.page.layout != Layout::Plain || values.nulls.is_some() || !are_all {
             return Err(Unfamiliar);

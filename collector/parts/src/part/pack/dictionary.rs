@@ -1,6 +1,7 @@
 //! Dictionary encoding: the distinct values of a column, and an index into them for each value.
 
 use super::values::{Kind, Values};
+use crate::part::column_values::LENGTH_BYTES;
 use crate::part::text_numbers::TextNumbers;
 use arrow_array::types::Int32Type;
 use arrow_array::{Array, DictionaryArray, StringArray};
@@ -26,7 +27,12 @@ pub(super) fn numbered(values: &Values<'_>, bytes_max: usize) -> Result<Option<N
         Kind::Binaries(binaries) => by_text(values, bytes_max, |row| binaries.value(row)),
         Kind::Distinct(distinct, texts) => Some(by_key(values, distinct, texts)?),
         Kind::Numbers(_) => by_number(values, bytes_max),
-        Kind::Flags(_) | Kind::Fixed(_) => None,
+        Kind::Fixed(ids) => by_text(values, bytes_max, |row| ids.value(row)).map(|numbered| {
+            // Values of a fixed width have no length prefix.
+            let prefixed = numbered.bytes.chunks_exact(numbered.bytes.len().div_ceil(numbered.count.max(1)).max(1));
+            Numbered { bytes: prefixed.flat_map(|id| &id[LENGTH_BYTES..]).copied().collect(), ..numbered }
+        }),
+        Kind::Flags(_) => None,
     })
 }
 

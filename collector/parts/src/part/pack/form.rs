@@ -66,7 +66,7 @@ const OF_NEAR_INTEGERS: &[Form] = &[DELTA, SPLIT];
 const OF_INTEGERS: &[Form] = &[DICTIONARY, DELTA, SPLIT];
 const OF_SHORT_INTEGERS: &[Form] = &[DICTIONARY, SPLIT];
 const OF_DOUBLES: &[Form] = &[Form { repeats: Repeats::Short, ..PLAIN }, DICTIONARY, SPLIT];
-const OF_IDS: &[Form] = &[PLAIN, Form { repeats: Repeats::Distant, ..PLAIN }];
+const OF_IDS: &[Form] = &[PLAIN, DICTIONARY, Form { repeats: Repeats::Distant, ..PLAIN }];
 const OF_VARIED_TEXTS: &[Form] =
     &[Form { repeats: Repeats::Few, ..PREFIXED }, PREFIXED, Form { repeats: Repeats::Distant, ..PREFIXED }];
 

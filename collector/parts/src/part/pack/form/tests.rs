@@ -114,9 +114,14 @@ fn varied_texts_and_ids_take_little_more_than_their_random_bits() {
     check(StringArray::from_iter_values(users), Encoding::DELTA_BYTE_ARRAY, 2.3);
     let digits = random().map(|number| format!("{number:016x}"));
     check(StringArray::from_iter_values(digits), Encoding::DELTA_BYTE_ARRAY, 8.1);
-    let traces = random().map(|number| xxh3_64(&(number % 1_200).to_le_bytes()));
-    let traces = traces.map(|trace| [trace.to_le_bytes(), trace.wrapping_mul(trace).to_be_bytes()].concat());
-    check(FixedSizeBinaryArray::try_from_iter(traces).unwrap(), Encoding::PLAIN, 3.5);
+    let ids = |distinct: u64, width: usize| {
+        let ids = random().map(|number| xxh3_64(&(number % distinct).to_le_bytes()));
+        let ids = ids.map(|id| [id.to_le_bytes(), id.wrapping_mul(id).to_be_bytes()].concat()[..width].to_vec());
+        FixedSizeBinaryArray::try_from_iter(ids).unwrap()
+    };
+    check(ids(1_200, 16), Encoding::RLE_DICTIONARY, 2.7);
+    check(ids(1_200, 8), Encoding::RLE_DICTIONARY, 2.1);
+    check(ids(u64::MAX, 8), Encoding::PLAIN, 8.1);
 }
 
 #[test]
