@@ -75,7 +75,7 @@ impl Maintenance {
         self.seal_unlogged();
     }
 
-    /// The pause before the next round. It ends when a head is expected to be full, which may grow by a fifth in a whole one.
+    /// The pause before the next round. It ends early when a head is expected to be full: a flood adds a fifth of a head in 100 ms.
     fn pause(&self) -> Duration {
         let full_in = self.stores.iter().filter_map(|schedule| schedule.head.full_in).min();
         full_in.map_or(ROUND_INTERVAL, |full_in| full_in.clamp(ROUND_INTERVAL / 10, ROUND_INTERVAL))
@@ -177,7 +177,8 @@ impl StoreSchedule {
             return;
         };
         let figures = self.head.observe(memory_bytes, self.clock.monotonic(), sealing);
-        if sealing.is_due(&figures, log.is_holding_back(memory_bytes)) && store.freeze() {
+        let seal_bytes = memory_bytes + store.seal_overhead_bytes();
+        if sealing.is_due(&figures, log.is_holding_back(seal_bytes)) && store.freeze() {
             self.head = HeadHistory::default();
         }
     }

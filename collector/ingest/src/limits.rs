@@ -69,11 +69,11 @@ pub const SEAL_SHARE_OF_LOG: u64 = 4;
 /// It also seals when they keep this many times their own size of sealed entries on disk, for [`PINNED_FOR`]. Stores with
 /// similar loads thus never make each other seal early.
 pub const PINNED_OVER_UNSEALED: u64 = 4;
-/// Beside a flood of another signal, a quiet store seals about this often.
+/// Beside a flood of another signal, a quiet store seals at least this often.
 pub const PINNED_FOR: Duration = Duration::from_secs(15);
-/// It seals at once when those sealed entries fill more than a segment and are this many times its head. The log then reuses their
-/// files; filling new ones with zeroes would cost more than the seal.
-pub const PINNED_OVER_HEAD: u64 = 16;
+/// It seals at once when those sealed entries fill more than a segment and are this many times the cost of its seal. The log then
+/// reuses their files; filling new ones with zeroes would cost more than the seal.
+pub const PINNED_OVER_SEAL: u64 = 16;
 /// Metrics are sealed when this much of them is in the log, which a start replays within a second or two. Their samples
 /// take too little memory to bound it, as the size of the head does for records.
 pub const UNSEALED_METRICS_BYTES_MAX: u64 = 256 * MIB;

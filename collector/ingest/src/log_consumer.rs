@@ -3,7 +3,7 @@
 use crate::entry_map::index_of;
 use crate::error::IngestError;
 use crate::limits::{
-    PINNED_FOR, PINNED_OVER_HEAD, PINNED_OVER_UNSEALED, SEAL_SHARE_OF_LOG, UNSEALED_METRICS_BYTES_MAX,
+    PINNED_FOR, PINNED_OVER_SEAL, PINNED_OVER_UNSEALED, SEAL_SHARE_OF_LOG, UNSEALED_METRICS_BYTES_MAX,
 };
 use crate::telemetry_log::TelemetryLog;
 use model::Telemetry;
@@ -44,9 +44,9 @@ impl LogConsumer {
     /// True when the store should seal now because of the log space that its unsealed entries keep in use. Call it regularly.
     ///
     /// That is the case when they keep a quarter of the log's budget, and when a few of them have kept many sealed entries of
-    /// other signals on disk: for a while, or at once if its head of `head_bytes` is cheap to seal. Counts that were replayed are
-    /// sealed at once.
-    pub fn is_holding_back(&self, head_bytes: u64) -> bool {
+    /// other signals on disk: for a while, or at once if a seal costs far less. A seal costs about as much as writing
+    /// `seal_bytes` of records. Counts that were replayed are sealed at once.
+    pub fn is_holding_back(&self, seal_bytes: u64) -> bool {
         let (wal, now) = (&self.log.wal, self.log.clock.monotonic());
         let mut positions = self.log.positions();
         let own = &mut positions.signals[index_of(self.signal)];
@@ -60,7 +60,7 @@ impl LogConsumer {
         let since = &mut positions.signals[index_of(self.signal)].pinning_since;
         *since = (wasted_bytes > unsealed_bytes * PINNED_OVER_UNSEALED).then(|| since.unwrap_or(now));
 
-        let is_cheap = wasted_bytes > head_bytes.saturating_mul(PINNED_OVER_HEAD).max(wal.segment_bytes());
+        let is_cheap = wasted_bytes > seal_bytes.saturating_mul(PINNED_OVER_SEAL).max(wal.segment_bytes());
         let is_pinning = since.is_some_and(|since| is_cheap || now.saturating_sub(since) >= PINNED_FOR);
         // Below two segments a seal would be due again at once.
         let is_large = pinned_bytes >= (wal.stats().limit_bytes / SEAL_SHARE_OF_LOG).max(2 * wal.segment_bytes());

@@ -44,6 +44,8 @@ impl Moment {
 pub struct HeadStats {
     /// Series that had a sample recently.
     pub series: u64,
+    /// The tenants of these series.
+    pub tenants: u64,
     /// Samples and exemplars that are not sealed yet.
     pub samples: u64,
     /// What histograms and exemplars add to their size, in buckets.
@@ -146,6 +148,7 @@ impl Head {
         let bytes = table.bytes();
         HeadStats {
             series: table.by_hash.len() as u64,
+            tenants: table.tenants.len() as u64,
             samples: table.samples,
             buckets: table.buckets,
             bytes,

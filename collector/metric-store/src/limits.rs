@@ -12,7 +12,7 @@ pub(crate) const GROUP_SHARE_OF_BUDGET: u64 = 8;
 pub(crate) const WRITE_BYTES_PER_SAMPLE: u64 = 32;
 /// The memory that writing a part takes for each series: its labels as numbers, and its row in the index.
 pub(crate) const WRITE_BYTES_PER_SERIES: u64 = 512;
-/// A series is evicted from the head after this many consecutive seals without a sample: an hour, or minutes beside a flood of logs.
+/// A series is evicted from the head after this many consecutive seals without a sample: an hour, or far less beside a flood of logs.
 /// Its samples stay in parts, and its next sample adds it again.
 pub const IDLE_SEALS_MAX: u8 = 6;
 /// Series without their samples take at most this fraction of the memory budget, and one tenant cannot take all of it. Further

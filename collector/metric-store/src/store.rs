@@ -144,6 +144,7 @@ impl MetricStore {
         let (frozen, active) = (frozen.map(|head| head.stats()).unwrap_or_default(), active.stats());
         HeadStats {
             series: active.series,
+            tenants: active.tenants,
             samples: active.samples + frozen.samples,
             buckets: active.buckets + frozen.buckets,
             bytes: active.bytes + frozen.bytes,

@@ -14,6 +14,8 @@ const REST_SHARE_OF_HEAD: u64 = 8;
 pub(super) const REST: Duration = Duration::from_secs(30);
 /// A head is at rest while it grows by less than this fraction of its limit. The process's own log lines do not count as load.
 const GROWTH_SHARE_OF_HEAD: u64 = 64;
+/// The growth of a head is measured over at least this time. A round looks at it once for each store, microseconds apart.
+const RATE_WINDOW: Duration = Duration::from_millis(50);
 
 /// When a head is sealed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,9 +45,11 @@ pub(super) struct HeadHistory {
     first_seen: Option<Duration>,
     /// Its size when it last grew noticeably, and that time.
     grown: Option<(u64, Duration)>,
-    /// Its size in the last round, and that time.
-    last: Option<(u64, Duration)>,
-    /// How soon it is full if it grows as it did since the round before; `None` when it did not grow.
+    /// Its size when the current [`RATE_WINDOW`] began, and that time.
+    window: Option<(u64, Duration)>,
+    /// Its growth in the window before.
+    bytes_per_second: f64,
+    /// How soon it is full at that rate; `None` when it did not grow.
     pub(super) full_in: Option<Duration>,
 }
 
@@ -77,10 +81,13 @@ impl Sealing {
 impl HeadHistory {
     /// Notes the present size of the head.
     pub(super) fn observe(&mut self, memory_bytes: u64, now: Duration, sealing: &Sealing) -> HeadFigures {
-        self.full_in = self.last.replace((memory_bytes, now)).and_then(|(bytes, then)| {
-            let rounds = sealing.head_bytes.checked_sub(memory_bytes)? as f64 / memory_bytes.checked_sub(bytes)? as f64;
-            Duration::try_from_secs_f64(now.saturating_sub(then).as_secs_f64() * rounds).ok()
-        });
+        if let Some((bytes, then)) = self.window.take_if(|(_, then)| now.saturating_sub(*then) >= RATE_WINDOW) {
+            self.bytes_per_second = memory_bytes.saturating_sub(bytes) as f64 / now.saturating_sub(then).as_secs_f64();
+        }
+        self.window.get_or_insert((memory_bytes, now));
+        let free_bytes = sealing.head_bytes.checked_sub(memory_bytes);
+        self.full_in =
+            free_bytes.and_then(|free| Duration::try_from_secs_f64(free as f64 / self.bytes_per_second).ok());
         let first_seen = *self.first_seen.get_or_insert(now);
         self.grown.take_if(|(bytes, _)| memory_bytes.abs_diff(*bytes) >= sealing.head_bytes / GROWTH_SHARE_OF_HEAD);
         let (_, grown_at) = *self.grown.get_or_insert((memory_bytes, now));

@@ -14,6 +14,10 @@ use std::time::Duration;
 const SAMPLE_BYTES: u64 = 4;
 /// The memory of a packed bucket of a histogram.
 const BUCKET_BYTES: u64 = 2;
+/// A part costs about as much as writing this many bytes of records, however few it has. A seal writes one for each tenant.
+const PART_COST_BYTES: u64 = 256 * basics::KIB;
+/// The same for a series. A seal copies its labels and writes its newest value, even when it has no new sample.
+const SERIES_COST_BYTES: u64 = 256;
 /// How often stale series leave the table of newest values.
 const EVICT_INTERVAL: Duration = Duration::from_secs(20);
 
@@ -30,6 +34,9 @@ pub(crate) trait MaintainedStore: Send + Sync {
 
     /// The memory that a seal of the active head would free; `None` when there is nothing to seal.
     fn unsealed_bytes(&self) -> Option<u64>;
+
+    /// What a seal costs besides [`MaintainedStore::unsealed_bytes`], in bytes of records that take as long to write.
+    fn seal_overhead_bytes(&self) -> u64;
 
     /// Ends the active head so that it can be sealed. False when there is nothing to seal, or a frozen head is waiting.
     fn freeze(&self) -> bool;
@@ -61,6 +68,10 @@ impl MaintainedStore for RecordStore {
         (head.records > 0).then_some(head.memory_bytes)
     }
 
+    fn seal_overhead_bytes(&self) -> u64 {
+        self.parts().active_head().snapshots().len() as u64 * PART_COST_BYTES
+    }
+
     fn freeze(&self) -> bool {
         RecordStore::freeze(self)
     }
@@ -80,6 +91,8 @@ struct MetricTasks {
     evict_at: Duration,
     /// The count of refused series that was last logged.
     refused_series: u64,
+    /// The series in the table of newest values after the last eviction. Counting them in each round would wait for scrapes.
+    newest_series: u64,
 }
 
 impl MaintainedMetrics {
@@ -89,7 +102,8 @@ impl MaintainedMetrics {
         log: LogConsumer,
         clock: Arc<dyn Clock>,
     ) -> MaintainedMetrics {
-        let tasks = MetricTasks { derive_at: RECORD_EVERY, evict_at: Duration::ZERO, refused_series: 0 };
+        let tasks =
+            MetricTasks { derive_at: RECORD_EVERY, evict_at: Duration::ZERO, refused_series: 0, newest_series: 0 };
         MaintainedMetrics { fleet, history, log, clock, tasks: Mutex::new(tasks) }
     }
 }
@@ -113,6 +127,12 @@ impl MaintainedStore for MaintainedMetrics {
         Some(head.samples * SAMPLE_BYTES + head.buckets * BUCKET_BYTES)
     }
 
+    fn seal_overhead_bytes(&self) -> u64 {
+        let head = self.history.active_stats();
+        let newest_series = self.tasks.lock().unwrap_or_else(PoisonError::into_inner).newest_series;
+        head.tenants * PART_COST_BYTES + head.series.max(newest_series) * SERIES_COST_BYTES
+    }
+
     fn freeze(&self) -> bool {
         self.fleet.freeze(|next, newest| self.history.freeze(next, newest))
     }
@@ -129,6 +149,7 @@ impl MaintainedStore for MaintainedMetrics {
             tasks.evict_at = now + EVICT_INTERVAL;
             self.fleet.new_two_writers().iter().for_each(log_two_writers);
             self.fleet.tend(self.clock.now()).iter().for_each(log_limit);
+            tasks.newest_series = self.fleet.stats().series;
             self.fleet.find_overflows(self.clock.now()).iter().for_each(log_overflow);
             self.fleet.new_late_services().iter().for_each(log_late_service);
             let panics = self.fleet.new_counting_panics();

@@ -40,7 +40,35 @@ fn a_growing_head_is_expected_to_be_full_at_its_rate() {
         head.observe(bytes, Duration::from_secs(second), &sealing);
         head.full_in
     };
-    assert_eq!([full_in(100, 0), full_in(400, 1), full_in(400, 2)], [None, Some(Duration::from_secs(2)), None]);
+    assert_eq!([full_in(100, 0), full_in(400, 1)], [None, Some(Duration::from_secs(2))]);
+    assert_eq!(full_in(400, 1), Some(Duration::from_secs(2)), "a round looks at a head several times");
+    assert_eq!(full_in(400, 2), None);
+}
+
+#[test]
+fn a_small_head_is_not_cheap_to_seal_when_it_has_many_tenants_or_series() {
+    let (disk, records, clock) = store_and_clock();
+    append_one(&records, 1, 9 * DAY);
+    assert!(records.seal_overhead_bytes() < MIB);
+    (1..100).for_each(|tenant| append_for(&records, TenantId(tenant), u64::from(tenant) + 1, 9 * DAY));
+    assert!(records.seal_overhead_bytes() > 16 * MIB);
+
+    let budget = basics::MemoryBudget::new(1_024 * MIB);
+    let settings = metric_store::MetricStoreSettings::default();
+    let history =
+        Arc::new(metric_store::MetricStore::open(disk, Path::new("/data/metrics"), settings, &budget).unwrap());
+    let fleet = Arc::new(fleet_metrics::FleetMetrics::new(fleet_metrics::FleetSettings::default(), budget, 1));
+    let metrics = MaintainedMetrics::new(fleet, history.clone(), plan_of(records, &clock, EAGER).log, clock);
+    let add_series = |tenant, count: u32| {
+        let labels = |number: u32| model::LabelSet::new(vec![(model::NAME_LABEL.into(), format!("m{number}").into())]);
+        history.write(TenantId(tenant), |sink| {
+            (0..count).for_each(|number| assert!(sink.series(&labels(number)).is_some()))
+        });
+        metrics.seal_overhead_bytes()
+    };
+    assert!(add_series(0, 100) < MIB);
+    assert!(add_series(0, 20_000) > 4 * MIB);
+    assert!((1..100).map(|tenant| add_series(tenant, 1)).max().unwrap() > 16 * MIB);
 }
 
 #[test]
@@ -96,6 +124,10 @@ const EAGER: Sealing = Sealing { is_on: true, head_bytes: 1, head_age: Duration:
 
 /// Adds one record of this time.
 fn append_one(store: &RecordStore, position: u64, time: i64) {
+    append_for(store, TenantId::DEFAULT, position, time);
+}
+
+fn append_for(store: &RecordStore, tenant: TenantId, position: u64, time: i64) {
     let record = Record {
         position: RecordPosition { time: Timestamp(time), sequence: 0, collector: model::CollectorId(0) },
         observed: Timestamp(time),
@@ -112,7 +144,7 @@ fn append_one(store: &RecordStore, position: u64, time: i64) {
         span: None,
     };
     store.append(vec![NewRecords {
-        tenant: TenantId::DEFAULT,
+        tenant,
         position,
         received: Timestamp(time),
         batch: log_batch_of(&[record]),
@@ -230,6 +262,10 @@ impl MaintainedStore for FloodedStore {
 
     fn unsealed_bytes(&self) -> Option<u64> {
         self.store.unsealed_bytes()
+    }
+
+    fn seal_overhead_bytes(&self) -> u64 {
+        self.store.seal_overhead_bytes()
     }
 
     fn freeze(&self) -> bool {
