@@ -5,27 +5,20 @@
 //! budget is resident, pages are returned when they are freed. Above the whole budget, older free pages are collected too.
 //!
 //! Far below the budget, a large process keeps freed pages as long as they do not raise its peak: whatever is free
-//! is returned before the process grows (docs/decisions/0040).
+//! is returned before the process grows, and every ten seconds (docs/decisions/0040).
+//!
+//! Start at [`PurgeRule`], which decides.
 
+mod rule;
+
+use rule::PurgeRule;
 use service::Shutdown;
 use service::telemetry::resident_bytes;
 use std::ffi::{c_int, c_long};
-use std::time::Duration;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// How often the resident memory is checked.
-const CHECK_INTERVAL: Duration = Duration::from_millis(100);
-/// How often freed pages are returned while it is above the budget, and it is checked while it grows near its peak.
-/// A thread allocates some 10 MiB in that time.
-const PURGE_INTERVAL: Duration = Duration::from_millis(10);
-/// A process is large from this resident memory on.
-const LARGE_BYTES: u64 = 160 * basics::MIB;
-/// For how many milliseconds a large process keeps a freed page.
-const LARGE_DELAY_MS: c_long = 5_000;
-/// Free pages are returned when the resident memory exceeds what was needed so far by this fraction.
-const SLACK_SHARE: u64 = 64;
 /// `mi_option_purge_delay` in mimalloc.h: for how many milliseconds a freed page is kept.
 const PURGE_DELAY: c_int = 15;
 
@@ -40,23 +33,16 @@ unsafe extern "C" {
 
 /// Returns freed pages sooner as the resident memory nears `budget_bytes`, until the process stops.
 pub(crate) async fn purge_above(budget_bytes: u64, shutdown: Shutdown) {
-    let usual_delay = mi_option_get(PURGE_DELAY);
-    // The most that was resident without free pages.
-    let (mut needed, mut before) = (LARGE_BYTES, 0);
+    let mut rule = PurgeRule::new(budget_bytes, mi_option_get(PURGE_DELAY));
     loop {
-        let resident = resident_bytes().unwrap_or(0);
-        let delay =
-            if resident > LARGE_BYTES && usual_delay > 0 { usual_delay.max(LARGE_DELAY_MS) } else { usual_delay };
-        // From half on, because a burst between two checks can take the other half.
-        mi_option_set(PURGE_DELAY, if resident > budget_bytes / 2 { 0 } else { delay });
-        let is_above = resident > budget_bytes;
-        if is_above || resident > needed + needed / SLACK_SHARE {
+        let step = rule.decide(resident_bytes().unwrap_or(0));
+        mi_option_set(PURGE_DELAY, step.delay_ms);
+        if step.collects {
             basics::carry_on(tokio::task::spawn_blocking(|| mi_collect(true)).await, "the next round tries again");
-            needed = needed.max(resident_bytes().unwrap_or(0));
+            rule.note_collected(resident_bytes().unwrap_or(0));
         }
-        let is_near_peak = resident > std::mem::replace(&mut before, resident) && resident > needed / 8 * 7;
         tokio::select! {
-            () = tokio::time::sleep(if is_above || is_near_peak { PURGE_INTERVAL } else { CHECK_INTERVAL }) => {}
+            () = tokio::time::sleep(step.pause) => {}
             () = shutdown.requested() => return,
         }
     }
