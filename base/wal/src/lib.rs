@@ -17,6 +17,7 @@
 mod batch;
 mod error;
 mod format;
+mod gathering;
 pub mod limits;
 mod log;
 mod lost_ranges;

@@ -26,7 +26,7 @@ pub const BATCH_BYTES_MAX: u64 = 4 * MIB;
 /// Entries of one batch: what a reader keeps count of, far above what waits in practice.
 pub const BATCH_ENTRIES_MAX: usize = 65_536;
 
-/// The writer waits for more entries only while at least this many are outstanding at once. Fewer senders never wait.
+/// The writer waits for more entries only if at least this many were recently outstanding at once.
 pub(crate) const GATHER_SENDERS_MIN: usize = 8;
 
 /// Longest such wait. A sync costs as much processor time as some fifty small entries, however few it covers.
@@ -34,6 +34,12 @@ pub(crate) const GATHER_TIME_MAX: Duration = Duration::from_millis(1);
 
 /// The wait ends when this much is waiting: copying it costs more than the sync.
 pub(crate) const GATHER_BYTES_MAX: u64 = 256 * KIB;
+
+/// On average, at most one in this many syncs follows a wait that delayed entries and gained hardly any.
+pub(crate) const SYNCS_PER_FUTILE_WAIT: usize = 32;
+
+/// A few such waits may come together, so that a stall of many senders does not end the waiting.
+pub(crate) const FUTILE_WAITS_IN_A_ROW_MAX: usize = 4;
 
 /// Default ceiling of the disk space of live segments.
 pub const BUDGET_BYTES: u64 = 4 * 1024 * MIB;

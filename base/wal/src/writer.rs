@@ -1,7 +1,7 @@
 //! The writer's thread: takes all waiting entries, writes them as one batch, syncs once, answers.
 //!
 //! While one batch is synced the next one gathers in memory. The writer adds a short wait only for many concurrent senders
-//! ([`WalWriter::gather`]). A batch is never written before the sync of the one before it has returned, so whatever a crash
+//! ([`Gathering`]). A batch is never written before the sync of the one before it has returned, so whatever a crash
 //! tears is at the very end and was never acknowledged.
 //!
 //! A failed write or sync is never repeated on the same file, because the system may have discarded the bytes and
@@ -17,9 +17,9 @@ use crate::Position;
 use crate::batch::{BatchPlace, EncodedBatch, Queued, batch_bytes};
 use crate::error::WalError;
 use crate::format::{BATCH_HEADER_BYTES, SegmentHeader, padded};
+use crate::gathering::Gathering;
 use crate::limits::{
-    BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, GATHER_SENDERS_MIN, GATHER_TIME_MAX, PAGE_BYTES, shared_entry_bytes_max,
-    unused_bytes_max,
+    BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, GATHER_TIME_MAX, PAGE_BYTES, shared_entry_bytes_max, unused_bytes_max,
 };
 use crate::log::{Health, Segment, SharedLog, Spare};
 use crate::protection::{Protection, is_off};
@@ -53,9 +53,7 @@ pub struct WalWriter {
     salt_seed: u64,
     /// The last segment was abandoned, and no header on disk says so yet.
     is_predecessor_suspect: bool,
-    /// Estimates the concurrent senders: the entries of the last batch and those that waited behind it. It falls gradually,
-    /// because requests arrive in bursts.
-    senders: usize,
+    gathering: Gathering,
     batch: Vec<Queued>,
     encoded: EncodedBatch,
 }
@@ -92,7 +90,7 @@ impl WalWriter {
             chain: start.chain,
             salt_seed: start.salt_seed,
             is_predecessor_suspect: false,
-            senders: 0,
+            gathering: Gathering::default(),
             batch: Vec::new(),
             encoded: EncodedBatch::default(),
         }
@@ -124,19 +122,18 @@ impl WalWriter {
     }
 
     /// Waits briefly for the senders that were just answered, if there are many.
-    ///
-    /// Senders that each wait for their answer otherwise split into groups that take turns, and each group needs a sync of its
-    /// own. The last eighth is not waited for, because some senders do not return at once.
     fn gather(&mut self) {
-        if self.senders < GATHER_SENDERS_MIN {
-            return;
-        }
-        let wanted = self.senders - self.senders / 8;
+        let Some(wanted) = self.gathering.wanted() else { return };
         let mut state = self.shared.lock();
+        let before = state.pending.len();
         state.writer_wants = Some(wanted);
         let wake = &self.shared.wake_writer;
         let woken = wake.wait_timeout_while(state, GATHER_TIME_MAX, |state| !state.has_gathered(wanted));
-        woken.unwrap_or_else(PoisonError::into_inner).0.writer_wants = None;
+        let (mut state, wait) = woken.unwrap_or_else(PoisonError::into_inner);
+        state.writer_wants = None;
+        if wait.timed_out() {
+            self.gathering.note_timeout([before, state.pending.len()]);
+        }
     }
 
     /// Waits before the next probe; `false` when the log was closed meanwhile.
@@ -227,7 +224,7 @@ impl WalWriter {
         state.next = self.next;
         state.pending_bytes = state.pending_bytes.saturating_sub(bytes);
         state.syncs += 1;
-        self.senders = (batch.len() + state.pending.len()).max(self.senders * 3 / 4);
+        self.gathering.note_sync(batch.len() + state.pending.len());
         state.entries += batch.len() as u64;
         if let Some(active) = &self.active {
             state.active_bytes = active.written_bytes;

@@ -225,7 +225,7 @@ impl Server {
 }
 
 /// HTTP/1.1 and HTTP/2 with their ceilings. hyper's own header deadline stays off: it also runs between
-/// requests, and `watch` tells the two apart. Its limit of 100 header lines is not set again, which would slow its parser.
+/// requests, and `watch` tells the two apart. Its default of at most 100 header lines applies: setting one slows its parser.
 fn http_builder(settings: &ServerSettings) -> auto::Builder<TokioExecutor> {
     let mut builder = auto::Builder::new(TokioExecutor::new());
     builder.http1().timer(TokioTimer::new()).header_read_timeout(None).max_buf_size(settings.http1_buffer_bytes());

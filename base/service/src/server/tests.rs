@@ -484,12 +484,13 @@ async fn a_page_carries_its_policy_and_json_does_not() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_header_block_over_the_limit_is_refused() {
     let running = start(quick()).await;
-    let mut stream = TcpStream::connect(running.address).await.unwrap();
-    let long = "x".repeat(20_000);
-    let request = format!("GET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\nx-long: {long}\r\n\r\n");
-    stream.write_all(request.as_bytes()).await.unwrap();
-    let answer = read_to_end(&mut stream, Duration::from_secs(2)).await.unwrap();
-    assert!(answer.starts_with(b"HTTP/1.1 431"), "{}", String::from_utf8_lossy(&answer));
+    for lines in [format!("x-long: {}\r\n", "x".repeat(20_000)), "x-many: x\r\n".repeat(99)] {
+        let mut stream = TcpStream::connect(running.address).await.unwrap();
+        let request = format!("GET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n{lines}\r\n");
+        stream.write_all(request.as_bytes()).await.unwrap();
+        let answer = read_to_end(&mut stream, Duration::from_secs(2)).await.unwrap();
+        assert!(answer.starts_with(b"HTTP/1.1 431"), "{}", String::from_utf8_lossy(&answer));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
