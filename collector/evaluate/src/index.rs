@@ -209,7 +209,7 @@ impl IndexTest {
         known
     }
 
-    /// `None` when the index cannot be read, or when there is no memory for what it tells: the texts decide then.
+    /// `None` when there is no memory for the verdicts, or the query must stop: the texts decide then.
     fn verdicts(&self, group: &StoredGroup, guard: &QueryGuard) -> Option<Arc<Verdicts>> {
         let escaped = self.matcher.escaped_words(|keys| group.may_hold_message_words(keys).unwrap_or(true));
         let (verdicts, work) = self.verdicts.get(group.part_key(), escaped, || self.judge(group, escaped, guard))?;
@@ -218,8 +218,9 @@ impl IndexTest {
         Some(verdicts)
     }
 
+    /// Unreadable shapes get verdicts too, so that they are not read again for each slice.
     fn judge(&self, group: &StoredGroup, escaped: EscapedWords, guard: &QueryGuard) -> Option<Verdicts> {
-        let shapes = group.shape_count().ok()?;
+        let Ok(shapes) = group.shape_count() else { return Some(Verdicts::all_open()) };
         let memory = guard.reserve(u64::from(shapes)).ok()?;
         if let Some(automaton) = &self.automaton {
             if self.automaton_memory.borrow().is_none() {
@@ -228,7 +229,8 @@ impl IndexTest {
             }
             automaton.begin_part();
         }
-        Some(Verdicts::new(shapes, group.find_shapes(&self.matcher, escaped).ok()?, memory))
+        let answer = group.find_shapes(&self.matcher, escaped);
+        Some(answer.map_or_else(|_| Verdicts::all_open(), |answer| Verdicts::new(shapes, answer, memory)))
     }
 }
 

@@ -4,6 +4,7 @@ mod answers;
 mod behind_escapes;
 mod bit_rot;
 mod corpus;
+mod damaged_shapes;
 mod endings;
 #[expect(dead_code, reason = "each crate uses a part of the shared test fixture")]
 pub(crate) mod fixture;

@@ -27,7 +27,7 @@ pub(super) struct Verdicts {
     has_always: bool,
     /// Bit n is set when a shape has the verdict n, which is a set of needles.
     open_sets: u64,
-    _memory: Reservation,
+    _memory: Option<Reservation>,
 }
 
 /// The verdict on a shape: a bit for each needle that can only occur with the help of variables, or one of the special
@@ -87,7 +87,12 @@ impl Verdicts {
                 *place = verdict;
             }
         }
-        Verdicts { by_shape, has_always, open_sets, _memory: memory }
+        Verdicts { by_shape, has_always, open_sets, _memory: Some(memory) }
+    }
+
+    /// For a part whose shapes cannot be read: the texts decide, whatever their variables.
+    pub(super) fn all_open() -> Verdicts {
+        Verdicts { by_shape: Vec::new(), has_always: false, open_sets: 1, _memory: None }
     }
 
     /// False when no message with a shape matches, where these needles are in no variable.
@@ -105,7 +110,7 @@ impl Verdicts {
             }
             let mut verdicts = [NEVER; u64::BITS as usize];
             for (verdict, number) in verdicts.iter_mut().zip(numbers) {
-                // A number that no shape has is damage that the checksum did not see; the text decides.
+                // Only damage leaves a number without a verdict; the text decides then.
                 *verdict = self.by_shape.get(*number as usize).copied().unwrap_or_default();
             }
             if verdicts.iter().fold(NEVER, |all, verdict| all & verdict) == NEVER {

@@ -42,6 +42,17 @@ proptest! {
     #![proptest_config(testkit::random_cases::cases(256))]
 
     #[test]
+    fn the_fast_test_of_a_short_value_agrees(
+        values in proptest::collection::vec("[aB1]{1,10}", 1..4), shorts in proptest::collection::vec("[aAB1]{1,8}", 32),
+    ) {
+        let form = form_of(&values.iter().map(String::as_str).collect::<Vec<_>>());
+        for short in shorts.iter().chain(&values).filter(|value| value.len() <= KNOWN_BYTES_MAX) {
+            let number = short.bytes().rev().fold(0, |number, byte| number << 8 | u64::from(byte));
+            prop_assert_eq!(form.covers_short(number, short.len()), form.covers(short.as_bytes()), "{:?}: {}", form, short);
+        }
+    }
+
+    #[test]
     fn a_form_covers_what_it_is_made_of(values in proptest::collection::vec(value(), 1..8), split in 0..8_usize) {
         let values: Vec<&str> = values.iter().map(String::as_str).collect();
         let whole = form_of(&values);
