@@ -170,7 +170,6 @@ impl Node {
 impl Condition {
     fn may_match(&self, group: &StoredGroup) -> bool {
         let in_values = |keys: &[u64]| group.may_hold_value_words(keys).unwrap_or(true);
-        let in_trace_ids = |keys: &[u64]| group.may_hold_trace_id(keys).unwrap_or(true);
         match self {
             // Numbers are no words of the index.
             Condition::Anywhere(test) if test.number().is_some() => true,
@@ -181,8 +180,6 @@ impl Condition {
             Condition::Text(Field::Body | Field::Record(RecordField::Name), test) => {
                 test.index().is_none_or(|index| index.may_be_in_messages(group))
             }
-            Condition::Text(Field::TraceId, test) => test.index().is_none_or(|index| in_trace_ids(index.keys())),
-            Condition::Equals(Field::TraceId, test) => in_trace_ids(test.keys()),
             Condition::Text(field, test) if is_id(field) => test.index().is_none_or(|index| index.may_be_in_ids(group)),
             Condition::Equals(field, test) if is_id(field) => in_values(test.keys()),
             // A string that is in one column alone has its words among those of values.

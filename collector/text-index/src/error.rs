@@ -25,14 +25,14 @@ pub enum StoredError {
         /// Where it begins.
         offset: usize,
     },
-    /// A newer version of the program wrote the bytes.
-    #[error("{what} has version {found}; this program reads versions up to {known}")]
+    /// Another version of the program wrote the bytes.
+    #[error("{what} has version {found}; this program reads only version {known}")]
     Version {
         /// Which stored form.
         what: &'static str,
         /// The version that was read.
         found: u32,
-        /// The highest version that can be read.
+        /// The version that can be read.
         known: u32,
     },
 }

@@ -13,8 +13,9 @@ pub(crate) const RESTARTS_MAX: usize = 32;
 pub const WORD_SET_BYTES_MAX: usize = 1 << 20;
 /// The word set of a row group's messages has one false positive in this many absent words.
 pub const MESSAGE_WORD_ODDS: u16 = 80;
-/// The same rate for the words of attributes, including ids. A trace id has two keys there, so its odds are the square.
-pub const VALUE_WORD_ODDS: u16 = 64;
+/// The same rate for the words of attributes, including ids. An id is looked for in all row groups of a day, and each
+/// false positive costs reading a column of ids.
+pub const VALUE_WORD_ODDS: u16 = 400;
 
 /// Longest shape, in bytes of UTF-8. A longer one is refused, and its record is stored without a shape.
 pub const SHAPE_BYTES_MAX: usize = 1024;

@@ -15,7 +15,6 @@ use crate::part::rollup::KeyPlace;
 use crate::part::schema::FileLayout;
 use crate::part::text_pages::TextPages;
 use crate::part::thrift::Unfamiliar;
-use crate::part::words::second_key;
 use arrow_array::{
     Array, ArrayRef, BinaryArray, Int64Array, ListArray, StringArray, StructArray, TimestampNanosecondArray,
     UInt8Array, UInt32Array, new_null_array,
@@ -30,7 +29,7 @@ use parquet::errors::ParquetError;
 use parquet::file::metadata::ColumnChunkMetaData;
 use std::ops::Range;
 use std::sync::Arc;
-use text_index::{CharacterSet, EscapedWords, ShapeAnswer, ShapeList, ShapeMatcher, WordSet};
+use text_index::{CharacterSet, EscapedWords, ShapeAnswer, ShapeList, ShapeMatcher};
 
 /// A row group of a part. Cheap to make and to copy; it reads nothing by itself.
 #[derive(Debug, Clone)]
@@ -157,12 +156,6 @@ impl StoredGroup {
     /// False when no string among the attributes, and no id, holds all of these words.
     pub fn may_hold_value_words(&self, keys: &[u64]) -> Result<bool, PartError> {
         Ok(self.contents.value_words(self.number)?.as_ref().as_ref().is_none_or(|words| words.may_hold_all(keys)))
-    }
-
-    /// False when no trace id has all of these words. It errs far less often than [`StoredGroup::may_hold_value_words`].
-    pub fn may_hold_trace_id(&self, keys: &[u64]) -> Result<bool, PartError> {
-        let may_hold = |words: &WordSet| keys.iter().all(|key| words.may_hold_all(&[*key, second_key(*key)]));
-        Ok(self.contents.value_words(self.number)?.as_ref().as_ref().is_none_or(may_hold))
     }
 
     /// False when no string among the attributes has these letters.

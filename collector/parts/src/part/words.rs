@@ -224,24 +224,12 @@ impl WordReader {
                     for (digits, byte) in self.digits.as_chunks_mut::<2>().0.iter_mut().zip(id) {
                         *digits = [HEX[usize::from(byte >> 4)], HEX[usize::from(byte & 15)]];
                     }
-                    let key = key_of_plain_word(&self.digits);
-                    self.collector.add_key(key);
-                    if id.len() == TRACE_ID_BYTES {
-                        self.collector.add_key(second_key(key));
-                    }
+                    self.collector.add_key(key_of_plain_word(&self.digits));
                 }
             }
         }
     }
 }
-
-/// A trace id has a second key in the words of values. It is looked for in all row groups of a day, and each false positive
-/// costs reading a column of ids; with two keys, the odds of one are squared.
-pub(crate) fn second_key(key: u64) -> u64 {
-    key.rotate_left(32)
-}
-
-const TRACE_ID_BYTES: usize = 16;
 
 /// The rows of each batch, as they come.
 fn by_batch(batches: usize, rows: &[RowAt]) -> Vec<Vec<usize>> {

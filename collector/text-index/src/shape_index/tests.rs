@@ -130,7 +130,7 @@ fn damage_says_where_and_what() {
     let mut bytes = ShapeIndex::encode(&["a", "b"], LEVEL);
     bytes[12] = 9;
     let error = ShapeIndex::open(bytes).unwrap_err().to_string();
-    assert_eq!(error, "shape index has version 9; this program reads versions up to 1");
+    assert_eq!(error, "shape index has version 9; this program reads only version 1");
 }
 
 proptest! {

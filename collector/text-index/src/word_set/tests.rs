@@ -15,7 +15,7 @@ fn packed(keys: &[u64], odds: u16) -> WordSet {
 
 #[test]
 fn what_was_put_in_is_found_and_little_else_in_few_bits() {
-    for (odds, found, bits) in [(MESSAGE_WORD_ODDS, 1_150..1_350, 8.2), (VALUE_WORD_ODDS, 1_440..1_680, 7.9)] {
+    for (odds, found, bits) in [(MESSAGE_WORD_ODDS, 1_150..1_350, 8.2), (VALUE_WORD_ODDS, 200..300, 10.5)] {
         let set = packed(&keys(0..20_000), odds);
         assert!(set.may_hold_all(&keys(0..20_000)));
         let others = keys(20_000..120_000).iter().filter(|key| set.may_hold(**key)).count();
@@ -49,8 +49,8 @@ fn an_empty_set_holds_nothing() {
 
 #[test]
 fn a_set_that_would_be_too_large_is_not_made() {
-    assert!(WordSet::pack(&keys(0..1_000_000), VALUE_WORD_ODDS, WORD_SET_BYTES_MAX).is_some());
-    assert!(WordSet::pack(&keys(0..1_200_000), VALUE_WORD_ODDS, WORD_SET_BYTES_MAX).is_none());
+    assert!(WordSet::pack(&keys(0..700_000), VALUE_WORD_ODDS, WORD_SET_BYTES_MAX).is_some());
+    assert!(WordSet::pack(&keys(0..900_000), VALUE_WORD_ODDS, WORD_SET_BYTES_MAX).is_none());
 }
 
 #[test]
@@ -78,6 +78,6 @@ fn a_later_version_is_named() {
     bytes[8] = 3;
     assert_eq!(
         WordSet::read(bytes).unwrap_err().to_string(),
-        "word set has version 3; this program reads versions up to 2"
+        "word set has version 3; this program reads only version 2"
     );
 }

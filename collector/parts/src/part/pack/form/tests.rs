@@ -137,6 +137,45 @@ fn the_form_follows_values_that_change() {
     assert_eq!((1..=CHUNKS_PER_TRIAL).find(|_| !is_split(&prices)), Some(CHUNKS_PER_TRIAL), "else at the next trial");
 }
 
+/// A short column of each type that has several forms, with extreme values and nulls.
+fn extreme_columns() -> [(ArrayRef, &'static [Form]); 5] {
+    let doubles = [Some(f64::NAN), None, Some(-0.0), Some(0.0), Some(-f64::NAN), Some(f64::MIN), Some(-0.0)];
+    let integers = [Some(i64::MIN), Some(i64::MAX), None, Some(-1), Some(0), Some(i64::MIN), Some(1 << 40)];
+    let short = [Some(u32::MAX), None, Some(0), Some(1 << 31), Some(256), Some(0), Some(7)];
+    let ids = |width: usize| {
+        FixedSizeBinaryArray::try_from_iter([0_u8, 255, 0, 7, 255, 1, 7].map(|byte| vec![byte; width]).into_iter())
+    };
+    [
+        (Arc::new(Float64Array::from(doubles.to_vec())), OF_DOUBLES),
+        (Arc::new(Int64Array::from(integers.to_vec())), OF_INTEGERS),
+        (Arc::new(arrow_array::UInt32Array::from(short.to_vec())), OF_SHORT_INTEGERS),
+        (Arc::new(ids(16).unwrap()), OF_IDS),
+        (Arc::new(ids(8).unwrap()), OF_IDS),
+    ]
+}
+
+/// zstd stores such short pages as they are, so the flips reach the decoders.
+#[test]
+fn each_form_returns_extreme_values_and_survives_each_flipped_bit() {
+    for (column, forms) in extreme_columns() {
+        for &form in forms {
+            let chunk = pack(&column, 4, &mut Choice(Some(Chosen { form, bytes: 0, chunks_left: 0 })));
+            assert!(chunk.metadata.encodings().any(|encoding| encoding == form.encoding), "{form:?}");
+            assert_read_back(&chunk, &column);
+            let whole = &chunk.bytes.ranges[0].1;
+            for bit in 0..whole.len() * 8 {
+                let mut bytes = whole.to_vec();
+                bytes[bit / 8] ^= 1 << (bit % 8);
+                for only in [None, Some(&[0, 3, 6][..])] {
+                    let found = FlatColumn { chunk: &bytes, only, ..flat(&chunk, &column) }.read(None);
+                    let wanted = only.map_or(column.len(), <[usize]>::len);
+                    assert!(found.iter().all(|found| found.len() == wanted), "{form:?}, bit {bit}");
+                }
+            }
+        }
+    }
+}
+
 /// Texts that begin alike, down to half a character. Some are equal, some are the prefix alone, and some are missing.
 fn texts() -> impl Strategy<Value = Vec<Option<String>>> {
     let prefix = prop_oneof![".{0,6}", ".{100,200}"];
@@ -188,6 +227,10 @@ proptest! {
             *place.get_mut(&mut bytes) ^= bits;
             let changed = FlatColumn { chunk: &bytes, ..flat(&chunk, &column) };
             prop_assert!(changed.read(None).iter().all(|found| found.len() == column.len()));
+            let only = [0, column.len() - 1];
+            let only = &only[..column.len().min(2)];
+            let picked = FlatColumn { only: Some(only), ..changed }.read(None);
+            prop_assert!(picked.iter().all(|found| found.len() == only.len()));
             prop_assert!(changed.equal_to(&["a".into()]).iter().all(|found| found.len() == column.len()));
         }
     }
