@@ -216,6 +216,22 @@ impl Part {
         Ok(())
     }
 
+    /// Like [`Part::verify`], and also decodes each section of the index that has a version. A section of another version
+    /// has the right checksum, but is of no use.
+    pub(crate) fn verify_with_versions(&self) -> Result<(), PartError> {
+        self.verify()?;
+        let contents = self.contents()?;
+        contents.shapes()?;
+        contents.forms()?;
+        for group in 0..contents.groups.len() {
+            contents.message_words(group)?;
+            contents.value_words(group)?;
+            contents.letters(group)?;
+            contents.value_letters(group)?;
+        }
+        Ok(())
+    }
+
     /// Damage to the index that queries can work around: they take longer and return the same results.
     pub fn index_damage(&self) -> Option<&str> {
         self.index_damage.get().map(String::as_str)

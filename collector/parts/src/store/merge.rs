@@ -30,7 +30,7 @@ pub enum MergeOutcome {
         /// What is wrong with it.
         reason: String,
     },
-    /// An input was quarantined during the merge. Nothing else has changed.
+    /// An input was quarantined during the merge, or its index was found damaged. Nothing else has changed.
     Overtaken,
     /// A merge is due but not urgent, and the memory budget cannot cover it at the moment.
     Postponed,
@@ -225,8 +225,11 @@ impl<K: PartKind> Store<K> {
             Err(MergeFailure::Stopped) => Ok(MergeOutcome::Stopped),
             Err(MergeFailure::Output(error)) => Err(error.into()),
             Err(MergeFailure::Input { number, class, what }) => {
-                let part = running.inputs[number].id();
+                let input = &running.inputs[number];
+                let part = input.id();
                 match class {
+                    // Queries can do without that section of its index. The next merge leaves the part out.
+                    ErrorClass::Corrupt if K::index_damage(input.part()).is_some() => Ok(MergeOutcome::Overtaken),
                     ErrorClass::Corrupt => Ok(MergeOutcome::Damaged { part, reason: what }),
                     _ => Err(StoreError::Unread { part, what }),
                 }

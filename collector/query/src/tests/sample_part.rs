@@ -293,6 +293,39 @@ fn answers_as_it_did(sample: &str) {
     assert!(found.len() == 60 && want.len() == 54 && want.iter().all(|line| found.contains(line)));
 }
 
+/// The sections of these indexes have the right checksums, and versions that are no longer read.
+#[test]
+fn indexes_of_an_earlier_version_are_done_without_and_rebuilt() {
+    let disk = load_from("part-2-earlier-index");
+    let want = fs::read_to_string(folder("part-2").join("answers.txt")).unwrap();
+    let check = |is_damaged: bool| {
+        let store = open(&disk);
+        assert_eq!(answers(&store), want);
+        assert!(store.snapshot(TENANT).parts().iter().all(|part| part.part().index_damage().is_some() == is_damaged));
+    };
+    check(true);
+    let shared: Arc<dyn Disk> = Arc::new(disk.clone());
+    let report = RecordStore::rebuild_indexes(model::Signal::Logs, &shared, Path::new(DIR)).unwrap().unwrap();
+    assert_eq!((report.whole, report.rebuilt.len(), report.damaged.len()), (0, 3, 0));
+    check(false);
+}
+
+#[test]
+fn a_merge_that_meets_an_index_of_an_earlier_version_leaves_the_part_in_use() {
+    let store = open(&load_from("part-2-earlier-index"));
+    for position in 11..19 {
+        let batch = log_batch_of(&(0..48).map(|number| sample_record(number, false)).collect::<Vec<Record>>());
+        let records = NewRecords { tenant: TENANT, position, received: NOW, batch, ordinals: None, reservation: None };
+        store.append(vec![records]);
+        assert!(store.freeze());
+        store.seal().unwrap();
+    }
+    let merge = || store.parts().merge(NOW.saturating_add(DAY * 2), &|| false).unwrap();
+    assert_eq!(merge(), MergeOutcome::Overtaken);
+    assert!(matches!(merge(), MergeOutcome::Merged(_)));
+    assert_eq!(store.part_stats().records, 60 + 8 * 48);
+}
+
 /// The sample stays what it is for: each file says the version that it is of, and nothing in it is damaged.
 #[test]
 fn the_samples_are_sound_and_small() {

@@ -24,8 +24,9 @@ pub struct RebuildReport {
 }
 
 impl RebuildReport {
-    /// Verifies each part of the store in `dir` and rebuilds those with a damaged index; `None` when there is no store. No
-    /// other process may use it meanwhile. After an error the parts rebuilt so far stay, and a retry continues with the rest.
+    /// Verifies each part of the store in `dir` and rebuilds those whose index is damaged or of another version; `None` when
+    /// there is no store. No other process may use it meanwhile. After an error the parts rebuilt so far stay, and a retry
+    /// continues with the rest.
     pub fn run(
         disk: &Arc<dyn Disk>,
         dir: &Path,
@@ -46,7 +47,8 @@ impl PartStore {
         let Some(mut durable) = self.durable() else { return Ok(report) };
         let state = self.state();
         for entry in state.parts() {
-            let is_intact = || LivePart::open(&self.kind, &durable.dir, entry.clone()).part().verify().is_ok();
+            let is_intact =
+                || LivePart::open(&self.kind, &durable.dir, entry.clone()).part().verify_with_versions().is_ok();
             if state.is_live(entry.id) && is_intact() {
                 report.whole += 1;
                 continue;
