@@ -4,6 +4,9 @@
 //! the write ends, and all senders would stall for the rest of that time. So during a write, requests are admitted at a
 //! rate that fills the next head just as the write ends: many short waits instead of one long one.
 //!
+//! Senders that outrun the store writer wait whatever memory they get, so the next head then grows only to a third. A load
+//! that the store can sustain gets a whole head, and does not notice a write.
+//!
 //! Small requests of a low-volume tenant never wait ([`Pacer::exempts`]), since they are not what fills the head.
 //!
 //! Decides only; the caller waits. Start at [`Pacer::wait`].
@@ -23,6 +26,10 @@ const NEWEST_SHARE: f64 = 0.5;
 const OVERTIME_SHARE: f64 = 0.1;
 /// The free space in a head counts as at least this share of it, so that waits stay finite.
 const LAST_SHARE: f64 = 0.05;
+/// The share of a head that may arrive during a write that began under overload.
+const OVERLOAD_SHARE: f64 = 1.0 / 3.0;
+/// The weight of one request in the moving average that detects overload.
+const REQUEST_SHARE: f64 = 1.0 / 16.0;
 /// A request is small when a head takes this many of them: 176 KiB with the default head.
 const SMALL_REQUESTS_PER_HEAD: u64 = 512;
 /// The exempt bytes of one tenant in a second, and of all tenants, counted in the largest small requests.
@@ -40,6 +47,8 @@ pub(crate) struct StoreState {
     pub(crate) head_bytes: f64,
     /// The limit for that memory.
     pub(crate) head_bytes_max: f64,
+    /// Many acknowledged requests wait for the store writer.
+    pub(crate) is_writer_behind: bool,
 }
 
 /// Schedules requests one after the other.
@@ -59,6 +68,8 @@ struct PacerState {
     writing: Option<(f64, Duration)>,
     /// How fast heads are written.
     bytes_per_second: Option<f64>,
+    /// The share of recent requests that found the store writer behind. It stands still during a write.
+    behind_share: f64,
     /// When the next request may proceed.
     next_at: Duration,
     exempt: ExemptBytes,
@@ -98,7 +109,8 @@ impl Pacer {
         let Some((writing_bytes, since)) = state.writing else { return Duration::ZERO };
         let whole = writing_bytes / state.bytes_per_second.unwrap_or(FIRST_BYTES_PER_SECOND);
         let left = (whole - now.saturating_sub(since).as_secs_f64()).max(whole * OVERTIME_SHARE);
-        let space = (store.head_bytes_max - store.head_bytes).max(store.head_bytes_max * LAST_SHARE);
+        let allowed = store.head_bytes_max * if state.behind_share > 0.5 { OVERLOAD_SHARE } else { 1.0 };
+        let space = (allowed - store.head_bytes).max(allowed * LAST_SHARE);
         let takes = bytes * state.growth.unwrap_or(FIRST_GROWTH) / space * left;
         let begin = state.next_at.max(now);
         state.next_at = begin + Duration::try_from_secs_f64(takes).unwrap_or_default();
@@ -114,6 +126,9 @@ impl PacerState {
         if is_written && let Some((bytes, since)) = self.writing.take() {
             let newest = bytes / now.saturating_sub(since).as_secs_f64().max(0.001);
             self.bytes_per_second = Some(averaged(self.bytes_per_second, newest));
+        }
+        if !store.is_sealing {
+            self.behind_share += (f64::from(store.is_writer_behind) - self.behind_share) * REQUEST_SHARE;
         }
         if store.is_sealing && self.writing.is_none() {
             self.writing = Some((last.head_bytes.max(1.0), now));

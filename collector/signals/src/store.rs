@@ -130,19 +130,11 @@ impl RecordStore {
         self.parts.freeze(writing.next)
     }
 
-    /// The memory that the active head may take while a head is sealed, when heads are sealed at `head_bytes`.
-    ///
-    /// Both together stay within four thirds of a head, unless the frozen one has grown far beyond its size.
-    pub fn growing_bytes_max(&self, head_bytes: u64) -> u64 {
-        let frozen_bytes = self.stats().memory_bytes.saturating_sub(self.parts.active_stats().memory_bytes);
-        head_bytes.saturating_add(head_bytes / 3).saturating_sub(frozen_bytes).clamp(head_bytes.div_ceil(4), head_bytes)
-    }
-
-    /// True while a frozen head is being sealed and the active one has reached [`RecordStore::growing_bytes_max`].
+    /// True while a frozen head is being sealed and the active one has reached `head_bytes`.
     ///
     /// False after a failed seal: a sender would then wait for a broken disk, not for work in progress.
     pub fn is_sealing_behind(&self, head_bytes: u64) -> bool {
-        self.parts.is_sealing() && self.parts.active_stats().memory_bytes >= self.growing_bytes_max(head_bytes)
+        self.parts.is_sealing() && self.parts.active_stats().memory_bytes >= head_bytes
     }
 
     /// The records and their parts.

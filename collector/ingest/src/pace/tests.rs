@@ -14,11 +14,12 @@ struct Store {
     head_mib: u64,
     sealed: u64,
     written_at: Option<Duration>,
+    is_writer_behind: bool,
 }
 
 impl Store {
     fn new(write: Duration) -> Store {
-        Store { pacer: Pacer::default(), write, head_mib: 0, sealed: 0, written_at: None }
+        Store { pacer: Pacer::default(), write, head_mib: 0, sealed: 0, written_at: None, is_writer_behind: false }
     }
 
     /// A request of 1 MiB comes. `None` when there is no room for it at all.
@@ -35,6 +36,7 @@ impl Store {
             sealed: self.sealed,
             head_bytes: bytes(self.head_mib),
             head_bytes_max: bytes(HEAD_MIB),
+            is_writer_behind: self.is_writer_behind,
         };
         if self.head_mib >= HEAD_MIB {
             return None;
@@ -98,4 +100,22 @@ fn a_tenant_that_sends_little_does_not_wait_behind_one_that_floods() {
     assert!(exempts(17, 1_000, 0), "another tenant");
     assert_eq!((18..1_000).filter(|tenant| exempts(*tenant, 1_000, 0)).count(), 11, "all tenants together");
     assert!(exempts(16, 100, 1), "the next second");
+}
+
+#[test]
+fn a_sustainable_load_never_waits_for_a_write() {
+    let mut store = Store::new(at(1_000));
+    // Two thirds of the speed of writes.
+    assert!((0..10 * HEAD_MIB).all(|request| store.wait(at(request * 47)) == Some(Duration::ZERO)));
+}
+
+#[test]
+fn under_overload_the_next_head_grows_to_a_third_during_a_write() {
+    let mut store = Store { is_writer_behind: true, ..Store::new(at(1_000)) };
+    let (mut now, mut most_mib) = (Duration::ZERO, 0);
+    while store.sealed < 5 {
+        now += store.wait(now).unwrap_or_default().max(at(2));
+        most_mib = most_mib.max(if store.written_at.is_some() { store.head_mib } else { 0 });
+    }
+    assert!((HEAD_MIB / 4..HEAD_MIB / 2).contains(&most_mib), "{most_mib} MiB");
 }

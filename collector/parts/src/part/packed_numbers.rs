@@ -119,10 +119,12 @@ fn read_through<V: Copy>(bytes: &[u8], count: usize, limit: i32, of: impl Fn(i32
 
 /// `count` numbers of 64 bits, by their differences.
 pub(crate) fn read_deltas(bytes: &[u8], count: usize) -> Result<Vec<u64>, Unfamiliar> {
-    read_leading_deltas(bytes, count).map(|(numbers, _)| numbers)
+    let (mut numbers, _) = read_leading_deltas(bytes, count)?;
+    numbers.resize(count, numbers.last().copied().unwrap_or_default());
+    Ok(numbers)
 }
 
-/// Like [`read_deltas`]; also returns the bytes after the numbers.
+/// Like [`read_deltas`], but may leave out repeats of the last number at the end. Also returns the bytes after the numbers.
 pub(crate) fn read_leading_deltas(bytes: &[u8], count: usize) -> Result<(Vec<u64>, &[u8]), Unfamiliar> {
     let (block, bytes) = read_varint(bytes)?;
     let (minis, bytes) = read_varint(bytes)?;
@@ -140,15 +142,17 @@ pub(crate) fn read_leading_deltas(bytes: &[u8], count: usize) -> Result<(Vec<u64
     let mut numbers = Vec::with_capacity(count + mini);
     let mut last = unzigzag(first).cast_unsigned();
     numbers.push(last);
-    while numbers.len() < count {
+    let mut repeats = 0;
+    while numbers.len() + repeats < count {
         let (least, rest) = read_varint(bytes)?;
         let least = unzigzag(least).cast_unsigned();
         let (widths, rest) = rest.split_at_checked(minis).ok_or(Unfamiliar)?;
         bytes = rest;
         if least == 0 && widths.iter().all(|width| *width == 0) {
-            numbers.resize(count.min(numbers.len() + block), last);
+            repeats += block;
             continue;
         }
+        numbers.resize(numbers.len() + std::mem::take(&mut repeats), last);
         for width in widths {
             if numbers.len() >= count {
                 break;

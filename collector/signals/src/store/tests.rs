@@ -167,7 +167,7 @@ fn a_repeated_stream_is_held_and_charged_once() {
 }
 
 #[test]
-fn the_head_that_grows_during_a_seal_shares_its_memory_with_the_frozen_one() {
+fn sealing_is_behind_once_the_next_head_is_full_too() {
     let dir = tempfile::tempdir().unwrap();
     let store = RecordStore::open(Signal::Logs, Arc::new(basics::OsDisk), dir.path()).unwrap();
     let fill_to = |bytes: u64| {
@@ -177,11 +177,10 @@ fn the_head_that_grows_during_a_seal_shares_its_memory_with_the_frozen_one() {
     };
     fill_to(600_000);
     assert!(store.freeze());
-    fill_to(750_000);
+    fill_to(1_100_000);
     assert!(!store.is_sealing_behind(600_000));
-    fill_to(800_000);
+    fill_to(1_250_000);
     assert!(store.is_sealing_behind(600_000));
-    assert!(!store.is_sealing_behind(1_200_000), "a head that was frozen early leaves more");
     store.seal().unwrap();
     assert!(!store.is_sealing_behind(600_000));
 }

@@ -58,6 +58,12 @@ impl<'a> EqualTexts<'a> {
         }
         let texts = Prefixed::read(page, count)?;
         for suffix in occurring.iter().filter_map(|wanted| wanted.strip_prefix(texts.prefix)) {
+            if let Some(length) = texts.common_length().filter(|length| *length > 0) {
+                if length == suffix.len() {
+                    flag_aligned(texts.bytes, suffix, &mut flags);
+                }
+                continue;
+            }
             let wanted = Wanted::new(suffix);
             for (flag, suffix) in flags.iter_mut().zip(texts.suffixes()) {
                 if wanted.is_at(texts.bytes, suffix) {
@@ -105,6 +111,17 @@ impl Gather for EqualTexts<'_> {
 
     fn finish(mut self: Box<Self>) -> Result<ArrayRef, Unfamiliar> {
         Ok(Arc::new(BooleanArray::new(self.found.finish(), None)))
+    }
+}
+
+/// Flags the places of `wanted` among concatenated texts of its length, which is not zero.
+fn flag_aligned(texts: &[u8], wanted: &[u8], flags: &mut [bool]) {
+    let (finder, mut place) = (memmem::Finder::new(wanted), 0);
+    while let Some(found) = texts.get(place * wanted.len()..).and_then(|rest| finder.find(rest)) {
+        place += found / wanted.len();
+        // An occurrence may also span two texts.
+        flags[place] |= found % wanted.len() == 0;
+        place += 1;
     }
 }
 

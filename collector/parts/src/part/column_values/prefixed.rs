@@ -14,8 +14,11 @@ const SHORT_BYTES: usize = 16;
 #[derive(Debug)]
 pub(super) struct Prefixed<'a> {
     pub(super) prefix: &'a [u8],
-    /// Their sum is the length of `bytes`.
+    count: usize,
+    /// The lengths of the first suffixes.
     lengths: Vec<u64>,
+    /// The length of each further one. All lengths add up to that of `bytes`.
+    further: u64,
     /// All suffixes.
     pub(super) bytes: &'a [u8],
 }
@@ -25,15 +28,17 @@ impl<'a> Prefixed<'a> {
     pub(super) fn read(page: &'a [u8], count: usize) -> Result<Prefixed<'a>, Unfamiliar> {
         let (prefix_bytes, rest) = read_prefix_length(page, count)?;
         let (mut lengths, rest) = read_leading_deltas(rest, count)?;
+        let further = lengths.last().copied().unwrap_or_default();
         // The first text is whole.
         let first = lengths.first_mut().ok_or(Unfamiliar)?;
         *first = first.checked_sub(prefix_bytes as u64).ok_or(Unfamiliar)?;
         let (prefix, bytes) = rest.split_at_checked(prefix_bytes).ok_or(Unfamiliar)?;
         let (sum, any) = lengths.iter().fold((0u64, 0), |(sum, any), length| (sum.wrapping_add(*length), any | length));
+        let sum = sum.saturating_add(further.saturating_mul(count.saturating_sub(lengths.len()) as u64));
         if any > u64::from(u32::MAX) || sum != bytes.len() as u64 {
             return Err(Unfamiliar);
         }
-        Ok(Prefixed { prefix, lengths, bytes })
+        Ok(Prefixed { prefix, count, lengths, further, bytes })
     }
 
     /// Appends all texts, each with its prefix.
@@ -44,7 +49,7 @@ impl<'a> Prefixed<'a> {
         let mut padded = self.prefix.to_vec();
         padded.extend([0; SHORT_BYTES]);
         let mut at = out.len();
-        let end = at + self.lengths.len() * self.prefix.len() + self.bytes.len();
+        let end = at + self.count * self.prefix.len() + self.bytes.len();
         out.resize(end + SHORT_BYTES, 0);
         let mut put = |from: &[u8], length: usize| {
             // A copy of a fixed length needs no call. The next one overwrites what was too much.
@@ -61,10 +66,16 @@ impl<'a> Prefixed<'a> {
         out.truncate(end);
     }
 
+    /// The length of all suffixes, if they have the same, as ids do.
+    pub(super) fn common_length(&self) -> Option<usize> {
+        usize::try_from(self.further).ok().filter(|_| self.lengths.iter().all(|length| *length == self.further))
+    }
+
     /// Where each suffix is in `bytes`.
     pub(super) fn suffixes(&self) -> impl Iterator<Item = std::ops::Range<usize>> {
         let mut end = 0;
-        self.lengths.iter().map(move |length| {
+        (0..self.count).map(move |place| {
+            let length = self.lengths.get(place).unwrap_or(&self.further);
             let start = end;
             end += usize::try_from(*length).unwrap_or_default();
             start..end

@@ -185,7 +185,15 @@ fn texts() -> impl Strategy<Value = Vec<Option<String>>> {
     let varied = varied.prop_map(|(prefix, suffixes)| {
         suffixes.into_iter().map(|suffix| Some(format!("{prefix}{}", suffix?))).collect()
     });
-    prop_oneof![1 => few, 3 => varied]
+    // Ids of one length, which also occur across the border of two. One of another length may follow a long run of them.
+    let ids = prop::collection::vec(prop::option::weighted(0.9, "[ab]{12}"), 400..500);
+    let ids = (ids, "[ab]{11,12}", "(id-)?").prop_map(|(ids, last, prefix)| {
+        let repeating = [Some("a".repeat(11) + "b"), Some("b".repeat(12)), Some("b".repeat(12))];
+        let all = ids.into_iter().zip(repeating.into_iter().cycle()).enumerate();
+        let all = all.map(|(place, (id, repeating))| if place % 50 < 3 { repeating } else { id });
+        all.chain([Some(last)]).map(|id| Some(format!("{prefix}{}", id?))).collect()
+    });
+    prop_oneof![1 => few, 3 => varied, 3 => ids]
 }
 
 proptest! {
