@@ -182,21 +182,14 @@ impl Ingest {
     /// A store that cannot write to disk at all does not slow senders: acknowledged data is safe in the log, and the
     /// memory budget decides when to refuse.
     pub fn is_store_behind(&self) -> bool {
+        // During a replay requests wait behind it, up to their share of the memory budget.
+        let queued_bytes = if self.is_replaying() { 0 } else { self.log.queue.bytes(self.signal) };
         let limit_bytes = self.budget.limit_bytes();
-        let is_queue_long = self.queued_bytes() >= self.queued_bytes_max();
+        let is_queue_long = queued_bytes >= QUEUE_BYTES.min(limit_bytes / QUEUE_SHARE_OF_BUDGET);
         // A seal that is under way frees memory soon, so senders wait for it instead of being refused.
         let is_sealing = self.pace.as_ref().is_some_and(|pace| pace.store.parts().is_sealing());
         let is_memory_short = self.budget.free_bytes() < limit_bytes / HOLD_BACK_SHARE_OF_BUDGET;
         is_queue_long || (is_sealing && is_memory_short) || self.is_sealing_behind()
-    }
-
-    /// During a replay requests wait behind it, up to their share of the memory budget, and do not count.
-    fn queued_bytes(&self) -> u64 {
-        if self.is_replaying() { 0 } else { self.log.queue.bytes(self.signal) }
-    }
-
-    fn queued_bytes_max(&self) -> u64 {
-        QUEUE_BYTES.min(self.budget.limit_bytes() / QUEUE_SHARE_OF_BUDGET)
     }
 
     pub(crate) fn is_sealing_behind(&self) -> bool {
@@ -214,7 +207,6 @@ impl Ingest {
             sealed: store.sealed(),
             head_bytes: counted(store.parts().active_stats().memory_bytes),
             head_bytes_max: counted(*head_bytes),
-            is_writer_behind: self.queued_bytes() >= self.queued_bytes_max() / 2,
         };
         let now = self.log.clock.monotonic();
         let wait = pacer.wait(bytes, state, now);

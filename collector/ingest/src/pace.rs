@@ -4,8 +4,8 @@
 //! the write ends, and all senders would stall for the rest of that time. So during a write, requests are admitted at a
 //! rate that fills the next head just as the write ends: many short waits instead of one long one.
 //!
-//! Senders that outrun the store writer wait whatever memory they get, so the next head then grows only to a third. A load
-//! that the store can sustain gets a whole head, and does not notice a write.
+//! Senders that fill heads about as fast as they are written wait whatever memory they get, so the next head then grows only
+//! to a third. A lower load gets a whole head, and does not notice a write.
 //!
 //! Small requests of a low-volume tenant never wait ([`Pacer::exempts`]), since they are not what fills the head.
 //!
@@ -28,8 +28,8 @@ const OVERTIME_SHARE: f64 = 0.1;
 const LAST_SHARE: f64 = 0.05;
 /// The share of a head that may arrive during a write that began under overload.
 const OVERLOAD_SHARE: f64 = 1.0 / 3.0;
-/// The weight of one request in the moving average that detects overload.
-const REQUEST_SHARE: f64 = 1.0 / 16.0;
+/// Overload begins when the second half of a head arrives at this share of the speed of writes.
+const OVERLOAD_SPEED: f64 = 0.8;
 /// A request is small when a head takes this many of them: 176 KiB with the default head.
 const SMALL_REQUESTS_PER_HEAD: u64 = 512;
 /// The exempt bytes of one tenant in a second, and of all tenants, counted in the largest small requests.
@@ -47,8 +47,6 @@ pub(crate) struct StoreState {
     pub(crate) head_bytes: f64,
     /// The limit for that memory.
     pub(crate) head_bytes_max: f64,
-    /// Many acknowledged requests wait for the store writer.
-    pub(crate) is_writer_behind: bool,
 }
 
 /// Schedules requests one after the other.
@@ -68,8 +66,10 @@ struct PacerState {
     writing: Option<(f64, Duration)>,
     /// How fast heads are written.
     bytes_per_second: Option<f64>,
-    /// The share of recent requests that found the store writer behind. It stands still during a write.
-    behind_share: f64,
+    /// When the active head became half full.
+    half_full_at: Option<Duration>,
+    /// The last write began under overload.
+    is_overloaded: bool,
     /// When the next request may proceed.
     next_at: Duration,
     exempt: ExemptBytes,
@@ -108,11 +108,11 @@ impl Pacer {
         state.taken_bytes += bytes;
         let Some((writing_bytes, since)) = state.writing else { return Duration::ZERO };
         let whole = writing_bytes / state.bytes_per_second.unwrap_or(FIRST_BYTES_PER_SECOND);
-        let left = (whole - now.saturating_sub(since).as_secs_f64()).max(whole * OVERTIME_SHARE);
-        let allowed = store.head_bytes_max * if state.behind_share > 0.5 { OVERLOAD_SHARE } else { 1.0 };
-        let space = (allowed - store.head_bytes).max(allowed * LAST_SHARE);
-        let takes = bytes * state.growth.unwrap_or(FIRST_GROWTH) / space * left;
         let begin = state.next_at.max(now);
+        let left = (whole - begin.saturating_sub(since).as_secs_f64()).max(whole * OVERTIME_SHARE);
+        let allowed = store.head_bytes_max * if state.is_overloaded { OVERLOAD_SHARE } else { 1.0 };
+        let space = (allowed - store.head_bytes).max(store.head_bytes_max * LAST_SHARE);
+        let takes = bytes * state.growth.unwrap_or(FIRST_GROWTH) / space * left;
         state.next_at = begin + Duration::try_from_secs_f64(takes).unwrap_or_default();
         begin - now
     }
@@ -122,13 +122,11 @@ impl PacerState {
     /// Updates the estimates from what has changed since the last request.
     fn observe(&mut self, store: StoreState, now: Duration) {
         let last = self.last.replace(store).unwrap_or(store);
+        let half_bytes = store.head_bytes_max / 2.0;
         let is_written = store.sealed != last.sealed || !store.is_sealing;
         if is_written && let Some((bytes, since)) = self.writing.take() {
             let newest = bytes / now.saturating_sub(since).as_secs_f64().max(0.001);
             self.bytes_per_second = Some(averaged(self.bytes_per_second, newest));
-        }
-        if !store.is_sealing {
-            self.behind_share += (f64::from(store.is_writer_behind) - self.behind_share) * REQUEST_SHARE;
         }
         if store.is_sealing && self.writing.is_none() {
             self.writing = Some((last.head_bytes.max(1.0), now));
@@ -137,6 +135,12 @@ impl PacerState {
             }
             self.taken_bytes = 0.0;
             self.next_at = now;
+            let speed = OVERLOAD_SPEED * self.bytes_per_second.unwrap_or(FIRST_BYTES_PER_SECOND);
+            let is_fast = |since| last.head_bytes - half_bytes > speed * now.saturating_sub(since).as_secs_f64();
+            self.is_overloaded = self.half_full_at.take().is_some_and(is_fast);
+        }
+        if store.head_bytes >= half_bytes {
+            self.half_full_at.get_or_insert(now);
         }
     }
 }

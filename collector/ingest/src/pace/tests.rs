@@ -14,12 +14,11 @@ struct Store {
     head_mib: u64,
     sealed: u64,
     written_at: Option<Duration>,
-    is_writer_behind: bool,
 }
 
 impl Store {
     fn new(write: Duration) -> Store {
-        Store { pacer: Pacer::default(), write, head_mib: 0, sealed: 0, written_at: None, is_writer_behind: false }
+        Store { pacer: Pacer::default(), write, head_mib: 0, sealed: 0, written_at: None }
     }
 
     /// A request of 1 MiB comes. `None` when there is no room for it at all.
@@ -36,7 +35,6 @@ impl Store {
             sealed: self.sealed,
             head_bytes: bytes(self.head_mib),
             head_bytes_max: bytes(HEAD_MIB),
-            is_writer_behind: self.is_writer_behind,
         };
         if self.head_mib >= HEAD_MIB {
             return None;
@@ -81,9 +79,9 @@ fn the_wait_for_the_disk_is_shared_out_among_all_senders() {
         let begin = at(40_000) * u32::try_from(round).unwrap();
         flood(&mut store, 4, begin);
         let (longest, taken) = flood(&mut store, 4, begin + at(20_000));
-        // Each of four waits for the requests of the three others, and not for a whole head.
-        let fair = at(write) * 4 / 32;
-        assert!(longest <= fair * 3, "{longest:?} where {fair:?} is fair, {write} ms a head");
+        // Each of four waits for the requests of the three others, and not for a whole head. A third of one arrives in a write.
+        let fair = at(write) * 4 * 3 / 32;
+        assert!(longest <= fair * 2, "{longest:?} where {fair:?} is fair, {write} ms a head");
         // The disk has always something to do.
         let possible = 20_000 / write * HEAD_MIB;
         assert!(taken >= usize::try_from(possible * 8 / 10).unwrap(), "{taken} of {possible}, {write} ms a head");
@@ -111,7 +109,7 @@ fn a_sustainable_load_never_waits_for_a_write() {
 
 #[test]
 fn under_overload_the_next_head_grows_to_a_third_during_a_write() {
-    let mut store = Store { is_writer_behind: true, ..Store::new(at(1_000)) };
+    let mut store = Store::new(at(1_000));
     let (mut now, mut most_mib) = (Duration::ZERO, 0);
     while store.sealed < 5 {
         now += store.wait(now).unwrap_or_default().max(at(2));
