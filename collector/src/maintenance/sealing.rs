@@ -3,7 +3,7 @@
 use basics::MIB;
 use std::time::Duration;
 
-/// A head of records is sealed at this fraction of the memory budget. There are two such stores, and each has a smaller second head while
+/// A head of records is sealed at this fraction of the memory budget. There are two such stores, and each has a second head while
 /// it seals.
 const RECORDS_SHARE_OF_BUDGET: u64 = 8;
 /// A head of metrics is sealed when its samples take this fraction of the memory budget.
