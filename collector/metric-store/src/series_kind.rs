@@ -44,8 +44,8 @@ pub(crate) struct SeriesKind {
 }
 
 impl SeriesKind {
-    pub(crate) fn new(disk: Arc<dyn Disk>, settings: MetricStoreSettings, hash: LabelHash) -> SeriesKind {
-        let context = Arc::new(SeriesContext::new(disk, settings.kept_bytes, hash));
+    pub(crate) fn new(settings: MetricStoreSettings, hash: LabelHash) -> SeriesKind {
+        let context = Arc::new(SeriesContext::new(settings.kept_bytes, hash));
         SeriesKind { settings: settings.parts, context, order: Mutex::default(), hurried: AtomicU64::new(0) }
     }
 
@@ -65,8 +65,8 @@ impl PartKind for SeriesKind {
     const FORMAT: PartFormat = SERIES_FORMAT;
     const MERGE_POLICY: MergePolicy = MergePolicy::SERIES;
 
-    fn open_part(&self, _disk: &Arc<dyn Disk>, dir: PathBuf, files: PartFiles) -> SeriesPart {
-        self.context.part(dir, files)
+    fn open_part(&self, disk: &Arc<dyn Disk>, dir: PathBuf, files: PartFiles) -> SeriesPart {
+        self.context.part(disk.clone(), dir, files)
     }
 
     fn verify(part: &LiveSeriesPart) -> Result<Option<String>, PartError> {

@@ -71,7 +71,7 @@ impl MetricStore {
         budget: &MemoryBudget,
     ) -> Result<MetricStore, MetricStoreError> {
         let hash = LabelHash::default();
-        let kind = SeriesKind::new(disk.clone(), settings, hash.clone());
+        let kind = SeriesKind::new(settings, hash.clone());
         let store = Store::open_kind(kind, Head::new(budget), disk.clone(), dir)?.with_tombstones()?.charging(budget);
         let (refused_series, refused_samples) = (AtomicU64::new(0), AtomicU64::new(0));
         Ok(MetricStore { store, disk, dir: dir.to_path_buf(), hash, refused_series, refused_samples })
@@ -80,7 +80,7 @@ impl MetricStore {
     /// Checks the store in `dir`, which is not in use; see [`StoreCheck::of_kind`].
     pub fn check(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Option<StoreCheck>, MetricStoreError> {
         let settings = MetricStoreSettings { kept_bytes: 0, ..MetricStoreSettings::default() };
-        Ok(StoreCheck::of_kind(&SeriesKind::new(disk.clone(), settings, LabelHash::default()), disk, dir)?)
+        Ok(StoreCheck::of_kind(&SeriesKind::new(settings, LabelHash::default()), disk, dir)?)
     }
 
     /// Merges, expiry and quarantine of its parts.

@@ -29,6 +29,7 @@ mod merge;
 pub mod merge_plan;
 mod overhang;
 mod part;
+mod peer;
 pub mod retention;
 pub mod series;
 mod store;
@@ -45,10 +46,11 @@ pub use part::{
     PieceSummary, Rollup, RollupPiece, RollupSlot, StoredGroup, StringColumn, Summaries, Summarizer, TableReader,
     TableWriter, WrittenPart, write_part,
 };
+pub use peer::{Missing, MissingData, Peer, ReplicaList, Replicas};
 pub use store::{
     DeletedRecords, DeletedSeries, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport,
-    MergedPart, PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, SealReport, SealWriter,
-    SeriesTombstones, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot, TenantView, orphan_tombstones,
+    MergedPart, PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts, SealReport, SealWriter,
+    SeriesTombstones, SideFiles, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot, TenantView, orphan_tombstones,
     prepare_tombstones, tombstone_files,
 };
 

@@ -123,6 +123,18 @@ impl Manifest {
     }
 }
 
+impl ManifestState {
+    /// The state as the manifest's file holds it, without the frame and the checksum of that file.
+    pub fn encode(&self) -> Vec<u8> {
+        layout::encode(self)
+    }
+
+    /// Reads what [`ManifestState::encode`] wrote. The error says which rule the bytes break.
+    pub fn decode(bytes: &[u8]) -> Result<ManifestState, String> {
+        layout::decode(bytes)
+    }
+}
+
 fn decode(bytes: &[u8], dir: &Path) -> Result<ManifestState, ManifestError> {
     Ok(layout::decode(bytes).map_err(|reason| StateError::damaged(&dir.join(NAME), reason))?)
 }

@@ -28,6 +28,7 @@ mod lifecycle;
 mod live_part;
 mod merge;
 mod records;
+mod remote;
 mod remove_expired;
 mod seal;
 mod tombstones;
@@ -43,14 +44,15 @@ pub use lifecycle::Lifecycle;
 pub use live_part::LivePart;
 pub use merge::{MergeJob, MergeOutcome, MergeReport, MergedPart};
 pub use records::{DeletedRecords, PartStore, RebuildReport, Records, StoreSnapshot};
+pub use remote::{RemoteFile, RemoteParts, SideFiles};
 pub use seal::{FrozenHead, SealReport, SealWriter};
 pub use tombstones::{orphan_tombstones, prepare_tombstones, tombstone_files};
 
 use crate::hidden::HiddenSequences;
 use crate::manifest::{Edit, Manifest, ManifestState, PartEntry, PartId};
-use crate::part::PartError;
 use crate::retention::{DaysLeft, RetentionRules, RetentionSettings, days_left};
 use basics::{Disk, DiskEntry, MemoryBudget, TenantId, Timestamp, carry_on};
+use remote::RemoteSlot;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -65,6 +67,8 @@ pub struct Store<K: PartKind> {
     view: RwLock<View<K>>,
     /// `None` when the store keeps everything in memory.
     on_disk: Option<(StoreDir, Mutex<Durable>)>,
+    /// Where the parts of a replica are.
+    replica_dir: Option<StoreDir>,
     /// Charged for the buffers of seals and merges.
     budget: Option<MemoryBudget>,
     retention: OnceLock<RetentionRules>,
@@ -94,6 +98,7 @@ struct View<K: PartKind> {
 struct StoreDir {
     disk: Arc<dyn Disk>,
     path: PathBuf,
+    remote: RemoteSlot,
 }
 
 /// The state that writers share. Its lock orders all changes of the manifest.
@@ -145,7 +150,7 @@ impl<K: PartKind> std::fmt::Debug for Store<K> {
 impl<K: PartKind> Store<K> {
     /// Opens the store in `path`, or creates it. Deletes the files that the manifest does not name.
     pub fn open_kind(kind: K, head: K::Head, disk: Arc<dyn Disk>, path: &Path) -> Result<Store<K>, StoreError> {
-        let dir = StoreDir { disk, path: path.to_path_buf() };
+        let dir = StoreDir::new(disk, path);
         let (manifest, state) = Manifest::open(dir.disk.clone(), path)?;
         dir.prepare(&state, K::FORMAT)?;
         K::prepare_side_files(&*dir.disk, path, &state)?;
@@ -170,6 +175,7 @@ impl<K: PartKind> Store<K> {
             kind,
             view,
             on_disk: None,
+            replica_dir: None,
             budget: None,
             retention: OnceLock::new(),
             was_split_last: AtomicBool::new(false),
@@ -347,9 +353,7 @@ impl<K: PartKind> View<K> {
 
     fn add(&mut self, part: LivePart<K::Part>) {
         let parts = Arc::make_mut(self.parts.entry(part.entry().tenant).or_default());
-        // The slices of a split part begin alike. One that was merged with a later part must stay behind the others.
-        let arrival = |part: &LivePart<K::Part>| (part.entry().sequence_min, part.entry().sequence_max);
-        let index = parts.partition_point(|other| arrival(other) <= arrival(&part));
+        let index = parts.partition_point(|other| other.arrival() <= part.arrival());
         parts.insert(index, Arc::new(part));
     }
 
@@ -379,6 +383,10 @@ impl PartStats {
 }
 
 impl StoreDir {
+    fn new(disk: Arc<dyn Disk>, path: &Path) -> StoreDir {
+        StoreDir { disk, path: path.to_path_buf(), remote: RemoteSlot::default() }
+    }
+
     fn parts_dir(&self) -> PathBuf {
         self.path.join(PARTS_DIR)
     }
@@ -390,11 +398,7 @@ impl StoreDir {
     /// Creates the directory of parts, and deletes the parts that were never committed or not fully deleted.
     fn prepare(&self, state: &ManifestState, format: PartFormat) -> Result<(), StoreError> {
         self.create(&self.parts_dir())?;
-        // This program might misread the parts of a newer one.
-        if let Some(entry) = state.parts().find(|entry| entry.min_reader > format.reader_version) {
-            let (found, known) = (entry.min_reader, format.reader_version);
-            return Err(PartError::Version { path: self.part_dir(entry.id), found, known }.into());
-        }
+        self.check_versions(state, format)?;
         for path in self.orphans(state)? {
             self.disk.remove_dir_all(&path).map_err(StoreError::disk("remove", &path))?;
         }

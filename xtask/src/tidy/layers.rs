@@ -59,6 +59,8 @@ pub(super) const CRATES: &[Placement] = &[
     placed("query", 4, Owner::Collector),
     placed("insights", 4, Owner::Collector),
     placed("rules", 4, Owner::Collector),
+    placed("bucket", 5, Owner::Collector),
+    placed("replication", 5, Owner::Collector),
     placed("receivers", 5, Owner::Collector),
     placed("forwarder", 5, Owner::Collector),
     placed("sign-in", 5, Owner::Collector),
@@ -74,8 +76,10 @@ pub(super) const CRATES: &[Placement] = &[
     placed("xtask", TOOLING, Owner::Tooling),
 ];
 
-/// The only dependencies within a layer: the query engine is a chain of three crates, and drop rules use its filters.
-const WITHIN_A_LAYER: &[(&str, &str)] = &[("query", "evaluate"), ("insights", "query"), ("ingest", "evaluate")];
+/// The only dependencies within a layer: the query engine is a chain of three crates, drop rules use its filters, and
+/// replication uses the bucket's client.
+const WITHIN_A_LAYER: &[(&str, &str)] =
+    &[("query", "evaluate"), ("insights", "query"), ("ingest", "evaluate"), ("replication", "bucket")];
 
 /// Crates, the crates that they must never depend on, and why.
 type Absence = (&'static [&'static str], &'static [&'static str], &'static str);

@@ -15,9 +15,8 @@ use model::{LabelMatcher, LabelSet, LabelTest, NAME_LABEL, SeriesError, SeriesSe
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// What the parts of a store share: the disk, the index cache and the hash of labels.
+/// What the parts of a store share: the index cache and the hash of labels.
 pub struct SeriesContext {
-    disk: Arc<dyn Disk>,
     cache: Arc<IndexCache>,
     hash: LabelHash,
 }
@@ -25,6 +24,7 @@ pub struct SeriesContext {
 /// A part on disk. Nothing of it is read before it is needed.
 pub struct SeriesPart {
     context: Arc<SeriesContext>,
+    disk: Arc<dyn Disk>,
     dir: PathBuf,
     files: PartFiles,
     contents: Cached<Contents>,
@@ -49,8 +49,8 @@ impl std::fmt::Debug for SeriesPart {
 
 impl SeriesContext {
     /// `kept_bytes` is the size of the index cache.
-    pub fn new(disk: Arc<dyn Disk>, kept_bytes: u64, hash: LabelHash) -> SeriesContext {
-        SeriesContext { disk, cache: Arc::new(IndexCache::new(kept_bytes)), hash }
+    pub fn new(kept_bytes: u64, hash: LabelHash) -> SeriesContext {
+        SeriesContext { cache: Arc::new(IndexCache::new(kept_bytes)), hash }
     }
 
     /// The hash that rows with these labels have.
@@ -59,8 +59,8 @@ impl SeriesContext {
     }
 
     /// The part in a directory, whose files are as the manifest says.
-    pub fn part(self: &Arc<Self>, dir: PathBuf, files: PartFiles) -> SeriesPart {
-        SeriesPart { context: self.clone(), dir, files, contents: Cached::default() }
+    pub fn part(self: &Arc<Self>, disk: Arc<dyn Disk>, dir: PathBuf, files: PartFiles) -> SeriesPart {
+        SeriesPart { context: self.clone(), disk, dir, files, contents: Cached::default() }
     }
 }
 
@@ -137,7 +137,7 @@ impl SeriesPart {
 
     fn open(&self) -> Result<Box<dyn DiskFile>, PartError> {
         let path = self.dir.join(SERIES_FILE);
-        let file = self.context.disk.open(&path, OpenMode::Read).map_err(PartError::disk("open", &path))?;
+        let file = self.disk.open(&path, OpenMode::Read).map_err(PartError::disk("open", &path))?;
         let (length, expected) = (file.len().map_err(PartError::disk("measure", &path))?, self.files.records.bytes);
         match length == expected {
             true => Ok(file),
@@ -148,7 +148,7 @@ impl SeriesPart {
     fn contents(&self) -> Result<Arc<Contents>, PartError> {
         self.contents.get(&self.context.cache, || {
             let path = self.dir.join(SERIES_INDEX_FILE);
-            let index = IndexReader::open(&self.context.disk, &path, self.files.index)?;
+            let index = IndexReader::open(&self.disk, &path, self.files.index)?;
             let malformed = |what: &str| PartError::malformed(&path, what);
             let texts = StoredTexts::decode(&index.required(Section::LabelTexts, 0)?, &self.context.hash);
             let texts = texts.ok_or_else(|| malformed("its texts of labels are invalid"))?;

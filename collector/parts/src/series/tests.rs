@@ -39,8 +39,8 @@ fn write(disk: &FaultyDisk, dir: &Path, all: &Everything) -> WrittenSeries {
 
 /// All rows by this crate's own reader.
 fn read(disk: &FaultyDisk, dir: &Path, written: &WrittenSeries) -> Everything {
-    let context = Arc::new(SeriesContext::new(Arc::new(disk.clone()), 1 << 20, LabelHash::default()));
-    let part = context.part(dir.to_path_buf(), written.files);
+    let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
+    let part = context.part(Arc::new(disk.clone()), dir.to_path_buf(), written.files);
     assert_eq!(part.verify().unwrap(), written.samples);
     let selection = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
     let (mut finder, mut reader) = (
@@ -131,12 +131,12 @@ proptest! {
     #[test]
     fn merged_parts_have_each_time_once_and_the_later_part_counts(parts in prop::collection::vec(everything(), 2..5)) {
         let disk = FaultyDisk::new(1);
-        let context = Arc::new(SeriesContext::new(Arc::new(disk.clone()), 1 << 20, LabelHash::default()));
+        let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
         let mut wanted: BTreeMap<(String, String), BTreeMap<i64, u64>> = BTreeMap::new();
         let mut inputs = Vec::new();
         for (number, part) in parts.iter().enumerate() {
             let dir = format!("/parts/{number}");
-            inputs.push(context.part(dir.clone().into(), write(&disk, Path::new(&dir), part).files));
+            inputs.push(context.part(Arc::new(disk.clone()), dir.clone().into(), write(&disk, Path::new(&dir), part).files));
             part.iter().for_each(|(series, samples)| wanted.entry(series.clone()).or_default().extend(samples.iter().copied()));
         }
         let wanted: Everything = wanted.into_iter().map(|(series, samples)| (series, samples.into_iter().collect())).collect();
@@ -177,8 +177,8 @@ fn an_index_of_any_bytes_is_read_without_harm() {
             let tail_at = bytes.len() - 16 - 28 * 3;
             let mut files = written.files;
             files.index.tail_crc32c = crc32c::crc32c(&bytes[tail_at..]);
-            let context = Arc::new(SeriesContext::new(Arc::new(disk.clone()), 1 << 20, LabelHash::default()));
-            let part = context.part(dir.to_path_buf(), files);
+            let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
+            let part = context.part(Arc::new(disk.clone()), dir.to_path_buf(), files);
             let selection = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
             let (Ok(mut finder), Ok(mut reader)) =
                 (part.finder(&selection, RowKinds::ALL, PartDeletes::default()), part.reader(PartDeletes::default()))
@@ -205,8 +205,8 @@ fn an_index_of_any_bytes_is_read_without_harm() {
 fn a_search_for_series_can_be_stopped_between_two_labels_of_a_row_group() {
     let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
     let all = (0..9).map(|number| (("up".to_owned(), format!("host-{number}")), vec![(1, 0)])).collect();
-    let context = Arc::new(SeriesContext::new(Arc::new(disk.clone()), 1 << 20, LabelHash::default()));
-    let part = context.part(dir.to_path_buf(), write(&disk, dir, &all).files);
+    let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
+    let part = context.part(Arc::new(disk.clone()), dir.to_path_buf(), write(&disk, dir, &all).files);
     let matchers = vec![model::LabelMatcher {
         name: "instance".into(),
         test: model::LabelTest::Equal("x".into()),

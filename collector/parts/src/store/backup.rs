@@ -32,7 +32,7 @@ impl<K: PartKind> Store<K> {
         let unsupported = || StoreError::disk("copy", path)(io::ErrorKind::Unsupported.into());
         let durable = self.durable().ok_or_else(unsupported)?;
         let (from, state) = (durable.dir.clone(), durable.manifest.state().clone());
-        let to = StoreDir { disk: from.disk.clone(), path: path.to_path_buf() };
+        let to = StoreDir::new(from.disk.clone(), path);
         // Only the lock keeps side files from being deleted. A part's files stay while the part is held.
         let side_dirs = link_side_files(&from, &to, &K::side_files(&state))?;
         let _held: Vec<_> = self.view().parts.values().cloned().collect();

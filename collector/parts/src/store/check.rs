@@ -36,7 +36,7 @@ impl StoreCheck {
     /// When the manifest cannot be read, because then the expected parts are unknown.
     pub fn of_kind<K: PartKind>(kind: &K, disk: &Arc<dyn Disk>, path: &Path) -> Result<Option<StoreCheck>, StoreError> {
         let Some(state) = Manifest::read(&**disk, path)? else { return Ok(None) };
-        let dir = StoreDir { disk: disk.clone(), path: path.to_path_buf() };
+        let dir = StoreDir::new(disk.clone(), path);
         let PartStats { parts, records, file_bytes, .. } = PartStats::of(&state);
         let orphans = dir.orphans(&state)?;
         let mut check = StoreCheck { parts, records, file_bytes, orphans, ..StoreCheck::default() };

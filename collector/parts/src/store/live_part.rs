@@ -1,11 +1,12 @@
 //! A part that is in use.
 
+use super::remote::PartDisk;
 use super::{PartKind, StoreDir};
 use crate::hidden::HiddenSequences;
 use crate::manifest::{PartEntry, PartId, TombstoneId};
 use crate::part::{Part, PartError};
 use crate::retention::PartExpiry;
-use basics::{ErrorClass, error_chain};
+use basics::{Disk, ErrorClass, error_chain};
 use model::TimeRange;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -17,6 +18,7 @@ pub struct LivePart<P = Part> {
     entry: Arc<PartEntry>,
     part: P,
     store_dir: StoreDir,
+    disk: Arc<PartDisk>,
     is_removed: AtomicBool,
     /// It holds no record of this tombstone or an earlier one.
     free_of: AtomicU64,
@@ -37,10 +39,13 @@ impl<P> std::fmt::Debug for LivePart<P> {
 
 impl<P> LivePart<P> {
     pub(super) fn open<K: PartKind<Part = P>>(kind: &K, store_dir: &StoreDir, entry: Arc<PartEntry>) -> LivePart<P> {
+        let disk = Arc::new(PartDisk::new(store_dir, &entry, K::FORMAT));
+        let reading: Arc<dyn Disk> = disk.clone();
         LivePart {
-            part: kind.open_part(&store_dir.disk, store_dir.part_dir(entry.id), K::FORMAT.files_of(&entry)),
+            part: kind.open_part(&reading, store_dir.part_dir(entry.id), K::FORMAT.files_of(&entry)),
             entry,
             store_dir: store_dir.clone(),
+            disk,
             is_removed: AtomicBool::new(false),
             free_of: AtomicU64::new(0),
             damage: OnceLock::new(),
@@ -73,6 +78,17 @@ impl<P> LivePart<P> {
     /// The reader of its files.
     pub fn part(&self) -> &P {
         &self.part
+    }
+
+    /// Starts to fetch its files if they are not on the local disk. A query calls this for the parts that it will read next.
+    pub fn prefetch_remote(&self) {
+        self.disk.prefetch();
+    }
+
+    /// Its place among the parts of its tenant. The slices of a split part begin alike, and one that was merged with a later
+    /// part must stay behind the others.
+    pub(super) fn arrival(&self) -> (u64, u64) {
+        (self.entry.sequence_min, self.entry.sequence_max)
     }
 
     /// Notes that a reader found the part damaged, for [`super::Store::quarantine_damaged`].

@@ -1,0 +1,1 @@
+//! A client for an object store with the S3 API.

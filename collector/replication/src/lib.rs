@@ -1,0 +1,1 @@
+//! Publishes the data of a collector to a bucket, and follows the collectors that publish there.
