@@ -97,11 +97,17 @@ test('a slip in a question about traces is answered with what was meant', async 
 });
 
 test('nothing moves away from the pointer when the findings come, and a service has one colour on all pages', async () => {
-  const { page, context } = await open(browser, '/ui/services?since=15m');
+  // At this width the finding does not fit in one line.
+  const { page, context } = await open(browser, '/ui/welcome', { width: 1200 });
+  let release = () => {};
+  const held = new Promise<void>((resolve) => { release = resolve; });
+  await page.route('**/api/v1/findings*', (route) => held.then(() => route.continue()));
+  await page.goto(`${WEB}/ui/services?since=15m`);
   const table = page.locator('.services');
   await table.hover();
   const names = () => page.locator('.services tbody th').allInnerTexts();
   const [top, order] = [(await table.boundingBox())?.y, await names()];
+  release();
   await page.locator('.finding h1').waitFor();
   expect(Math.abs(((await table.boundingBox())?.y ?? 0) - (top ?? 0))).toBeLessThan(2);
   expect(await names()).toEqual(order);

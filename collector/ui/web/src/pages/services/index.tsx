@@ -83,7 +83,7 @@ export default function Services() {
     <>
       <Ask question="" label={text().label} hint={text().hint} run={run}><When /></Ask>
       {error && <Failed error={error} again={again} />}
-      {value?.services.length !== 0 && <Found all={found.value && (value || found.value.faults.length > 0) ? toldFaults(found.value, within) : error ? null : undefined} none={steady(value?.services ?? [])} />}
+      {value?.services.length !== 0 && <div class="headline"><Found all={found.value && (value || found.value.faults.length > 0) ? toldFaults(found.value, within) : error ? null : undefined} none={steady(value?.services ?? [])} /></div>}
       <Alerts />
       {value && value.services.length === 0 && (
         <p class="said"><b>{text().none}</b> <a href={href('/logs', carried())}>{text().logs}</a> · <a href={href('/welcome')}>{text().send}</a></p>
