@@ -2,6 +2,7 @@
 
 mod forget;
 
+use crate::collector_label::with_label;
 use crate::counted::{LateService, Overflow, WithHistory};
 use crate::exposition::{Format, Scrape, lock};
 use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
@@ -12,8 +13,8 @@ use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp, contai
 use model::{DecodedMetrics, DecodedRecords, SeriesSink};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
-use wire::remote_write::WrittenMetadata;
+use std::sync::{Arc, Mutex, OnceLock};
+use wire::remote_write::{MetricType, WrittenMetadata};
 
 /// What an operator may set.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,6 +46,15 @@ pub struct FleetMetrics {
     /// that a snapshot ends at one position.
     next: Mutex<u64>,
     counting_panics: AtomicU64,
+    /// The name of this collector, if it is one of several.
+    collector: OnceLock<Arc<str>>,
+    peers: OnceLock<Box<dyn PeerFamilies>>,
+}
+
+/// The metadata that senders gave to other collectors.
+pub trait PeerFamilies: std::fmt::Debug + Send + Sync {
+    /// Those of a tenant whose names are wanted, in any order.
+    fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView>;
 }
 
 /// Figures for operators.
@@ -88,6 +98,15 @@ pub struct FamilyView {
     pub help: Box<str>,
 }
 
+impl FamilyView {
+    /// A `kind` that OpenMetrics does not have becomes `unknown`.
+    pub fn new(name: &str, kind: &str, unit: &str, help: &str) -> FamilyView {
+        let kinds = (1..).map(MetricType::from_number).take_while(|known| *known != MetricType::Unknown);
+        let kind = kinds.map(MetricType::name).find(|known| *known == kind).unwrap_or(MetricType::Unknown.name());
+        FamilyView { name: name.into(), kind, unit: unit.into(), help: help.into() }
+    }
+}
+
 /// A tenant has reached its limit of series.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LimitReached {
@@ -114,7 +133,20 @@ impl FleetMetrics {
             tables: Mutex::default(),
             next: Mutex::default(),
             counting_panics: AtomicU64::new(0),
+            collector: OnceLock::new(),
+            peers: OnceLock::new(),
         }
+    }
+
+    /// Gives the label `collector` to the totals that are added up here, in the history. Otherwise the totals of several
+    /// collectors would overwrite each other. Call it before the first point.
+    pub fn label_totals(&self, collector: &str) {
+        self.collector.get_or_init(|| collector.into());
+    }
+
+    /// Includes the metadata of other collectors in [`FleetMetrics::families`].
+    pub fn include_families(&self, peers: Box<dyn PeerFamilies>) {
+        self.peers.get_or_init(|| peers);
     }
 
     /// Adds points, and passes the resulting samples to `sink`. Call it within [`FleetMetrics::advance`].
@@ -125,7 +157,8 @@ impl FleetMetrics {
         batch: DecodedMetrics,
         sink: Option<&mut dyn SeriesSink>,
     ) {
-        self.change(&self.table(tenant), |table| table.take(batch, &self.settings.resource_labels, received, sink));
+        let labels = (&*self.settings.resource_labels, self.collector.get());
+        self.change(&self.table(tenant), |table| table.take(batch, labels, received, sink));
     }
 
     /// Keeps the metadata of a remote write request. Call it within [`FleetMetrics::advance`].
@@ -145,6 +178,7 @@ impl FleetMetrics {
     /// Adds spans to the rates, errors and durations of their services. Late ones go to `history` at once. Call it within
     /// [`FleetMetrics::advance`].
     pub fn count_spans(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
+        let history: WithHistory<'_> = &mut |write| history(&mut |sink| with_label(self.collector.get(), sink, write));
         self.count(&self.table(arrival.tenant), |table| {
             table.begin_counting(arrival.received, arrival.is_replayed, history);
             table.count_spans(batch, arrival.received, history);
@@ -153,6 +187,7 @@ impl FleetMetrics {
 
     /// Like [`FleetMetrics::count_spans`], for log records.
     pub fn count_logs(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
+        let history: WithHistory<'_> = &mut |write| history(&mut |sink| with_label(self.collector.get(), sink, write));
         self.count(&self.table(arrival.tenant), |table| {
             table.begin_counting(arrival.received, arrival.is_replayed, history);
             table.count_logs(batch, arrival.received, history);
@@ -161,14 +196,16 @@ impl FleetMetrics {
 
     /// Call it after the last replayed request, and before the first new one. Until then scrapers see no counted series.
     pub fn end_replay(&self, now: Timestamp, sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
-        self.write_all(sink_of, |table, sink| table.end_replay(now, sink));
+        self.write_all(sink_of, |table, sink| {
+            with_label(self.collector.get(), sink, &mut |sink| table.end_replay(now, sink))
+        });
     }
 
     /// Passes the totals of counted series, and the information about sources, to the history. Call it about every
     /// [`RECORD_EVERY`](crate::limits::RECORD_EVERY).
     pub fn record_own(&self, now: Timestamp, sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
         self.write_all(sink_of, |table, sink| {
-            table.record_counted(now, sink);
+            with_label(self.collector.get(), sink, &mut |sink| table.record_counted(now, sink));
             table.record_sources(now, sink);
         });
     }
@@ -223,6 +260,19 @@ impl FleetMetrics {
 
     /// Like [`FleetMetrics::families`], for some names. The texts of the others are not copied while ingestion waits.
     pub fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
+        let mut families = self.own_families_named(tenant, is_wanted);
+        families.extend(self.peers.get().into_iter().flat_map(|peers| peers.families_named(tenant, is_wanted)));
+        first_of_each_name(families)
+    }
+
+    /// The metadata that senders gave to this collector, for each tenant.
+    pub fn own_families(&self) -> Vec<(TenantId, Vec<FamilyView>)> {
+        let of_tenant = |(tenant, _)| (tenant, first_of_each_name(self.own_families_named(tenant, &|_| true)));
+        self.tables().into_iter().map(of_tenant).collect()
+    }
+
+    /// Those of OTLP come first, so that they win where remote write has the same name.
+    fn own_families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
         let table = self.table(tenant);
         let table = lock(&table);
         let view = |family: &Family| FamilyView {
@@ -240,9 +290,6 @@ impl FleetMetrics {
             unit: described.unit.clone(),
             help: described.help.clone(),
         }));
-        // Stable, so that OTLP wins where both have a name.
-        families.sort_by(|one, other| one.name.cmp(&other.name));
-        families.dedup_by(|later, earlier| later.name == earlier.name);
         families
     }
 
@@ -392,4 +439,10 @@ impl FleetMetrics {
             }
         }
     }
+}
+
+fn first_of_each_name(mut families: Vec<FamilyView>) -> Vec<FamilyView> {
+    families.sort_by(|one, other| one.name.cmp(&other.name));
+    families.dedup_by(|later, earlier| later.name == earlier.name);
+    families
 }

@@ -19,6 +19,7 @@
 
 mod bounds;
 mod calls;
+mod collector_label;
 mod counted;
 mod described;
 mod exposition;
@@ -39,7 +40,7 @@ mod writers;
 
 pub use counted::{LateService, OTHER, Overflow, WithHistory};
 pub use exposition::{Format, Scrape};
-pub use fleet::{Arrival, FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached};
+pub use fleet::{Arrival, FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached, PeerFamilies};
 pub use writers::TwoWriters;
 
 #[doc(hidden)]

@@ -10,6 +10,7 @@ pub(crate) use slots::Slots;
 pub(crate) use source::Source;
 
 use crate::bounds::BoundsTable;
+use crate::collector_label::with_label;
 use crate::counted::Counting;
 use crate::described::Described;
 use crate::exposition::ClassicRange;
@@ -26,7 +27,7 @@ use crate::spans::SpanSeries;
 use crate::starts::StartWatch;
 use crate::writers::Writers;
 use basics::Timestamp;
-use model::{DecodedMetrics, MetricHead, MetricKind, PointValue, SeriesSink};
+use model::{DecodedMetrics, MetricHead, MetricKind, PointValue, SeriesSink, Temporality};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{BuildHasherDefault, Hasher};
 use std::time::Duration;
@@ -222,11 +223,11 @@ impl Table {
         }
     }
 
-    /// Adds points. `promoted` names the attributes of resources that become labels.
+    /// Adds points. `promoted` names the attributes of resources that become labels; `collector` labels the sums of deltas.
     pub(crate) fn take(
         &mut self,
         batch: DecodedMetrics,
-        promoted: &[Box<str>],
+        (promoted, collector): (&[Box<str>], Option<&std::sync::Arc<str>>),
         received: Timestamp,
         mut sink: Option<&mut dyn SeriesSink>,
     ) {
@@ -288,7 +289,11 @@ impl Table {
                 && let Some(family) = self.families.get(series.family)
             {
                 let source = self.sources.get(series.source).map_or("", |source| &source.labels);
-                record_point(series, (&family.name, source), (&taken, times), &own_exemplars, sink);
+                // The deltas of native histograms are stored as they are, and add up in a query.
+                let is_total = temporality_of(kind) == Temporality::Delta && !matches!(taken, Taken::Native(_));
+                with_label(collector.filter(|_| is_total), sink, &mut |sink| {
+                    record_point(series, (&family.name, source), (&taken, times), &own_exemplars, sink);
+                });
             }
             own_exemplars.iter().for_each(|exemplar| series.keep_exemplar(*exemplar));
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);

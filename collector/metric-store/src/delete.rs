@@ -64,8 +64,7 @@ impl MetricStore {
     ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
         let series = self.matching(delete, watch)?;
         self.store.check_room_to_hide(series.len())?;
-        let freeze: FreezeNow<'_> =
-            &|next, newest| self.store.freeze_with(next, |head| Some((head.successor(), newest())));
+        let freeze: FreezeNow<'_> = &|next, newest| self.freeze_now(next, newest);
         // A freeze fails only while an earlier head waits for its seal.
         while !between_writes(freeze) {
             watch.worked(0)?;

@@ -13,6 +13,9 @@ pub enum MetricStoreError {
     /// The series of a delete could not be found.
     #[error(transparent)]
     Search(#[from] model::SeriesError),
+    /// The recorded changes of another collector cannot be read.
+    #[error("the recent samples of a collector cannot be read; a newer program may have written them")]
+    Changes,
     /// The file of newest values is damaged or missing.
     #[error(
         "cannot use {}: {what}; it holds the newest values up to where the write-ahead log begins: restore the data directory from a \
@@ -33,9 +36,9 @@ impl MetricStoreError {
         match self {
             MetricStoreError::Store(error) => error.class(),
             MetricStoreError::Search(model::SeriesError::Stopped(_)) => ErrorClass::Overloaded,
-            MetricStoreError::Search(model::SeriesError::Damaged(_)) | MetricStoreError::Newest { .. } => {
-                ErrorClass::Corrupt
-            }
+            MetricStoreError::Search(model::SeriesError::Damaged(_))
+            | MetricStoreError::Changes
+            | MetricStoreError::Newest { .. } => ErrorClass::Corrupt,
         }
     }
 }

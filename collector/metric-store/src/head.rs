@@ -11,6 +11,7 @@
 //!
 //! Start at [`HeadWriter`].
 
+use crate::changes::{BatchRecorder, Change};
 use crate::limits::{CHARGE_BYTES, IDLE_SEALS_MAX, SERIES_AT_ONCE, SERIES_SHARE_OF_BUDGET};
 use crate::open_samples::OpenSamples;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, TextHash};
@@ -20,6 +21,7 @@ use model::{
     BucketLayout, Exemplar, LabelSet, NAME_LABEL, NativeHistogram, Sample, SampleValue, SeriesNumber, SeriesSink,
 };
 use parts::series::{HISTOGRAM_COUNTS, LabelHash};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
@@ -239,6 +241,8 @@ impl Head {
 
 /// Takes samples of one tenant. It holds the head's lock, so it should live for one batch only.
 pub(crate) struct HeadWriter<'a> {
+    /// Dropped before the lock, so that batches are recorded in the order in which they were written.
+    recorder: Option<BatchRecorder<'a>>,
     table: RwLockWriteGuard<'a, Table>,
     tenant: TenantId,
     hash: &'a LabelHash,
@@ -249,10 +253,27 @@ pub(crate) struct HeadWriter<'a> {
 }
 
 impl<'a> HeadWriter<'a> {
-    pub(crate) fn new(head: &'a Head, tenant: TenantId, hash: &'a LabelHash) -> HeadWriter<'a> {
+    pub(crate) fn new(
+        head: &'a Head,
+        tenant: TenantId,
+        hash: &'a LabelHash,
+        recorder: Option<BatchRecorder<'a>>,
+    ) -> HeadWriter<'a> {
         let mut table = head.write();
         table.writes = table.writes.wrapping_add(1);
-        HeadWriter { table, tenant, hash, refused_series: 0, refused_samples: 0 }
+        HeadWriter { recorder, table, tenant, hash, refused_series: 0, refused_samples: 0 }
+    }
+
+    /// Records a write to a series, after its labels if it is the first in this head. Call it before the write.
+    #[inline]
+    fn record<'c>(&mut self, series: SeriesNumber, change: impl FnOnce(u32) -> Change<'c>) {
+        let Some(recorder) = &mut self.recorder else { return };
+        let Some(place) = self.table.place_of(series) else { return };
+        let slot = &self.table.slots[place as usize];
+        if slot.open.is_none() {
+            recorder.record(&Change::Series { slot: place, labels: Cow::Borrowed(&slot.labels) });
+        }
+        recorder.record(&change(place));
     }
 }
 
@@ -275,13 +296,22 @@ impl SeriesSink for HeadWriter<'_> {
             self.refused_samples += 1;
             return true;
         };
+        let Sample { time_ms, start_ms, value } = sample;
+        self.record(series, |slot| match value {
+            SampleValue::Float(value) => Change::Float { slot, time_ms, start_ms, value },
+            SampleValue::Histogram(value) => Change::Histogram { slot, time_ms, start_ms, value: Cow::Borrowed(value) },
+        });
         self.table.append(series, buckets, |open| open.push(sample))
     }
 
     fn append_exemplar(&mut self, series: SeriesNumber, exemplar: &Exemplar) -> bool {
         let label_bytes: usize = exemplar.labels.iter().map(|(name, value)| name.len() + value.len()).sum();
         let is_storable = TIMES_MS.contains(&exemplar.time_ms) && label_bytes <= EXEMPLAR_LABEL_BYTES_MAX;
-        !is_storable || self.table.append(series, EXEMPLAR_BUCKETS, |open| open.push_exemplar(exemplar))
+        if !is_storable {
+            return true;
+        }
+        self.record(series, |slot| Change::Exemplar { slot, exemplar: Cow::Borrowed(exemplar) });
+        self.table.append(series, EXEMPLAR_BUCKETS, |open| open.push_exemplar(exemplar))
     }
 }
 
@@ -375,16 +405,18 @@ impl Table {
         text.clone()
     }
 
+    /// The slot of a series; `None` when the number is not known.
+    #[inline]
+    fn place_of(&self, SeriesNumber(number): SeriesNumber) -> Option<u32> {
+        let (birth, place) = (number >> u32::BITS, u32::try_from(number & u64::from(u32::MAX)).ok()?);
+        let slot = self.slots.get(place as usize)?;
+        (!slot.is_free && u64::from(slot.birth) == birth).then_some(place)
+    }
+
     /// Lets `push` add to a series; it says whether that now holds one more. False when the number is not known.
-    fn append(
-        &mut self,
-        SeriesNumber(number): SeriesNumber,
-        buckets: usize,
-        push: impl FnOnce(&mut OpenSamples) -> bool,
-    ) -> bool {
-        let (birth, place) = (number >> u32::BITS, number & u64::from(u32::MAX));
-        let slot = usize::try_from(place).ok().and_then(|place| self.slots.get_mut(place));
-        let Some(slot) = slot.filter(|slot| !slot.is_free && u64::from(slot.birth) == birth) else { return false };
+    fn append(&mut self, series: SeriesNumber, buckets: usize, push: impl FnOnce(&mut OpenSamples) -> bool) -> bool {
+        let Some(place) = self.place_of(series) else { return false };
+        let slot = &mut self.slots[place as usize];
         let open = slot.open.get_or_insert_with(|| {
             self.sample_bytes += size_of::<OpenSamples>();
             // Batches are numbered from 1; a snapshot taken after a batch contains it.

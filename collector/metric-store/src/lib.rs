@@ -14,11 +14,14 @@
 //!   ([`MetricStore::read_newest`]) belongs to exactly that position;
 //! - an unreadable part fails only the queries that need it, with [`model::SeriesError::Damaged`].
 //!
+//! With a bucket, a snapshot also holds the series of the other collectors (`changes.rs`, `replica.rs`).
+//!
 //! Not done here: the write-ahead log, protocols, PromQL. The caller provides the threads: one writes, one seals and expires, one
 //! merges, and any number run queries.
 //!
 //! Start at [`MetricStore`], then `head.rs` and `snapshot.rs`.
 
+mod changes;
 mod classic;
 mod delete;
 mod error;
@@ -26,15 +29,18 @@ mod head;
 pub mod limits;
 mod newest_file;
 mod open_samples;
+mod replica;
 mod seal;
 mod series_kind;
 mod snapshot;
 mod store;
 
+pub use changes::{Changes, MetricDescription};
 pub use classic::ClassicView;
 pub use delete::{FreezeNow, SeriesDelete};
 pub use error::MetricStoreError;
 pub use head::HeadStats;
+pub use replica::MetricReplica;
 pub use snapshot::{SeriesSnapshot, metric_of};
 pub use store::{MetricStore, MetricStoreSettings};
 

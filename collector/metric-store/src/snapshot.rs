@@ -11,35 +11,37 @@ mod read;
 mod series_table;
 
 use crate::head::{Head, Moment, Slot};
+use crate::limits::PARTS_AHEAD;
 use crate::open_samples::OpenSamples;
-use crate::series_kind::LiveSeriesPart;
+use crate::series_kind::{LiveSeriesPart, SeriesKind};
 use basics::{TenantId, TextHash, error_chain};
 use model::{
     FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection,
     SeriesSource,
 };
 use parts::manifest::PartEntry;
-use parts::series::{FoundRow, GroupFinder, RowKinds};
-use parts::{PartError, SeriesTombstones};
+use parts::series::{FoundRow, GroupFinder, PartDeletes, RowKinds};
+use parts::{PartError, SeriesTombstones, TenantView};
 use series_table::SeriesTable;
 use std::cmp::Ordering;
 use std::collections::hash_map::{Entry, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 /// The series of one tenant at one moment.
+#[derive(Default)]
 pub struct SeriesSnapshot {
-    pub(crate) tenant: TenantId,
-    /// The frozen head and the active one, each with the mark of what the snapshot contains.
-    pub(crate) heads: Vec<(Arc<Head>, Moment)>,
-    /// In order of arrival.
-    pub(crate) parts: Arc<Vec<Arc<LiveSeriesPart>>>,
-    pub(crate) deleted_series: SeriesTombstones,
+    /// The heads of all collectors, each with its number for the tenant and the mark of what the snapshot contains.
+    heads: Vec<(Arc<Head>, TenantId, Moment)>,
+    /// Collector by collector, in order of arrival.
+    parts: Vec<Arc<LiveSeriesPart>>,
+    /// The tombstones of each collector, after the number of its first part.
+    deleted_series: Vec<(usize, SeriesTombstones)>,
     pub(crate) quarantined: Vec<Arc<PartEntry>>,
-    pub(crate) taken: Mutex<HashMap<(usize, u32), Arc<OpenSamples>>>,
-    pub(crate) found: RwLock<Vec<Arc<Sources>>>,
+    taken: Mutex<HashMap<(usize, u32), Arc<OpenSamples>>>,
+    found: RwLock<Vec<Arc<Sources>>>,
     /// Where the corrections of a metric's series are after a time.
-    pub(crate) later: Mutex<HashMap<MetricAfter, Arc<SourcesByLabels>>>,
-    pub(crate) damage: Option<Mutex<Vec<String>>>,
+    later: Mutex<HashMap<MetricAfter, Arc<SourcesByLabels>>>,
+    damage: Option<Mutex<Vec<String>>>,
 }
 
 /// Where the samples of a series are.
@@ -78,6 +80,26 @@ fn hold(watch: &dyn QuestionWatch, series: usize) -> Result<(), SeriesError> {
 }
 
 impl SeriesSnapshot {
+    /// Adds the data of one collector, which has this number for the tenant.
+    pub(crate) fn add<H>(
+        &mut self,
+        tenant: TenantId,
+        heads: impl IntoIterator<Item = (Moment, Arc<Head>)>,
+        view: TenantView<SeriesKind, H>,
+    ) {
+        self.heads.extend(heads.into_iter().map(|(moment, head)| (head, tenant, moment)));
+        self.deleted_series.push((self.parts.len(), view.deleted_series));
+        self.parts.extend(view.parts.iter().cloned());
+        self.quarantined.extend(view.quarantined);
+    }
+
+    /// The tombstones that may hide samples of a part.
+    fn deletes_of(&self, part: u32) -> PartDeletes {
+        let part = part as usize;
+        let owner = self.deleted_series.iter().rfind(|(first, _)| *first <= part);
+        owner.expect("the first collector's parts begin at 0").1.of_part(&self.parts[part])
+    }
+
     /// Skips damaged parts instead of failing the query. [`SeriesSnapshot::damage`] then says what is missing.
     #[must_use]
     pub fn past_damage(self) -> SeriesSnapshot {
@@ -124,8 +146,7 @@ impl SeriesSnapshot {
     /// values are copied out first.
     fn match_texts(
         &self,
-        head: &Head,
-        moment: Moment,
+        (head, tenant, moment): &(Arc<Head>, TenantId, Moment),
         selection: &SeriesSelection,
         place: usize,
         known: &mut RegexResults,
@@ -137,7 +158,7 @@ impl SeriesSnapshot {
         }
         let metric = selection.matchers.iter().find_map(metric_of);
         let mut texts: HashMap<usize, Arc<str>, TextHash> = HashMap::default();
-        head.each_series(self.tenant, metric, moment, &|| watch.worked(0), &mut |_, slot| {
+        head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |_, slot| {
             if let Some(value) = slot.labels.value(&matcher.name) {
                 let place = value.as_ptr().addr();
                 if !known.contains_key(&place) {
@@ -165,11 +186,11 @@ impl SeriesSnapshot {
     ) -> Result<(), SeriesError> {
         let metric = selection.matchers.iter().find_map(metric_of);
         let mut known: Vec<RegexResults> = vec![HashMap::default(); selection.matchers.len()];
-        for (number, (head, moment)) in self.heads.iter().enumerate() {
+        for (number, of_head @ (head, tenant, moment)) in self.heads.iter().enumerate() {
             for (place, known) in known.iter_mut().enumerate() {
-                self.match_texts(head, *moment, selection, place, known, watch)?;
+                self.match_texts(of_head, selection, place, known, watch)?;
             }
-            head.each_series(self.tenant, metric, *moment, &|| watch.worked(0), &mut |place, slot| {
+            head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |place, slot| {
                 let Some(open) = &slot.open else { return Ok(()) };
                 let is_in_range = open.meets(kinds, (selection.first_ms, selection.last_ms));
                 let fits = |(matcher, known): (&LabelMatcher, &RegexResults)| {
@@ -195,8 +216,12 @@ impl SeriesSnapshot {
         each: EachGroup<'_>,
     ) -> Result<(), SeriesError> {
         let mut found = Vec::new();
-        for (number, part) in self.parts_in(selection)? {
-            let mut finder = match part.part().finder(selection, kinds, self.deleted_series.of_part(part)) {
+        let parts: Vec<_> = self.parts_in(selection)?.collect();
+        let mut ahead = parts.iter().map(|(_, part)| part);
+        ahead.by_ref().take(PARTS_AHEAD).for_each(|part| part.prefetch_remote());
+        for (number, part) in parts.iter().copied() {
+            ahead.by_ref().take(1).for_each(|part| part.prefetch_remote());
+            let mut finder = match part.part().finder(selection, kinds, self.deletes_of(number)) {
                 Ok(finder) => finder,
                 Err(error) => {
                     self.miss_part(part, &error)?;

@@ -7,18 +7,20 @@
 //! Start at [`MetricStore::write`], [`MetricStore::freeze`] and [`MetricStore::snapshot`].
 
 use crate::MetricStoreError;
+use crate::changes::{Changes, MetricDescription, Recorder};
 use crate::head::{Head, HeadStats, HeadWriter};
 use crate::limits::{GROUP_SHARE_OF_BUDGET, KEPT_BYTES, KEPT_SHARE_OF_BUDGET, WRITE_BYTES_PER_SAMPLE};
 use crate::newest_file;
+use crate::replica::MetricReplica;
 use crate::series_kind::SeriesKind;
 use crate::snapshot::SeriesSnapshot;
 use basics::{Disk, MemoryBudget, TenantId};
 use model::SeriesSink;
 use parts::series::{LabelHash, SeriesSettings};
-use parts::{Lifecycle, SealReport, Store, StoreBackup, StoreCheck, TenantView};
+use parts::{Lifecycle, RemoteParts, Replicas, SealReport, Store, StoreBackup, StoreCheck};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, RwLock};
+use std::sync::{Arc, OnceLock};
 
 /// Sizes of a store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,6 +54,9 @@ pub struct MetricStore {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     hash: LabelHash,
+    budget: MemoryBudget,
+    recorder: OnceLock<Recorder>,
+    replicas: Replicas<MetricReplica>,
     refused_series: AtomicU64,
     refused_samples: AtomicU64,
 }
@@ -74,7 +79,8 @@ impl MetricStore {
         let kind = SeriesKind::new(settings, hash.clone());
         let store = Store::open_kind(kind, Head::new(budget), disk.clone(), dir)?.with_tombstones()?.charging(budget);
         let (refused_series, refused_samples) = (AtomicU64::new(0), AtomicU64::new(0));
-        Ok(MetricStore { store, disk, dir: dir.to_path_buf(), hash, refused_series, refused_samples })
+        let (dir, budget, (recorder, replicas)) = (dir.to_path_buf(), budget.clone(), Default::default());
+        Ok(MetricStore { store, disk, dir, hash, budget, recorder, replicas, refused_series, refused_samples })
     }
 
     /// Checks the store in `dir`, which is not in use; see [`StoreCheck::of_kind`].
@@ -111,8 +117,8 @@ impl MetricStore {
     ///
     /// The number of a series stays valid for six seals after its last sample; then [`SeriesSink::append`] reports it as unknown.
     pub fn write<T>(&self, tenant: TenantId, batch: impl FnOnce(&mut dyn SeriesSink) -> T) -> T {
-        let head = self.store.active_head();
-        let mut writer = HeadWriter::new(&head, tenant, &self.hash);
+        let (head, recorder) = (self.store.active_head(), self.recorder.get().and_then(|all| all.batch(tenant)));
+        let mut writer = HeadWriter::new(&head, tenant, &self.hash, recorder);
         let result = batch(&mut writer);
         self.refused_series.fetch_add(writer.refused_series, Ordering::Relaxed);
         self.refused_samples.fetch_add(writer.refused_samples, Ordering::Relaxed);
@@ -130,12 +136,62 @@ impl MetricStore {
         self.refused_samples.load(Ordering::Relaxed)
     }
 
-    /// The series of a tenant at this moment.
+    /// The series of a tenant at this moment, including those of other collectors.
     pub fn snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
-        let TenantView { heads, parts, deleted_series, quarantined, .. } =
-            self.store.tenant_view(tenant, |head| (head.clone(), head.moment()));
-        let (taken, found, later) = (Mutex::default(), RwLock::default(), Mutex::default());
-        SeriesSnapshot { tenant, heads, parts, deleted_series, quarantined, taken, found, later, damage: None }
+        let mut snapshot = self.own_snapshot(tenant);
+        for (peer, replica) in self.replicas.all().iter() {
+            if let Some(tenant) = peer.tenant(tenant) {
+                replica.add_to(&mut snapshot, tenant);
+            }
+        }
+        snapshot
+    }
+
+    /// Like [`MetricStore::snapshot`], for the series that this collector took in.
+    pub fn own_snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
+        let mut view = self.store.tenant_view(tenant, |head| (head.moment(), head.clone()));
+        let mut snapshot = SeriesSnapshot::default();
+        snapshot.add(tenant, std::mem::take(&mut view.heads), view);
+        snapshot
+    }
+
+    /// The replicas of other collectors that snapshots include.
+    pub fn replicas(&self) -> &Replicas<MetricReplica> {
+        &self.replicas
+    }
+
+    /// An empty replica whose heads are charged to `budget`. It shares the cache of indexes with this store.
+    pub fn new_replica(&self, remote: Arc<dyn RemoteParts>, budget: &MemoryBudget) -> MetricReplica {
+        MetricReplica::new(self.store.kind().for_replica(), self.hash.clone(), remote, budget)
+    }
+
+    /// Starts to record writes for [`MetricStore::take_changes`]. Call it before the first write.
+    pub fn record_changes(&self) {
+        self.recorder.get_or_init(|| Recorder::new(self.sealed(), &self.budget));
+    }
+
+    /// Takes about `bytes_max` of the recorded changes. Replicas need all of them, in order.
+    pub fn take_changes(&self, bytes_max: usize) -> Changes {
+        let none = || Changes { base: self.sealed(), is_only_own: true, ..Changes::default() };
+        self.recorder.get().map_or_else(none, |recorder| recorder.take(bytes_max))
+    }
+
+    /// True when replicas lack samples of the active head, and can get them only as parts.
+    pub fn is_seal_awaited(&self) -> bool {
+        self.recorder.get().is_some_and(Recorder::needs_new_head)
+    }
+
+    /// Tells replicas what senders said about the metrics of each tenant. `all` is called only if changes are recorded.
+    pub fn describe(&self, all: impl FnOnce() -> Vec<(TenantId, Vec<MetricDescription>)>) {
+        if let Some(recorder) = self.recorder.get() {
+            all().into_iter().for_each(|(tenant, descriptions)| recorder.describe(tenant, descriptions));
+        }
+    }
+
+    /// What senders told other collectors about the metrics of a tenant, for each of these collectors.
+    pub fn descriptions_of_peers(&self, tenant: TenantId) -> Vec<Arc<[MetricDescription]>> {
+        let replicas = self.replicas.all();
+        replicas.iter().filter_map(|(peer, replica)| Some(replica.descriptions(peer.tenant(tenant)?))).collect()
     }
 
     /// What the store holds in memory.
@@ -160,7 +216,16 @@ impl MetricStore {
     /// Ends the head, which holds all samples before position `next` of the write-ahead log and no later ones. `newest` returns the
     /// caller's newest values at that position. False when the log has not advanced, or the previous head is not sealed yet.
     pub fn freeze(&self, next: u64, newest: impl FnOnce() -> Vec<u8>) -> bool {
-        self.store.freeze_with(next, |head| (next > self.sealed()).then(|| (head.successor(), newest())))
+        next > self.sealed() && self.freeze_now(next, newest)
+    }
+
+    /// Like [`MetricStore::freeze`], also when the log has not advanced.
+    pub(crate) fn freeze_now(&self, next: u64, newest: impl FnOnce() -> Vec<u8>) -> bool {
+        let is_frozen = self.store.freeze_with(next, |head| Some((head.successor(), newest())));
+        if let Some(recorder) = self.recorder.get().filter(|_| is_frozen) {
+            recorder.begin_head(next);
+        }
+        is_frozen
     }
 
     /// Turns the frozen head into parts; see [`Store::seal`].

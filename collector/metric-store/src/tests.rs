@@ -18,6 +18,7 @@ mod deletes;
 mod faults;
 mod histograms;
 mod memory;
+mod replicas;
 mod sample_part;
 mod sizes;
 

@@ -7,8 +7,8 @@
 use crate::components::check_log_covers;
 use crate::error::CollectorError;
 use crate::maintenance::{MaintainedMetrics, Sealing, StorePlan};
-use basics::{Clock, Disk};
-use fleet_metrics::{FleetMetrics, FleetSettings};
+use basics::{Clock, Disk, TenantId};
+use fleet_metrics::{FamilyView, FleetMetrics, FleetSettings, PeerFamilies};
 use ingest::{Ingest, Telemetry};
 use metric_store::{MetricStore, MetricStoreSettings};
 use parts::retention::{RetentionRules, RetentionSettings};
@@ -36,6 +36,18 @@ pub(crate) struct MetricsSettings<'a> {
     pub(crate) salt_seed: u64,
 }
 
+/// The metadata of metrics in the replicas of a store.
+#[derive(Debug)]
+struct DescribedByPeers(Arc<MetricStore>);
+
+impl PeerFamilies for DescribedByPeers {
+    fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
+        let all = self.0.descriptions_of_peers(tenant);
+        let wanted = all.iter().flat_map(|of_peer| of_peer.iter()).filter(|metric| is_wanted(&metric.name));
+        wanted.map(|metric| FamilyView::new(&metric.name, &metric.kind, &metric.unit, &metric.help)).collect()
+    }
+}
+
 /// Opens the history and restores the newest values. Admission shares log, ledger and quotas with `admission`.
 pub(crate) fn open(
     settings: &MetricsSettings<'_>,
@@ -50,6 +62,7 @@ pub(crate) fn open(
     if let Some(newest) = history.read_newest()? {
         fleet.restore(&newest).map_err(CollectorError::NewestMetrics)?;
     }
+    fleet.include_families(Box::new(DescribedByPeers(history.clone())));
     check_log_covers(admission.log(), Telemetry::Metrics, history.sealed())?;
     history.lifecycle().retain_by(settings.rules.clone());
     let ingest = Arc::new(admission.sibling(Telemetry::Metrics, settings.rules.clone()).feeding());

@@ -29,6 +29,18 @@ fn steps_are_added_up() {
 }
 
 #[test]
+fn only_totals_that_this_collector_adds_up_get_its_name() {
+    let fleet = Fleet::new();
+    fleet.metrics.label_totals("b");
+    let heads = [counter("orders", Temporality::Delta), counter("visits", Temporality::Cumulative)];
+    fleet.send(&heads, [0, 1].map(|metric| point(metric, PointValue::Int(2)).with("collector", "theirs")).into());
+    let history = fleet.history.borrow();
+    assert_eq!(history.of("orders_total", ("collector", "b")), [(0.0, 2.0)]);
+    assert_eq!(history.of("orders_total", ("exported_collector", "theirs")), [(0.0, 2.0)]);
+    assert_eq!(history.of("visits_total", ("collector", "theirs")), [(0.0, 2.0)]);
+}
+
+#[test]
 fn a_histogram_is_one_series_for_each_line_of_a_scrape() {
     let fleet = Fleet::new();
     let time = [head("time", "s", MetricKind::Histogram(Temporality::Cumulative))];

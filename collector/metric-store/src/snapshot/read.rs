@@ -181,13 +181,11 @@ impl<'a> Reading<'a> {
     }
 
     /// Calls `read` with the reader of a row's part, while the memory for unpacking that row is reserved.
-    fn row(&mut self, (part, group, row): (u32, u32, u32), read: ReadRow<'_>) -> Result<(), SeriesError> {
-        let (slot, part) = (&mut self.readers[part as usize], &*self.snapshot.parts[part as usize]);
+    fn row(&mut self, (number, group, row): (u32, u32, u32), read: ReadRow<'_>) -> Result<(), SeriesError> {
+        let (slot, part) = (&mut self.readers[number as usize], &*self.snapshot.parts[number as usize]);
         let opened = match slot {
             Some(opened) => Ok(opened),
-            none => {
-                part.part().reader(self.snapshot.deleted_series.of_part(part)).map(|reader| none.insert((reader, 0)))
-            }
+            none => part.part().reader(self.snapshot.deletes_of(number)).map(|reader| none.insert((reader, 0))),
         };
         let sized = opened.and_then(|opened| Ok((opened.0.row_bytes((group, row))?, opened)));
         let (row_bytes, (reader, reader_bytes)) = match sized {

@@ -1,0 +1,176 @@
+//! A read-only copy of another collector's series: its parts by its manifest, and its heads by its recorded changes.
+//!
+//! Always true:
+//! - a sample is in a head or in a part, never in both: a head is dropped in the step that shows its parts;
+//! - when samples were not recorded or did not fit into memory, [`MetricReplica::is_complete`] is false until they are in parts.
+//!
+//! Start at [`MetricReplica::apply`] and [`MetricReplica::follow`].
+
+use crate::MetricStoreError;
+use crate::changes::{Change, Frame, MetricDescription, read_change, read_frame};
+use crate::head::{Head, HeadWriter};
+use crate::series_kind::SeriesKind;
+use crate::snapshot::SeriesSnapshot;
+use basics::{ByteReader, MemoryBudget, TenantId};
+use model::{Sample, SampleValue, SeriesNumber, SeriesSink};
+use parts::manifest::ManifestState;
+use parts::series::LabelHash;
+use parts::{RemoteParts, SideFiles, Store};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// The series of another collector. One thread follows and applies; any thread takes snapshots.
+pub struct MetricReplica {
+    store: Store<SeriesKind>,
+    hash: LabelHash,
+    budget: MemoryBudget,
+    /// Also held while the parts are replaced, so that readers see heads and parts of one moment.
+    unsealed: Mutex<Unsealed>,
+}
+
+#[derive(Default)]
+struct Unsealed {
+    /// By their bases. There are several while the owner's parts are on their way to the bucket.
+    heads: BTreeMap<u64, Arc<CopiedHead>>,
+    /// Samples are missing until the manifest is sealed up to this position.
+    gap_end: u64,
+    descriptions: BTreeMap<TenantId, Arc<[MetricDescription]>>,
+}
+
+struct CopiedHead {
+    head: Arc<Head>,
+    /// Our number for each of the owner's slots.
+    numbers: Mutex<HashMap<u32, SeriesNumber>>,
+}
+
+impl std::fmt::Debug for MetricReplica {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("MetricReplica").field("store", &self.store).finish_non_exhaustive()
+    }
+}
+
+impl MetricReplica {
+    pub(crate) fn new(kind: SeriesKind, hash: LabelHash, remote: Arc<dyn RemoteParts>, budget: &MemoryBudget) -> Self {
+        let store = Store::replica(kind, Head::new(budget), remote);
+        MetricReplica { store, hash, budget: budget.clone(), unsealed: Mutex::default() }
+    }
+
+    /// Shows the parts of a manifest, and drops the heads that they replace. Of the side files it reads only the tombstones.
+    ///
+    /// # Errors
+    /// When a tombstone is missing or damaged, or a part needs a newer program. Nothing has changed then.
+    pub fn follow(&self, state: ManifestState, side_files: &SideFiles) -> Result<(), MetricStoreError> {
+        let (sealed, mut unsealed) = (state.sealed(), lock(&self.unsealed));
+        self.store.follow_series(state, side_files)?;
+        unsealed.heads.retain(|base, _| *base >= sealed);
+        Ok(())
+    }
+
+    /// Applies [`Changes::bytes`](crate::Changes::bytes). They must come in the order in which they were taken, each once.
+    ///
+    /// # Errors
+    /// When the bytes cannot be read. The replica is then incomplete until the owner's next head is in parts.
+    pub fn apply(&self, changes: &[u8]) -> Result<(), MetricStoreError> {
+        let mut input = ByteReader(changes);
+        while !input.0.is_empty() {
+            if read_frame(&mut input).and_then(|frame| self.apply_frame(frame)).is_none() {
+                lock(&self.unsealed).gap_end = u64::MAX;
+                return Err(MetricStoreError::Changes);
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes that changes were lost. They may have given the owner's slots to other series, so those are forgotten.
+    pub fn skip_changes(&self) {
+        let heads: Vec<Arc<CopiedHead>> = lock(&self.unsealed).heads.values().cloned().collect();
+        heads.iter().for_each(|copied| lock(&copied.numbers).clear());
+    }
+
+    /// False while it lacks samples that the owner has not published as parts yet.
+    pub fn is_complete(&self) -> bool {
+        lock(&self.unsealed).gap_end <= self.store.sealed()
+    }
+
+    /// What its parts hold.
+    pub fn part_stats(&self) -> parts::PartStats {
+        self.store.part_stats()
+    }
+
+    /// Adds the data of a tenant, by the owner's number, to a snapshot.
+    pub(crate) fn add_to(&self, snapshot: &mut SeriesSnapshot, tenant: TenantId) {
+        let unsealed = lock(&self.unsealed);
+        let view = self.store.tenant_view(tenant, |_| ());
+        let heads: Vec<Arc<Head>> = unsealed.heads.values().map(|copied| copied.head.clone()).collect();
+        drop(unsealed);
+        snapshot.add(tenant, heads.into_iter().map(|head| (head.moment(), head)), view);
+    }
+
+    pub(crate) fn descriptions(&self, tenant: TenantId) -> Arc<[MetricDescription]> {
+        lock(&self.unsealed).descriptions.get(&tenant).cloned().unwrap_or_default()
+    }
+
+    /// `None` when its changes cannot be read.
+    fn apply_frame(&self, frame: Frame<'_>) -> Option<()> {
+        let (mut unsealed, sealed) = (lock(&self.unsealed), self.store.sealed());
+        match frame {
+            Frame::Begin { base, follows_gap } => {
+                unsealed.gap_end = if follows_gap { base } else { unsealed.gap_end.min(base) };
+                unsealed.heads.retain(|other, _| *other < base);
+                if base >= sealed {
+                    let head = CopiedHead { head: Arc::new(Head::new(&self.budget)), numbers: Mutex::default() };
+                    unsealed.heads.insert(base, Arc::new(head));
+                }
+            }
+            Frame::Gap => unsealed.gap_end = u64::MAX,
+            Frame::Descriptions { tenant, descriptions } => {
+                drop(unsealed.descriptions.insert(tenant, descriptions.into()))
+            }
+            Frame::Samples { base, .. } if base < sealed => {}
+            Frame::Samples { base, tenant, changes } => {
+                let head = unsealed.heads.get(&base).cloned();
+                drop(unsealed);
+                // The owner has acknowledged these samples, we have not: memory for our own comes first.
+                let is_whole = match head.filter(|copied| copied.head.stats().uncharged_bytes == 0) {
+                    Some(copied) => self.write(&copied, tenant, changes)?,
+                    None => false,
+                };
+                if !is_whole {
+                    let gap_end = &mut lock(&self.unsealed).gap_end;
+                    *gap_end = base.saturating_add(1).max(*gap_end);
+                }
+            }
+        }
+        Some(())
+    }
+
+    /// Returns whether all changes were kept.
+    fn write(&self, copied: &CopiedHead, tenant: TenantId, changes: &[u8]) -> Option<bool> {
+        let (mut numbers, mut input) = (lock(&copied.numbers), ByteReader(changes));
+        let (mut writer, mut is_whole) = (HeadWriter::new(&copied.head, tenant, &self.hash, None), true);
+        while !input.0.is_empty() {
+            is_whole &= match &read_change(&mut input)? {
+                Change::Float { slot, time_ms, start_ms, value } => {
+                    let sample = Sample { time_ms: *time_ms, start_ms: *start_ms, value: SampleValue::Float(*value) };
+                    numbers.get(slot).is_some_and(|series| writer.append_sample(*series, sample))
+                }
+                Change::Histogram { slot, time_ms, start_ms, value } => {
+                    let sample =
+                        Sample { time_ms: *time_ms, start_ms: *start_ms, value: SampleValue::Histogram(value) };
+                    numbers.get(slot).is_some_and(|series| writer.append_sample(*series, sample))
+                }
+                Change::Exemplar { slot, exemplar } => {
+                    numbers.get(slot).is_some_and(|series| writer.append_exemplar(*series, exemplar))
+                }
+                Change::Series { slot, labels } => {
+                    writer.series(labels).map(|series| numbers.insert(*slot, series)).is_some()
+                }
+            };
+        }
+        Some(is_whole)
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
