@@ -31,6 +31,15 @@ impl HttpClient {
         HttpClient(Client::builder(TokioExecutor::new()).pool_max_idle_per_host(IDLE_MAX).build(connector))
     }
 
+    /// Like [`HttpClient::new`], for many short requests at once: it keeps `idle_max` connections for each host, and sends
+    /// the end of a body without waiting for an acknowledgement.
+    pub fn parallel(tls: Option<ClientConfig>, connect_timeout: Duration, idle_max: usize) -> HttpClient {
+        let mut http = HttpConnector::new();
+        http.set_nodelay(true);
+        let connector = connector(http, tls, connect_timeout);
+        HttpClient(Client::builder(TokioExecutor::new()).pool_max_idle_per_host(idle_max).build(connector))
+    }
+
     /// A client for one server. For an `https://` URL it trusts the authorities in `ca_file`, or else those of the system.
     ///
     /// # Errors

@@ -17,6 +17,7 @@ pub mod faulty_disk;
 
 pub mod outrigger_process;
 pub mod rabbitmq;
+pub mod s3;
 
 #[cfg(test)]
 mod state_file_proofs;

@@ -1,0 +1,80 @@
+//! Connects the collector to its bucket.
+//!
+//! A mistake that the store reports, such as a wrong key, ends the start. A store that is away does not: the collector
+//! takes in and answers what it can, and checks the store when it is back.
+
+use crate::config::BucketConfig;
+use crate::error::CollectorError;
+use basics::error_chain;
+use bucket::{Bucket, BucketError, FileCache};
+use service::{Environment, Shutdown};
+use std::time::Duration;
+
+/// The directory of fetched files, relative to the data directory. It may be deleted at any time.
+const CACHE_DIR: &str = "bucket-cache";
+/// The start waits this long for the check of the store.
+const PROBE_WAIT_MAX: Duration = Duration::from_secs(4);
+/// The pause between two checks of a store that is away.
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// What a process does with the bucket.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BucketUse {
+    ReadWrite,
+    ReadOnly,
+}
+
+/// The client and the cache of a configured bucket. Clones share them.
+#[derive(Debug, Clone)]
+pub(crate) struct OpenBucket {
+    pub(crate) bucket: Bucket,
+    pub(crate) cache: FileCache,
+    pub(crate) config: BucketConfig,
+    pub(crate) used: BucketUse,
+    is_probed: bool,
+}
+
+impl OpenBucket {
+    /// Opens the client and the cache, and checks the store.
+    pub(crate) async fn open(
+        config: &BucketConfig,
+        used: BucketUse,
+        environment: &Environment,
+    ) -> Result<OpenBucket, CollectorError> {
+        let bucket = Bucket::open(&config.settings()?, &|name| std::env::var(name).ok())?;
+        let dir = environment.data_dir.join(CACHE_DIR);
+        let cache = FileCache::open(&dir, config.cache_size.0, bucket.clone(), environment.disk.clone())?;
+        let mut open = OpenBucket { bucket, cache, config: config.clone(), used, is_probed: false };
+        let probed = tokio::time::timeout(PROBE_WAIT_MAX, open.probe()).await;
+        match probed {
+            Ok(Ok(())) => open.is_probed = true,
+            Ok(Err(error)) if !error.class().is_retryable() => return Err(error.into()),
+            Ok(Err(error)) => tracing::warn!(error = error_chain(&error), "the bucket is away; starting without it"),
+            Err(_) => tracing::warn!(url = %open.bucket.url(), "the bucket is slow or away; starting without it"),
+        }
+        Ok(open)
+    }
+
+    /// Checks a store that was away at the start, as soon as it answers.
+    pub(crate) async fn probe_later(self, shutdown: Shutdown) {
+        let probe = async {
+            while let Err(error) = self.probe().await {
+                if !error.class().is_retryable() {
+                    return tracing::error!(error = error_chain(&error), "the bucket cannot be used");
+                }
+                tokio::time::sleep(PROBE_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            () = probe, if !self.is_probed => {}
+            () = shutdown.requested() => {}
+        }
+    }
+
+    async fn probe(&self) -> Result<(), BucketError> {
+        match self.used {
+            BucketUse::ReadWrite => self.bucket.probe().await,
+            BucketUse::ReadOnly => self.bucket.probe_reading().await,
+        }
+    }
+}
