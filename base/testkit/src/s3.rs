@@ -286,9 +286,8 @@ impl Shared {
                 }
             }
             if is(Lie::Silent) {
-                let is_silent = |state: &mut State| {
-                    !state.is_stopped && state.lies.iter().any(|(lie, ..)| *lie == Lie::Silent)
-                };
+                let is_silent =
+                    |state: &mut State| !state.is_stopped && state.lies.iter().any(|(lie, ..)| *lie == Lie::Silent);
                 drop(self.lies_changed.wait_while(self.state(), is_silent));
             }
             if is(Lie::Silent) || is(Lie::Down) {

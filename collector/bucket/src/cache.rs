@@ -112,7 +112,8 @@ impl FileCache {
         let entries = disk.create_dir_all(dir).and_then(|()| disk.list(dir));
         let entries = entries.map_err(|source| BucketError::Disk { action: "open", path: dir.to_owned(), source })?;
         let (fetches, prefetches) = (Semaphore::new(FETCHES_AT_ONCE), Semaphore::new(PREFETCHES_AT_ONCE));
-        let cache = Cache { dir: dir.to_owned(), bytes_max, bucket, disk, state: Mutex::default(), fetches, prefetches };
+        let cache =
+            Cache { dir: dir.to_owned(), bytes_max, bucket, disk, state: Mutex::default(), fetches, prefetches };
         for entry in entries {
             let Some((id, crc)) = BlockId::parse(&entry.name) else { continue };
             let twin = cache.state().on_disk.insert(id, entry.bytes, OnDisk { crc, is_verified: false });

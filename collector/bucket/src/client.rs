@@ -25,9 +25,9 @@ use object_store::{GetOptions, ObjectStore, ObjectStoreExt, PutMode, RetryConfig
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Instant;
 use tokio::runtime::{Handle, Runtime};
@@ -301,7 +301,8 @@ fn check_endpoint(endpoint: &str) -> Result<(), BucketError> {
     let is_valid = endpoint.parse::<http::Uri>().is_ok_and(|uri| {
         let Some(host) = uri.host() else { return false };
         let origin = uri.port_u16().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"));
-        let is_plain_origin = uri.authority().is_some_and(|all| all.as_str() == origin) && !endpoint.contains(['?', '#']);
+        let is_plain_origin =
+            uri.authority().is_some_and(|all| all.as_str() == origin) && !endpoint.contains(['?', '#']);
         matches!(uri.scheme_str(), Some("http" | "https")) && is_plain_origin && !host.is_empty()
     });
     let shown = service::secret::shown(endpoint);

@@ -48,7 +48,9 @@ struct Role {
 impl Profile {
     /// Reads the profile that `AWS_PROFILE` names, or the default one. Without the files it is empty.
     pub(crate) fn find(variable: Variables<'_>) -> Result<Profile, BucketError> {
-        let file = |name, usual| variable(name).map(PathBuf::from).or(variable("HOME").map(|home| PathBuf::from(home).join(usual)));
+        let file = |name, usual| {
+            variable(name).map(PathBuf::from).or(variable("HOME").map(|home| PathBuf::from(home).join(usual)))
+        };
         let files = [file("AWS_CONFIG_FILE", ".aws/config"), file("AWS_SHARED_CREDENTIALS_FILE", ".aws/credentials")];
         let name = variable("AWS_PROFILE");
         let is_named = name.is_some();
@@ -157,7 +159,8 @@ fn role(
     let ca_file = variable("AWS_CA_BUNDLE").map(PathBuf::from);
     builder = builder.with_http_connector(Connector { needs_tls: web_identity.is_some(), ca_file });
     if let Some((token_file, role)) = web_identity {
-        builder = builder.with_config(ConfigKey::WebIdentityTokenFile, token_file).with_config(ConfigKey::RoleArn, role);
+        builder =
+            builder.with_config(ConfigKey::WebIdentityTokenFile, token_file).with_config(ConfigKey::RoleArn, role);
     }
     let store = builder.build().map_err(|error| BucketError::Settings(format!("cannot use {from}: {error}")))?;
     Ok(Arc::new(Role { from, provider: store.credentials().clone(), is_a_guess: is_instance.into() }))

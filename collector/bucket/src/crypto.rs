@@ -25,7 +25,7 @@ impl CryptoProvider for Ring {
     }
 
     fn hmac(&self, algorithm: DigestAlgorithm, secret: &[u8]) -> Result<Box<dyn HmacContext>> {
-        let key = hmac::Key::join(hmac::HMAC_SHA256, secret);
+        let key = hmac::Key::new(hmac::HMAC_SHA256, secret);
         match algorithm {
             DigestAlgorithm::Sha256 => Ok(Box::new(HmacSha256(hmac::Context::with_key(&key), None))),
             _ => unsupported(),

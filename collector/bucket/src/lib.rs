@@ -25,3 +25,6 @@ pub use client::{Bucket, BucketStats, Created, ObjectInfo, Operation};
 pub use error::{BucketError, Refusal};
 pub use key::Key;
 pub use settings::{BucketSettings, BucketUrl, Variables};
+
+#[cfg(test)]
+mod tests;

@@ -79,7 +79,8 @@ impl HttpService for Transport {
         let (head, mut body) = response.into_parts();
         let bytes_max = if head.status.is_success() { bytes_max } else { ANSWER_BYTES_MAX };
         let (begun, mut bytes) = (Instant::now(), Vec::new());
-        let announced = head.headers.get(http::header::CONTENT_LENGTH).and_then(|text| text.to_str().ok()?.parse().ok());
+        let announced =
+            head.headers.get(http::header::CONTENT_LENGTH).and_then(|text| text.to_str().ok()?.parse().ok());
         bytes.reserve_exact(usize::try_from(announced.unwrap_or(0).min(bytes_max).min(ANSWER_BYTES_MAX)).unwrap_or(0));
         loop {
             let end = (Instant::now() + silence_max).min(begun + silence_max + transfer_time(bytes.len() as u64));

@@ -57,8 +57,9 @@ impl Upload {
         let (client, key, path) = (&*self.client, &self.key, self.client.path(&self.key));
         let piece_bytes = UPLOAD_PIECE_BYTES.max(self.bytes.div_ceil(UPLOAD_PIECES_MAX));
         let starts = (0..self.bytes.div_ceil(piece_bytes)).map(|number| number * piece_bytes).enumerate();
-        let sends: Vec<_> =
-            starts.map(|(index, start)| self.send_piece(id, index, start..self.bytes.min(start + piece_bytes))).collect();
+        let sends: Vec<_> = starts
+            .map(|(index, start)| self.send_piece(id, index, start..self.bytes.min(start + piece_bytes)))
+            .collect();
         let pieces: Vec<PartId> = stream::iter(sends).buffered(UPLOADS_AT_ONCE).try_collect().await?;
         let complete = || client.store.complete_multipart(&path, id, pieces.clone());
         let Err(error) = client.retried(Operation::Write, key, complete).await else { return Ok(()) };

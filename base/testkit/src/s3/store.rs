@@ -38,7 +38,9 @@ impl Store {
             (_, Some(id)) => self.serve_upload(request, id),
             ("GET", _) if key.is_empty() => self.list(request, lies),
             ("GET", _) => self.get(request),
-            ("PUT", _) if is_conditional && self.objects.contains_key(key) => Response::error(412, "PreconditionFailed"),
+            ("PUT", _) if is_conditional && self.objects.contains_key(key) => {
+                Response::error(412, "PreconditionFailed")
+            }
             ("PUT", _) => {
                 self.put(key, request.body.clone());
                 Response::new(200, "").with("etag", &format!("\"{}\"", self.writes))
@@ -95,7 +97,8 @@ impl Store {
             let name = folder_end.map_or(key.as_str(), |end| &key[..=prefix.len() + end]);
             entries.insert(name.replace('/', slash), (name, folder_end.is_none().then_some(object.bytes.len())));
         }
-        let mut rest = entries.split_off(request.query.get("continuation-token").map_or("", String::as_str)).into_iter();
+        let mut rest =
+            entries.split_off(request.query.get("continuation-token").map_or("", String::as_str)).into_iter();
         let (mut objects, mut folders) = (String::new(), String::new());
         for (_, (name, bytes)) in rest.by_ref().take(page_names) {
             let time = "<LastModified>2026-01-01T00:00:00.000Z</LastModified>";

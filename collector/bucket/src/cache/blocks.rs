@@ -43,7 +43,8 @@ impl BlockId {
     /// The block and the checksum in the name of a file.
     pub(super) fn parse(name: &str) -> Option<(BlockId, u32)> {
         let mut pieces = name.split('-');
-        let id = BlockId { object: u128::from_str_radix(pieces.next()?, 16).ok()?, number: pieces.next()?.parse().ok()? };
+        let id =
+            BlockId { object: u128::from_str_radix(pieces.next()?, 16).ok()?, number: pieces.next()?.parse().ok()? };
         let crc = u32::from_str_radix(pieces.next()?, 16).ok()?;
         (id.file_name(crc) == name).then_some((id, crc))
     }

@@ -1,0 +1,33 @@
+//! The client and the cache against a bucket that lies.
+
+mod cache;
+mod credentials;
+mod requests;
+
+use crate::{Bucket, BucketSettings, Key};
+use bytes::Bytes;
+use testkit::s3::LyingBucket;
+
+fn client(store: &LyingBucket, name: &str) -> Bucket {
+    let settings = BucketSettings::at(&format!("{}/fleet", store.url()), &store.endpoint()).unwrap();
+    Bucket::open(&settings, &store.variables(name)).unwrap()
+}
+
+fn key(path: &str) -> Key {
+    Key::join(&path.split('/').collect::<Vec<_>>()).unwrap()
+}
+
+/// Bytes in which a shifted or swapped block shows.
+fn content(length: u64) -> Bytes {
+    let (length, period) = (usize::try_from(length).unwrap(), (0..=250).collect::<Vec<u8>>());
+    Bytes::from(period.repeat(length / period.len() + 1)).slice(..length)
+}
+
+#[track_caller]
+fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+    let begun = std::time::Instant::now();
+    while !holds() {
+        assert!(begun.elapsed().as_secs() < 60, "never happened: {what}");
+        std::thread::sleep(std::time::Duration::from_millis(5));
+    }
+}
