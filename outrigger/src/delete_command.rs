@@ -31,7 +31,7 @@ pub(crate) struct DeleteArgs {
     /// Delete; this cannot be undone
     #[arg(long)]
     yes: bool,
-    /// If there are too many records for one delete, continue in steps until all are deleted
+    /// If there are too many records for one delete, continue in steps until all are deleted; also deletes while a collector is away
     #[arg(long, requires = "yes")]
     in_steps: bool,
     #[command(flatten)]
@@ -55,11 +55,12 @@ pub(crate) async fn run(command: DeleteCommand) -> Result<(), Failure> {
         }
         let deleted = answer["deleted"].as_u64().unwrap_or(0);
         total += deleted;
+        note_pending(&answer, "has not removed its records yet; all collectors hide them meanwhile");
         match is_whole(&answer) {
             true => return crate::print(&format!("{total} records deleted\n")),
             // Asking again would make no progress.
             false if deleted == 0 => {
-                let reason = answer["cut_short"].as_str().map_or_else(String::new, follow::cut_short_text);
+                let reason = follow::incomplete_text(&answer).unwrap_or_default();
                 return Err(Failure::unavailable(format!("{total} records deleted, but not all: {reason}")));
             }
             false => eprintln!("note: {total} records deleted so far"),
@@ -74,12 +75,19 @@ async fn delete_series(args: &DeleteArgs) -> Result<(), Failure> {
     let answer = client.ask(&body, &args.query).await?;
     let list = |key: &str| answer[key].as_array().into_iter().flatten();
     list("notes").filter_map(Value::as_str).for_each(|note| eprintln!("note: {note}"));
+    note_pending(&answer, "has not applied the delete yet; its samples are shown until it does");
     let matched = answer["matched"].as_u64().unwrap_or(0);
     if !args.dry_run {
         return crate::print(&format!("{matched} series deleted\n"));
     }
     let examples: String = list("examples").map(|labels| format!("{labels}\n")).collect();
     crate::print(&format!("{examples}{matched} series match; nothing was deleted\n"))
+}
+
+fn note_pending(answer: &Value, what: &str) {
+    for name in answer["pending"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        eprintln!("note: collector {} {what}", name.escape_debug());
+    }
 }
 
 fn is_whole(answer: &Value) -> bool {
@@ -99,8 +107,8 @@ fn body_of(args: &DeleteArgs) -> Value {
 /// The result of a dry run. An incomplete answer is a failure, because its count is too low.
 fn counted(answer: &Value) -> Result<String, Failure> {
     let matched = answer["matched"].as_u64().unwrap_or(0);
-    if let Some(reason) = answer["cut_short"].as_str() {
-        let text = format!("at least {matched} records match: {}", follow::cut_short_text(reason));
+    if let Some(reason) = follow::incomplete_text(answer) {
+        let text = format!("at least {matched} records match: {reason}");
         return Err(Failure::unavailable(text));
     }
     let span = match (answer["oldest"].as_str(), answer["newest"].as_str()) {

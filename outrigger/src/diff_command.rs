@@ -89,6 +89,10 @@ async fn side(
     let mut side = get(connection, "/api/v1/diff/side", &parameters, "").await?;
     let query = escaped(side["figures"]["q"].as_str().unwrap_or_default());
     let url = service::secret::shown(&connection.url);
+    if let Some(reason) = crate::logs_command::follow::incomplete_text(&side).filter(|_| side["cut_short"] == "missing")
+    {
+        return Err(Failure::unavailable(format!("{url} could not read all of {query}: {reason}")));
+    }
     if !side["cut_short"].is_null() {
         return Err(Failure::unavailable(format!("{url} could not read all of {query}; try a shorter time")));
     }

@@ -107,6 +107,7 @@ fn missing(answer: &Value) -> Option<String> {
         "limit" => "there are more than the index holds, so those of the oldest data are left out".to_owned(),
         "memory" => "the collector has too little memory to index all of its data".to_owned(),
         "damaged" => "a part is damaged; `outrigger data check` names it".to_owned(),
+        "unreachable" => "a part could not be fetched from the bucket; ask again".to_owned(),
         other => escaped(other),
     })
 }

@@ -107,10 +107,12 @@ pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
         return Ok(());
     }
     if let Some(reason) = &page.cut_short {
-        note(&follow::cut_short_text(reason));
-    } else if page.records.is_empty() && limit > 0 {
+        note(&follow::cut_short_text(reason, &page.missing));
+    }
+    let is_whole = limit > 0 && page.cut_short.as_deref().is_none_or(|reason| reason == "missing");
+    if is_whole && page.records.is_empty() {
         eprint!("{}", nothing::describe(page.nothing.as_ref()));
-    } else if page.next.is_some() && limit > 0 {
+    } else if is_whole && page.next.is_some() {
         note(&format!(
             "these are the newest {limit} that match; there are older ones too: -n {} prints more",
             limit * 10
@@ -165,7 +167,11 @@ async fn fetch(client: &ApiClient, args: &LogsArgs, limit: usize) -> Result<Page
         }
         let stands_still = page.next.is_some() && page.next == cursor;
         whole.records.extend(page.records);
-        whole.cut_short = whole.cut_short.take().or(page.cut_short);
+        whole.cut_short =
+            whole.cut_short.take().filter(|reason| reason != "missing" || page.cut_short.is_none()).or(page.cut_short);
+        if whole.missing.is_null() {
+            whole.missing = page.missing;
+        }
         whole.next = page.next.clone();
         whole.scanned += page.scanned;
         whole.took_ms += page.took_ms;

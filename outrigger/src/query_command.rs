@@ -79,8 +79,8 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
         }
         Ok(()) | Err(_) => {}
     }
-    if let Some(reason) = answer["cut_short"].as_str() {
-        note(&follow::cut_short_text(reason));
+    if let Some(text) = follow::incomplete_text(&answer) {
+        note(&text);
     }
     if answer["nothing"].is_object() {
         eprint!("{}", why_nothing(&answer["nothing"]));

@@ -233,8 +233,8 @@ pub(crate) async fn get(
 pub(crate) fn print(answer: &Value, as_json: bool, render: impl FnOnce(&Value) -> String) -> Result<(), Failure> {
     let text = if as_json { json_line(answer, io::stdout().is_terminal()) } else { render(answer) };
     crate::print(&text)?;
-    if let Some(reason) = answer["cut_short"].as_str() {
-        note(&follow::cut_short_text(reason));
+    if let Some(text) = follow::incomplete_text(answer) {
+        note(&text);
     }
     Ok(())
 }

@@ -13,7 +13,7 @@ pub(crate) use records::of_empty_search;
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
-use crate::json::CutShortReason;
+use crate::missing::Completeness;
 use crate::params::RangeParams;
 use crate::question::{Question, add_question};
 use crate::routes::Routes;
@@ -24,8 +24,9 @@ use service::openapi::Operation;
 #[derive(Serialize, JsonSchema)]
 struct AdviceList {
     advice: Vec<Advice>,
-    /// Some checks did not finish, and their advice is missing.
-    cut_short: CutShortReason,
+    // Some checks did not finish, and their advice is missing.
+    #[serde(flatten)]
+    cut_short: Completeness,
 }
 
 /// One problem of one sender.
@@ -137,8 +138,9 @@ pub(crate) fn declare(routes: &mut Routes) {
 
 fn answer(question: &Question<'_>, params: RangeParams) -> Result<Answer, ApiError> {
     let range = params.range(question.state.present(params.tz.as_deref())?)?;
+    question.is_about(range);
     let mut advice = metrics::all(question);
     let (of_records, cut_short) = records::all(question, range)?;
     advice.extend(of_records);
-    question.json(&AdviceList { advice, cut_short: CutShortReason::of(cut_short) })
+    question.json(&AdviceList { advice, cut_short: question.lacks().with(cut_short) })
 }

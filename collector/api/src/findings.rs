@@ -194,6 +194,7 @@ pub(crate) fn answer(
     if let Some(file) = &state.incident {
         return question.json(&file.findings_in(range, limit));
     }
+    question.is_about(range);
     let request = FindingsRequest { range, limit };
     let [logs, spans] = [&state.logs, &state.spans].map(|of| snapshot_of(&of.store, question.tenant));
     let answer = insights::findings(&logs, &spans, &request, question.guard)?;

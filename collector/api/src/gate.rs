@@ -153,7 +153,13 @@ fn judged(question: &Question<'_>, params: &GateParams) -> Result<Judged, ApiErr
     if request.length.is_some_and(|length| length <= request.warm_up.unwrap_or_default()) {
         return Err(ApiError::parameter("for", "`for` must be longer than the warm-up"));
     }
-    let answer = with_sources(question, |sources| insights::gate(sources, &request))?;
+    let mut answer = with_sources(question, |sources| insights::gate(sources, &request))?;
+    let compared_end =
+        answer.compared.as_ref().and_then(|compared| compared.sides.iter().map(|(side, _)| side.range.end).max());
+    question.is_about_times_until(compared_end.unwrap_or(request.at));
+    if !question.lacks().is_empty() {
+        (answer.verdict, answer.is_final) = (Verdict::Inconclusive(Doubt::CutShort), false);
+    }
     Ok((request, answer))
 }
 
@@ -227,7 +233,7 @@ fn answer(question: &Question<'_>, judged: &Judged) -> Result<Answer, ApiError> 
     question.json(&Gate {
         verdict,
         reason,
-        summary: summary(judged),
+        summary: question.lacks().after(summary(judged)),
         is_final: answer.is_final,
         at: Time::of(request.at),
         since: request.since.map(Time::of),

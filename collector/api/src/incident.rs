@@ -140,6 +140,7 @@ async fn describe(State(state): State<ApiState>, access: Access) -> Result<Json<
 
 fn save(question: &Question<'_>, params: SaveParams) -> Result<Answer, ApiError> {
     let range = range_of(&params, question.state.present(params.tz.as_deref())?)?;
+    question.is_about(range);
     let (start, end) = (range.start.to_string(), range.end.to_string());
     let view = params.view.unwrap_or_else(|| format!("{VIEW_DEFAULT}?start={start}&end={end}"));
     if !is_view(&view) {
@@ -178,7 +179,7 @@ fn save(question: &Question<'_>, params: SaveParams) -> Result<Answer, ApiError>
         samples,
         alerts: out.alerts.clone(),
         masked: out.masker.counts(),
-        lacks: out.lacks(),
+        lacks: out.lacks().into_iter().chain(question.lacks().phrases()).collect(),
     };
     out.add(Member::Findings, found.to_string().as_bytes())?;
     out.add(Member::Summary, crate::json::text_of(&summary).as_bytes())?;
@@ -226,6 +227,9 @@ fn too_large(reason: &str) -> ApiError {
     let (class, advice) = match reason {
         "replaying" => (ErrorClass::Overloaded, "the collector is still replaying its log; try again soon"),
         "damaged" => (ErrorClass::Unavailable, "stored data of this range is damaged; run `outrigger data check`"),
+        "unreachable" => {
+            (ErrorClass::Unavailable, "parts of this range could not be fetched from the bucket; try again")
+        }
         "deadline" => {
             (ErrorClass::Invalid, "it takes too long; choose a shorter range, or raise collector.query.timeout")
         }

@@ -9,7 +9,8 @@ mod v3;
 use crate::answer_text::{Answer, JSON, Stopped};
 use crate::error::ApiError;
 use crate::json::end_after_list;
-use crate::limits::{TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
+use crate::limits::{TRACES_DEFAULT, TRACES_MAX};
+use crate::missing::Lacks;
 use crate::otlp_json;
 use crate::params::number;
 use crate::question::{Question, add_question};
@@ -108,8 +109,21 @@ impl Pairs {
     }
 }
 
-fn envelope<T>(data: Vec<T>, cut_short: Option<CutShort>) -> Envelope<T> {
-    Envelope { end: envelope_end(data.len(), cut_short), data }
+fn envelope<T>(question: &Question<'_>, data: Vec<T>, cut_short: Option<CutShort>) -> Envelope<T> {
+    Envelope { end: envelope_end(data.len(), cut_short).lacking(&question.lacks()), data }
+}
+
+impl EnvelopeEnd {
+    /// Names the collectors whose spans may be missing. Version 3 has no place for that beside its data.
+    fn lacking(mut self, lacks: &Lacks) -> EnvelopeEnd {
+        match &mut self.errors {
+            Some([error]) => error.msg = lacks.after(&error.msg),
+            None => {
+                self.errors = lacks.text().map(|msg| [JaegerError { code: StatusCode::PARTIAL_CONTENT.as_u16(), msg }])
+            }
+        }
+        self
+    }
 }
 
 fn envelope_end(total: usize, cut_short: Option<CutShort>) -> EnvelopeEnd {
@@ -143,7 +157,7 @@ fn write_traces(
     };
     let mut total = 0;
     for id in ids {
-        let trace = query::trace(snapshot, *id, TRACE_SPANS_MAX, question.guard)?;
+        let trace = question.trace(snapshot, *id)?;
         cut_short = cut_short.into_iter().chain(trace.cut_short).min();
         // Clients take the first span of each trace without asking whether there is one.
         if trace.records.is_empty() {
@@ -170,7 +184,7 @@ fn write_traces(
     }
     let begin = if total == 0 { begin } else { "" };
     let end = match version {
-        Version::V1 => format!("{begin}{}", end_after_list(&envelope_end(total, cut_short))),
+        Version::V1 => format!("{begin}{}", end_after_list(&envelope_end(total, cut_short).lacking(&question.lacks()))),
         Version::V3 => format!("{begin}]}}{}}}", v3::error_member(cut_short)),
     };
     Ok(Some(text.into_answer(JSON, end)))
@@ -183,7 +197,7 @@ static ALL_SPANS: ServicesRequest = ServicesRequest { filter: Filter::All, range
 async fn services(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, ()| {
         let (names, cut_short) = insights::service_labels(&question.snapshot(), &ALL_SPANS, question.guard)?;
-        question.json(&envelope(names, cut_short))
+        question.json(&envelope(question, names, cut_short))
     };
     state.ask(&access, "jaeger services", (), work).await
 }
@@ -199,7 +213,7 @@ async fn operation_names(
         let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
         let mut names: Vec<&str> = operations.map(|operation| &*operation.name).collect();
         names.dedup();
-        question.json(&envelope(names, answer.cut_short))
+        question.json(&envelope(question, names, answer.cut_short))
     };
     state.ask(&access, "jaeger operation names", service, work).await
 }
@@ -221,7 +235,7 @@ impl<'de> Deserialize<'de> for OperationsParams {
 }
 
 fn operations(question: &Question<'_>, params: OperationsParams) -> Result<Answer, ApiError> {
-    with_operations(question, params, |operations, cut_short| question.json(&envelope(operations, cut_short)))
+    with_operations(question, params, |operations, cut_short| question.json(&envelope(question, operations, cut_short)))
 }
 
 fn with_operations(
@@ -289,7 +303,7 @@ fn found(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiErr
     let times = (micros("start", params.start.as_deref())?, micros("end", params.end.as_deref())?);
     match search(question, &params, times, Version::V1)? {
         Some(written) => Ok(written),
-        None => question.json(&envelope(Vec::<&str>::new(), None)),
+        None => question.json(&envelope(question, Vec::<&str>::new(), None)),
     }
 }
 
@@ -307,6 +321,7 @@ fn search(
         order: TracesOrder::Newest,
         limit: number("limit", params.limit.as_deref(), 1..=usize::MAX, TRACES_DEFAULT)?.min(TRACES_MAX),
     };
+    question.is_about(request.range);
     let snapshot = question.snapshot();
     let found = query::traces(&snapshot, &request, question.guard)?;
     let ids: Vec<TraceId> = found.traces.iter().map(|trace| trace.trace_id).collect();
@@ -332,7 +347,7 @@ fn by_ids(question: &Question<'_>, texts: &[String], version: Version) -> Result
     ids.retain(|id| seen.insert(*id));
     write_traces(question, &question.snapshot(), &ids, None, version)?.ok_or_else(|| {
         let ids: Vec<String> = ids.iter().map(TraceId::to_string).collect();
-        ApiError::new(ErrorClass::NotFound, format!("there is no trace {}", ids.join(" or ")))
+        ApiError::new(ErrorClass::NotFound, question.lacks().after(format!("there is no trace {}", ids.join(" or "))))
     })
 }
 
@@ -362,6 +377,7 @@ fn calls(question: &Question<'_>, params: DependenciesParams) -> Result<Answer, 
     let end = millis("endTs", end)?.map_or_else(|| question.state.clock.now(), |end| Timestamp(0).saturating_add(end));
     let start = end.saturating_sub(millis("lookback", lookback)?.unwrap_or(LOOK_BACK));
     let request = ServicesRequest { filter: Filter::All, range: TimeRange { start, end } };
+    question.is_about(request.range);
     let graph = insights::service_graph(&question.snapshot(), &request, question.guard)?;
     let shown = graph.dependencies.iter().map(|edge| JaegerDependency {
         call_count: edge.calls,
@@ -369,7 +385,7 @@ fn calls(question: &Question<'_>, params: DependenciesParams) -> Result<Answer, 
         parent: &edge.from,
         source: "",
     });
-    question.json(&envelope(shown.collect(), graph.cut_short))
+    question.json(&envelope(question, shown.collect(), graph.cut_short))
 }
 
 fn micros(name: &'static str, text: Option<&str>) -> Result<Option<Timestamp>, ApiError> {

@@ -2,8 +2,9 @@
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
-use crate::json::{CutShortReason, Text, Time};
+use crate::json::{Text, Time};
 use crate::limits::{LINKED_TRACES_MAX, TRACE_LOGS_MAX, TRACE_SPANS_MAX};
+use crate::missing::{Completeness, Lacks};
 use crate::params::{parse_filter, snapshot_of};
 use crate::question::Question;
 use crate::routes::{Access, ApiState, Routes};
@@ -29,7 +30,8 @@ struct JourneyTrace {
     /// Services whose clock differs from that of the root. The steps are corrected for it.
     #[serde(skip_serializing_if = "Option::is_none")]
     clock_skews: Option<Vec<ClockSkew>>,
-    cut_short: CutShortReason,
+    #[serde(flatten)]
+    cut_short: Completeness,
     duration_nano: i64,
     relation: Relation,
     steps: Vec<JourneyStep>,
@@ -111,7 +113,7 @@ fn follow(question: &Question<'_>, trace_id: String) -> Result<Answer, ApiError>
     let (spans, logs) = (question.snapshot(), snapshot_of(&state.logs.store, question.tenant));
     let asked = query::trace(&spans, trace_id, TRACE_SPANS_MAX, guard)?;
     if asked.records.is_empty() {
-        let message = format!("there are no spans of trace {trace_id}");
+        let message = question.lacks().after(format!("there are no spans of trace {trace_id}"));
         return Err(ApiError::new(ErrorClass::NotFound, message));
     }
     let before = linked_to(&asked.records, trace_id);
@@ -127,11 +129,11 @@ fn follow(question: &Question<'_>, trace_id: String) -> Result<Answer, ApiError>
     let after: BTreeSet<TraceId> = after.filter(|id| *id != trace_id && !before.contains(id)).collect();
     let mut shown = Vec::new();
     for id in before {
-        shown.extend(one(&spans, &logs, id, Relation::Before, guard)?);
+        shown.extend(one(&spans, &logs, id, Relation::Before, question.lacks(), guard)?);
     }
-    shown.extend(one(&spans, &logs, trace_id, Relation::Asked, guard)?);
+    shown.extend(one(&spans, &logs, trace_id, Relation::Asked, question.lacks(), guard)?);
     for id in after {
-        shown.extend(one(&spans, &logs, id, Relation::After, guard)?);
+        shown.extend(one(&spans, &logs, id, Relation::After, question.lacks(), guard)?);
     }
     question.json(&Journey { traces: shown })
 }
@@ -159,6 +161,7 @@ fn one(
     logs: &Snapshot,
     id: TraceId,
     relation: Relation,
+    lacks: Lacks,
     guard: &QueryGuard,
 ) -> Result<Option<JourneyTrace>, QueryError> {
     let mut spans = query::trace(spans, id, TRACE_SPANS_MAX, guard)?;
@@ -170,7 +173,7 @@ fn one(
     let whole = end.saturating_sub(start.0);
     Ok(Some(JourneyTrace {
         clock_skews: ClockSkew::list(&spans.clock_skews),
-        cut_short: CutShortReason::of(spans.cut_short.into_iter().chain(logs.cut_short).min()),
+        cut_short: lacks.near(&spans.records).with(spans.cut_short.into_iter().chain(logs.cut_short).min()),
         duration_nano: whole,
         relation,
         steps: steps.into_iter().map(|step| shown(step, start, whole)).collect(),

@@ -66,10 +66,11 @@ impl Range {
 }
 
 /// Why the answer is incomplete; null when it is complete. With `memory` and `deadline` it covers the newest records without
-/// gaps. With `replaying` and `damaged` records may be missing anywhere.
+/// gaps. With `replaying`, `damaged` and `unreachable` (a part could not be fetched from the bucket) records may be missing
+/// anywhere. With `missing` it lacks only the data of the collectors that the field `missing` lists.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
-#[schemars(extend("enum" = ["replaying", "damaged", "memory", "deadline", null]))]
-pub(crate) struct CutShortReason(Option<&'static str>);
+#[schemars(extend("enum" = ["replaying", "damaged", "unreachable", "memory", "deadline", "missing", null]))]
+pub(crate) struct CutShortReason(pub(crate) Option<&'static str>);
 
 impl CutShortReason {
     pub(crate) fn of(cut_short: Option<CutShort>) -> CutShortReason {

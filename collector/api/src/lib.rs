@@ -7,7 +7,7 @@
 //! - a query is parsed, executed and serialized on a query thread, never on the event loop; it takes turns with others,
 //!   and stops soon after its caller disconnects;
 //! - the text of an answer is charged to the query memory until it is written to the socket;
-//! - an incomplete answer says so in `cut_short`;
+//! - an incomplete answer says so in `cut_short`, and names the collectors whose data it lacks;
 //! - a mistake is reported with its position in the text and, if there is a close match, a suggestion.
 //!
 //! Start at [`Api`]; [`operations`] lists what it answers.
@@ -18,6 +18,7 @@ mod alerting;
 mod answer_text;
 mod backup;
 mod bridges;
+mod collectors;
 mod compare;
 mod csv;
 mod cursor;
@@ -43,11 +44,13 @@ mod logs_search;
 mod logs_tail;
 mod loki;
 mod mcp;
+mod missing;
 mod named_fields;
 mod names;
 mod nothing;
 mod otlp_json;
 mod params;
+mod peers;
 mod prometheus;
 mod query_pool;
 mod question;
@@ -73,12 +76,14 @@ mod work;
 
 pub use alert_sender::{AlertCounts, AlertNews, AlertReceivers, AlertSender, Chat, ChatBody, ChatFormat};
 pub use bridges::{Bridges, BridgesOfKind, RemoteBridge};
+pub use collectors::{BucketCollectors, OtherCollector};
 pub use incident::{IncidentData, IncidentError, IncidentFile, IncidentSummary, read_incident};
 pub use limits::ApiSettings;
+pub use peers::{PeerDelete, PeerDeleteResult, Peers};
 pub use routes::{Api, ApiState, SignalStore, document, operations};
 pub use rule_book::RuleBook;
 pub use rule_search::StoredRecords;
 pub use saved_rules::{SAVED_RULES_FILE, SavedRule, SavedRules};
 pub use silences::Silences;
-pub use tenant_file::{put_text, tenant_named};
+pub use tenant_file::{AlterEntries, SharedEntries, TenantEntries, put_text, tenant_named};
 pub use view_store::ViewStore;

@@ -310,3 +310,7 @@ pub(crate) const TOOL_FINDINGS_SUGGESTED: usize = 5;
 pub(crate) const TOOL_INPUT_BYTES_MAX: usize = 32 << 20;
 /// Parsed JSON takes about this many times the memory of its text.
 pub(crate) const TOOL_PARSED_TIMES: usize = 8;
+/// Most collectors in the cursor of a live tail; a longer one is refused.
+pub(crate) const CURSOR_COLLECTORS_MAX: usize = 1_024;
+/// A delete waits this long before it searches, so that it finds what other collectors have just acknowledged.
+pub(crate) const PEER_ARRIVAL_WAIT: Duration = Duration::from_secs(1);

@@ -2,8 +2,8 @@
 
 use crate::answer_text::Answer;
 use crate::error::ApiError;
-use crate::json::CutShortReason;
 use crate::limits::{CONTEXT_DEFAULT, CONTEXT_MAX};
+use crate::missing::Completeness;
 use crate::params::{flag, number};
 use crate::question::{QUESTION_ERRORS, Question, add_question};
 use crate::render::{self, AnyRecord};
@@ -42,7 +42,8 @@ struct Context<'a> {
     after: Vec<AnyRecord<'a>>,
     /// The records before it, newest first.
     before: Vec<AnyRecord<'a>>,
-    cut_short: CutShortReason,
+    #[serde(flatten)]
+    cut_short: Completeness,
     #[serde(skip_serializing_if = "Option::is_none")]
     explain: Option<Explanation>,
     record: Option<AnyRecord<'a>>,
@@ -78,16 +79,19 @@ fn around(question: &Question<'_>, params: ContextParams) -> Result<Answer, ApiE
     };
     let is_explained = flag("explain", params.explain.as_deref())?;
     let answer = query::context(&question.snapshot(), &request, question.guard)?;
+    // Where the records after it are fewer than asked for, any later one would be in the answer.
+    let is_full = answer.after.len() == request.after;
+    let lacks = question.lacks().near(answer.after.iter().chain(&answer.record).filter(|_| is_full));
     if answer.record.is_none() && answer.cut_short.is_none() {
         return Err(ApiError::new(
             ErrorClass::NotFound,
-            "there is no record with this id; it may have expired or been deleted",
+            lacks.after("there is no record with this id; it may have expired or been deleted"),
         ));
     }
     question.json(&Context {
         after: answer.after.iter().map(render::record).collect(),
         before: answer.before.iter().map(render::record).collect(),
-        cut_short: CutShortReason::of(answer.cut_short),
+        cut_short: lacks.with(answer.cut_short),
         explain: is_explained.then(|| Explanation::of(&answer.work)),
         record: answer.record.as_ref().map(render::record),
         took_ms: question.took_ms(),

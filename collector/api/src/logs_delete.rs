@@ -1,13 +1,18 @@
 //! `POST /api/v1/logs/delete` and `/api/v1/spans/delete`: matching records are hidden at once and removed from disk
 //! later.
 //!
-//! Always true: without `partial`, either all matches are deleted or none is. The process log records what was deleted,
+//! Matches of other collectors are handed to their owners ([`crate::Peers`]), and are hidden here at once.
+//!
+//! Always true: without `partial`, either all matches are deleted or none is, unless the bucket or the disk fails half way, which
+//! is an error. The process log records what was deleted,
 //! by whom, and for which query.
 
 use crate::error::ApiError;
-use crate::json::{CutShortReason, Time, milliseconds};
-use crate::limits::BODY_BYTES_MAX;
-use crate::params::{TextOrNumber, parse_filter, parse_range, text_or_number};
+use crate::json::{Time, milliseconds};
+use crate::limits::{BODY_BYTES_MAX, PEER_ARRIVAL_WAIT};
+use crate::missing::{Completeness, Lacks};
+use crate::params::{TextOrNumber, parse_filter, parse_range, snapshot_of, text_or_number};
+use crate::peers::PeerDelete;
 use crate::question::QUESTION_ERRORS;
 use crate::routes::{Access, ApiState, Routes, signal_path};
 use axum::Form;
@@ -24,7 +29,7 @@ use serde::{Deserialize, Serialize};
 use service::Scope;
 use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
-use signals::{RecordStore, StoreError};
+use signals::{Peer, RecordStore, Snapshot, StoreError};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,15 +56,16 @@ struct DeleteParams {
     /// Only counts the matches.
     #[serde(default)]
     dry_run: bool,
-    /// Deletes what was found even if that is not everything: more than 1,048,576 records match, or the search was cut short.
-    /// Repeat the request while the answer has `has_more` or `cut_short`.
+    /// Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
+    /// data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
     #[serde(default)]
     partial: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
 struct DeleteAnswer {
-    cut_short: CutShortReason,
+    #[serde(flatten)]
+    cut_short: Completeness,
     /// Records deleted by this request.
     deleted: u64,
     dry_run: bool,
@@ -71,6 +77,9 @@ struct DeleteAnswer {
     newest: Option<Time>,
     /// The time of the oldest match.
     oldest: Option<Time>,
+    /// The collectors that have not yet removed their records. All collectors hide those meanwhile. Absent when there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pending: Vec<String>,
     took_ms: f64,
 }
 
@@ -78,7 +87,6 @@ struct DeleteAnswer {
 struct Deletion {
     signal: Signal,
     query: String,
-    dry_run: bool,
     partial: bool,
     tenant_name: String,
     caller: String,
@@ -113,29 +121,42 @@ async fn by_post(
         return Err(nothing_deleted(CutShort::Replaying));
     }
     let started = state.clock.monotonic();
-    let (clock, store) = (state.clock.clone(), state.store.clone());
+    if !params.dry_run {
+        state.require_writable()?;
+        if !state.store.replicas().all().is_empty() {
+            tokio::time::sleep(PEER_ARRIVAL_WAIT).await;
+        }
+    }
+    let store = state.store.clone();
     let tenant = state.ingest.tenants().find(access.tenant());
     let deletion = Deletion {
         signal: store.signal(),
         query: params.q.clone(),
-        dry_run: params.dry_run,
         partial: params.partial,
         tenant_name: access.tenant().to_string(),
         caller: access.name().to_owned(),
         peer: access.peer().to_string(),
         now: state.clock.now(),
     };
-    let pool = state.pool.clone();
+    let (shared, dry_run) = (state.clone(), params.dry_run);
     let run = move |guard: &QueryGuard| {
-        let request = request_of(&params, state.present(params.tz.as_deref())?)?;
-        let answer = match tenant {
-            Some(tenant) => delete(&store, tenant, &request, &deletion, guard)?,
-            None => MatchingAnswer::default(),
-        };
-        let took = clock.monotonic().saturating_sub(started);
-        Ok::<_, ApiError>(axum::Json(render(&answer, deletion.dry_run, took)).into_response())
+        let request = request_of(&params, shared.present(params.tz.as_deref())?)?;
+        let (lacks, snapshot) = (shared.lacks(request.range), snapshot_of(&store, tenant));
+        let mut answer = query::matching(&snapshot, &request, guard)?;
+        let mut of_peers = Vec::new();
+        if !dry_run {
+            deletion.check(&answer, &lacks)?;
+            of_peers = deletion.hide(&store, tenant, &snapshot, &mut answer)?;
+            if answer.matched > 0 {
+                deletion.say_done(&answer, &lacks);
+            }
+        }
+        Ok::<_, ApiError>((answer, lacks, of_peers))
     };
-    pool.run(pool.asker(access.tenant()), run).await
+    let (answer, lacks, of_peers) = state.pool.run(state.pool.asker(access.tenant()), run).await?;
+    let pending = state.delete_at_peers(access.tenant(), of_peers).await?;
+    let took = state.clock.monotonic().saturating_sub(started);
+    Ok(axum::Json(DeleteAnswer { pending, ..render(&answer, &lacks, dry_run, took) }).into_response())
 }
 
 /// The parameters in a request's body.
@@ -180,21 +201,32 @@ fn request_of(params: &DeleteParams, present: Present) -> Result<MatchingRequest
     Ok(MatchingRequest { filter: parse_filter(&params.q, present)?, range, records_max })
 }
 
-/// Finds the matching records and hides them.
-fn delete(
-    store: &Arc<RecordStore>,
-    tenant: TenantId,
-    request: &MatchingRequest,
-    deletion: &Deletion,
-    guard: &QueryGuard,
-) -> Result<MatchingAnswer, ApiError> {
-    let mut answer = query::matching(&store.snapshot(tenant), request, guard)?;
-    if deletion.dry_run {
-        return Ok(answer);
-    }
-    if !deletion.partial {
+fn nothing_deleted(reason: CutShort) -> ApiError {
+    let why = match reason {
+        CutShort::Replaying => "the write-ahead log is still being read back after a restart; try again afterwards",
+        CutShort::Damaged => "a damaged part could not be searched; it is quarantined now, so try again",
+        CutShort::Unreachable => "a part could not be fetched from the bucket; try again",
+        CutShort::Memory => "the memory of searches is in use; try again, or delete shorter ranges",
+        CutShort::Deadline => "the search timed out; delete shorter ranges",
+    };
+    let message = format!("nothing was deleted: {why} (or set partial=true to delete what is found)");
+    ApiError::new(ErrorClass::Overloaded, message)
+}
+
+impl Deletion {
+    /// Fails if not all matches were found, unless the caller is content with those that were.
+    fn check(&self, answer: &MatchingAnswer, lacks: &Lacks) -> Result<(), ApiError> {
+        if self.partial {
+            return Ok(());
+        }
         if let Some(reason) = answer.cut_short {
             return Err(nothing_deleted(reason));
+        }
+        if let Some(why) = lacks.text() {
+            let message = format!(
+                "nothing was deleted: {why}; try again when it is back (or set partial=true to delete what is found)"
+            );
+            return Err(ApiError::new(ErrorClass::Unavailable, message));
         }
         if answer.has_more {
             let message = format!(
@@ -204,32 +236,33 @@ fn delete(
             );
             return Err(ApiError::new(ErrorClass::TooLarge, message));
         }
+        Ok(())
     }
-    let Some(times) = answer.times else { return Ok(answer) };
-    let sequences = std::mem::take(&mut answer.sequences);
-    match store.hide(tenant, sequences, times, deletion.now) {
-        Ok(records) => {
-            deletion.say_done(records, &answer);
-            Ok(answer)
+
+    /// Hides the matches of this collector, and returns those of the others.
+    fn hide(
+        &self,
+        store: &RecordStore,
+        tenant: Option<TenantId>,
+        snapshot: &Snapshot,
+        answer: &mut MatchingAnswer,
+    ) -> Result<Vec<(Arc<Peer>, PeerDelete)>, ApiError> {
+        let (Some(tenant), Some(times)) = (tenant, answer.times) else { return Ok(Vec::new()) };
+        let mut of_peers = Vec::new();
+        for collector in snapshot.collectors() {
+            let Some(sequences) = answer.sequences.remove(&collector.id) else { continue };
+            match collector.peer.clone() {
+                Some(peer) => of_peers.push((peer, PeerDelete::Records { signal: self.signal, sequences, times })),
+                None => {
+                    store.hide(tenant, sequences, times, self.now).map_err(|error| self.say_failed(&error))?;
+                }
+            }
         }
-        Err(error) => Err(deletion.say_failed(&error)),
+        Ok(of_peers)
     }
-}
 
-fn nothing_deleted(reason: CutShort) -> ApiError {
-    let why = match reason {
-        CutShort::Replaying => "the write-ahead log is still being read back after a restart; try again afterwards",
-        CutShort::Damaged => "a damaged part could not be searched; it is quarantined now, so try again",
-        CutShort::Memory => "the memory of searches is in use; try again, or delete shorter ranges",
-        CutShort::Deadline => "the search timed out; delete shorter ranges",
-    };
-    let message = format!("nothing was deleted: {why} (or set partial=true to delete what is found)");
-    ApiError::new(ErrorClass::Overloaded, message)
-}
-
-impl Deletion {
-    fn say_done(&self, records: u64, answer: &MatchingAnswer) {
-        let is_whole = answer.cut_short.is_none() && !answer.has_more;
+    fn say_done(&self, answer: &MatchingAnswer, lacks: &Lacks) {
+        let is_whole = answer.cut_short.is_none() && !answer.has_more && lacks.is_empty();
         tracing::warn!(
             target: AUDIT_TARGET,
             tenant = self.tenant_name.as_str(),
@@ -237,7 +270,7 @@ impl Deletion {
             peer = self.peer.as_str(),
             signal = self.signal.name(),
             query = self.query.as_str(),
-            records,
+            records = answer.matched,
             oldest = answer.times.map(|times| times.0.to_string()),
             newest = answer.times.map(|times| times.1.to_string()),
             is_whole,
@@ -270,15 +303,16 @@ impl Deletion {
     }
 }
 
-fn render(answer: &MatchingAnswer, dry_run: bool, took: Duration) -> DeleteAnswer {
+fn render(answer: &MatchingAnswer, lacks: &Lacks, dry_run: bool, took: Duration) -> DeleteAnswer {
     DeleteAnswer {
-        cut_short: CutShortReason::of(answer.cut_short),
+        cut_short: lacks.with(answer.cut_short),
         deleted: if dry_run { 0 } else { answer.matched },
         dry_run,
         has_more: answer.has_more,
         matched: answer.matched,
         newest: answer.times.map(|(_, newest)| Time::of(newest)),
         oldest: answer.times.map(|(oldest, _)| Time::of(oldest)),
+        pending: Vec::new(),
         took_ms: milliseconds(took),
     }
 }

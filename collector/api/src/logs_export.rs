@@ -18,6 +18,7 @@ use crate::cursor;
 use crate::error::ApiError;
 use crate::json::{self, NDJSON};
 use crate::limits::{EXPORT_FIRST_STEP_BYTES, EXPORT_PATIENCE, EXPORT_PAUSE, EXPORTS_MAX, EXPORTS_PER_TENANT_MAX};
+use crate::missing::{Lacks, MissingCollector};
 use crate::params::{Params, RangeParams, flag, given, parse_filter, snapshot_of};
 use crate::query_pool::Asker;
 use crate::question::{QUESTION_ERRORS, hold_regexes};
@@ -98,6 +99,8 @@ struct ExportParams {
 #[derive(Serialize)]
 struct ExportSummary {
     cut_short: Option<&'static str>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    missing: Vec<MissingCollector>,
     next: Option<String>,
     records: u64,
     scanned: u64,
@@ -171,6 +174,7 @@ async fn by_get(
     let headers = [(header::CONTENT_TYPE, content_type), (header::CONTENT_DISPOSITION, name)];
     let begun = state.clock.monotonic();
     let export = Export {
+        lacks: state.lacks(request.range),
         state,
         access,
         _slot: slot,
@@ -235,6 +239,8 @@ struct Export {
     step_bytes: usize,
     /// Why the export is incomplete although it continues.
     flaw: Option<CutShort>,
+    /// What was missing when the newest records were read.
+    lacks: Lacks,
     /// How long no step has made progress.
     waited: Duration,
 }
@@ -280,7 +286,7 @@ impl Export {
         if self.records >= self.limit {
             return Ok(self.ended(chunks, None));
         }
-        if matches!(cut_short, Some(CutShort::Damaged | CutShort::Replaying)) {
+        if matches!(cut_short, Some(CutShort::Damaged | CutShort::Unreachable | CutShort::Replaying)) {
             self.flaw = self.flaw.or(cut_short);
         }
         let is_over = next.is_none() && (taken > 0 || cut_short != Some(CutShort::Memory));
@@ -342,16 +348,24 @@ impl Export {
     /// The last text, followed by the ending.
     fn ended(self, mut chunks: VecDeque<Bytes>, cut_short: Option<&'static str>) -> StepOutput {
         let next = cut_short.and(self.request.before).map(|position| position.to_string());
+        let cut_short = self.lacks.reason(cut_short);
         let end = match (self.format, cut_short) {
             (Format::Ndjson, _) => {
                 let took = self.state.clock.monotonic().saturating_sub(self.begun);
                 let (records, scanned, took_ms) = (self.records, self.scanned, json::milliseconds(took));
-                json::summary_line(&ExportSummary { cut_short, next, records, scanned, took_ms })
+                json::summary_line(&ExportSummary {
+                    cut_short,
+                    missing: self.lacks.listed(),
+                    next,
+                    records,
+                    scanned,
+                    took_ms,
+                })
             }
             (Format::Csv(_), None) => String::new(),
             (Format::Csv(_), Some(reason)) => {
                 let next = next.map(|next| format!("; go on with cursor={next}")).unwrap_or_default();
-                format!("# cut short: {reason}{next}\r\n")
+                self.lacks.after(format!("# cut short: {reason}")) + &next + "\r\n"
             }
         };
         if !end.is_empty() {

@@ -71,7 +71,11 @@ fn values(question: &Question<'_>, params: ValuesParams) -> Result<Answer, ApiEr
     // Asking for one extra value shows whether there are more.
     let count = u32::try_from(limit).unwrap_or(u32::MAX).saturating_add(1);
     let snapshot = question.snapshot();
-    let labels = if field == Field::Service { insights::qualified_services(&snapshot, range) } else { BTreeMap::new() };
+    let labels = if field == Field::Service {
+        insights::qualified_services(&snapshot, range, question.guard)
+    } else {
+        BTreeMap::new()
+    };
     let (pipes, rows_max) = match labels.is_empty() {
         true => (vec![Pipe::Top { count, field: field.clone() }], limit),
         false => (search_lang::parse_pipeline(BY_NAMESPACES, present).expect("the query is valid").1, ROWS_MAX),

@@ -4,9 +4,10 @@
 
 use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
 use crate::error::ApiError;
-use crate::json::{self, CutShortReason, NDJSON};
+use crate::json::{self, NDJSON};
 use crate::limits::{ROWS_DEFAULT, ROWS_MAX};
 use crate::logs_search::{self, Asked, SearchAnswer, SearchParams, accepts_ndjson, params_of, wants_ndjson};
+use crate::missing::{Completeness, Lacks};
 use crate::nothing::{self, Nothing};
 use crate::params::{Params, flag, given, number};
 use crate::question::{QUESTION_ERRORS, Question};
@@ -53,7 +54,8 @@ struct QueryRecords {
 
 #[derive(Serialize, JsonSchema)]
 struct QuerySummary {
-    cut_short: CutShortReason,
+    #[serde(flatten)]
+    cut_short: Completeness,
     #[serde(skip_serializing_if = "Option::is_none")]
     explain: Option<Explanation>,
     /// There are more rows than `limit`.
@@ -136,6 +138,7 @@ fn answer(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<An
     let is_asked_why = flag("why", params.why.as_deref())?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
     let range = params.question.range(present)?;
+    question.is_about(range);
     let rows_max = parse_rows(params.limit.as_deref())?;
     let request = PipelineRequest { filter, pipes, range, rows_max, now: present.now };
     let snapshot = question.snapshot();
@@ -146,7 +149,7 @@ fn answer(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<An
     };
     drop(snapshot);
     let form = Form { as_ndjson, is_explained };
-    render_answer(Answered { answer, nothing }, form, question.text(), || question.took())
+    render_answer(Answered { answer, nothing, lacks: question.lacks() }, form, question.text(), || question.took())
 }
 
 fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
@@ -157,13 +160,14 @@ fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
 struct Answered {
     answer: PipelineAnswer,
     nothing: Option<Nothing>,
+    lacks: Lacks,
 }
 
 /// Consumes the rows too, so they are freed before their text waits for its reader.
 fn summary(answered: Answered, is_explained: bool, took: Duration) -> QuerySummary {
-    let Answered { answer, nothing } = answered;
+    let Answered { answer, nothing, lacks } = answered;
     QuerySummary {
-        cut_short: CutShortReason::of(answer.cut_short),
+        cut_short: lacks.with(answer.cut_short),
         explain: is_explained.then(|| Explanation::of(&answer.work)),
         has_more: answer.has_more,
         matched: answer.matched,

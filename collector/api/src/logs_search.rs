@@ -1,10 +1,11 @@
 //! `GET` and `POST /api/v1/logs/search`: records, newest first.
 
 use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
-use crate::cursor;
+use crate::cursor::{self, ArrivalText};
 use crate::error::ApiError;
-use crate::json::{self, CutShortReason, NDJSON, Text};
+use crate::json::{self, NDJSON};
 use crate::limits::{BODY_BYTES_MAX, LIMIT_DEFAULT, LIMIT_MAX};
+use crate::missing::{Completeness, Lacks};
 use crate::nothing::{self, Nothing};
 use crate::params::{
     Params, QuestionParams, TextOrNumber, flag, given, is_json, number, text_or_flag, text_or_number, with_allowed,
@@ -17,7 +18,7 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
 use basics::ErrorClass;
 use model::Signal;
-use query::{CutShort, QueryError, SearchRequest};
+use query::{ArrivalCursor, CutShort, QueryError, SearchRequest};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::openapi::{Example, Operation};
@@ -37,7 +38,8 @@ pub(crate) struct SearchParams {
     pub(crate) limit: Option<String>,
     /// `next` of the previous answer, to continue after it. Not with pipes.
     pub(crate) cursor: Option<String>,
-    /// Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes.
+    /// Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
+    /// record of this collector. Not with pipes.
     #[serde(default, deserialize_with = "text_or_number")]
     #[schemars(with = "Option<TextOrNumber>")]
     pub(crate) after: Option<String>,
@@ -61,14 +63,15 @@ pub(crate) struct SearchAnswer {
 
 #[derive(Serialize, JsonSchema)]
 struct SearchSummary {
-    cut_short: CutShortReason,
+    #[serde(flatten)]
+    cut_short: Completeness,
     #[serde(skip_serializing_if = "Option::is_none")]
     explain: Option<Explanation>,
     /// Matches among the scanned records. The search stops when the answer is full, so there may be more.
     matched: u64,
-    /// The highest sequence in the store when the search ran; pass it as `after` to follow. Null when nothing is stored, and
-    /// during the replay after a restart.
-    newest_sequence: Option<Text<u64>>,
+    /// The highest sequence in the store when the search ran; pass it as `after` to follow. With a bucket it has one for each
+    /// collector; treat it as text. Null when nothing is stored, and during the replay after a restart.
+    newest_sequence: Option<String>,
     /// The cursor for older records; null when none can follow.
     next: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -154,31 +157,31 @@ pub(crate) fn search(question: &Question<'_>, (params, accepts_ndjson): Asked) -
     let guard = question.guard;
     let Selection { filter, range, is_explained, .. } = question.select(&params.question)?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
+    let arrivals = ArrivalText::of(&question.state);
     let request = SearchRequest {
         filter,
         range,
         limit: number("limit", params.limit.as_deref(), 1..=LIMIT_MAX, LIMIT_DEFAULT)?,
         before: cursor::parameter(params.cursor.as_deref())?,
-        after_sequence: parse_after(params.after.as_deref())?,
+        after_sequence: params.after.as_deref().map(|text| arrivals.read("after", text)).transpose()?,
     };
     let is_asked_why = flag("why", params.why.as_deref())?;
     let snapshot = question.snapshot();
     let answer = query::search(&snapshot, &request, guard)?;
-    let newest_sequence = if question.tenant.is_some() { query::newest_sequence(&snapshot) } else { None };
+    let mut newest = ArrivalCursor::at_end(&snapshot, arrivals.now);
+    if let Some(after) = request.after_sequence.as_ref().filter(|_| arrivals.now.is_some()) {
+        // The caller may come from a collector that has seen more.
+        newest = newest.map(|_| after.past(&snapshot));
+    }
+    let newest_sequence = newest.and_then(|newest| arrivals.write(&newest));
     let is_nothing = answer.records.is_empty() && answer.next.is_none() && answer.cut_short.is_none();
     let nothing = match is_asked_why && is_nothing {
         true => Some(nothing::look(&snapshot, &request.filter, request.range, question)?),
         false => None,
     };
     drop(snapshot);
-    let answered = Answered { answer, newest_sequence, is_explained, nothing };
+    let answered = Answered { answer, newest_sequence, is_explained, nothing, lacks: question.lacks() };
     render_answer(answered, as_ndjson, question.text(), || question.took())
-}
-
-fn parse_after(text: Option<&str>) -> Result<Option<u64>, ApiError> {
-    let Some(text) = text else { return Ok(None) };
-    let sequence = text.parse().ok();
-    sequence.map(Some).ok_or_else(|| ApiError::parameter("after", "after is the sequence of a record"))
 }
 
 pub(crate) fn wants_ndjson(format: Option<&str>, accepts_ndjson: bool) -> Result<bool, ApiError> {
@@ -198,7 +201,8 @@ pub(crate) fn accepts_ndjson(headers: &HeaderMap) -> bool {
 /// The result, and the store's newest sequence at that time.
 struct Answered {
     answer: query::SearchAnswer,
-    newest_sequence: Option<u64>,
+    newest_sequence: Option<String>,
+    lacks: Lacks,
     is_explained: bool,
     /// Why nothing was found, when that was asked.
     nothing: Option<Nothing>,
@@ -206,12 +210,12 @@ struct Answered {
 
 /// Consumes the records too, so they are freed before their text waits for its reader.
 fn summary(answered: Answered, took: Duration) -> SearchSummary {
-    let Answered { answer, newest_sequence, is_explained, nothing } = answered;
+    let Answered { answer, newest_sequence, is_explained, nothing, lacks } = answered;
     SearchSummary {
-        cut_short: CutShortReason::of(answer.cut_short),
+        cut_short: lacks.with(answer.cut_short),
         explain: is_explained.then(|| Explanation::of(&answer.work)),
         matched: answer.matched,
-        newest_sequence: newest_sequence.map(Text),
+        newest_sequence,
         next: answer.next.map(|position| position.to_string()),
         nothing,
         scanned: answer.scanned,

@@ -1,6 +1,6 @@
 //! `GET /api/v1/logs/tail`: records as they arrive, as server-sent events.
 //!
-//! Each client polls the store a few times a second for records after the last sequence it received. The store's writer
+//! Each client polls the store a few times a second for records that arrived after its cursor. The store's writer
 //! knows nothing of clients and never waits for one. A slow client gets its backlog in later polls or, if it is too
 //! large, the excess is skipped and counted.
 //!
@@ -13,6 +13,7 @@
 //!
 //! Start at [`by_get`]; one step of a stream is [`Follower::next`].
 
+use crate::cursor::ArrivalText;
 use crate::error::ApiError;
 use crate::json::text_of;
 use crate::limits::{
@@ -34,7 +35,7 @@ use basics::{ErrorClass, MemoryBudget, Reservation, TenantName};
 use bytes::Bytes;
 use http_body::Frame;
 use model::{Filter, Signal};
-use query::{CutShort, QueryGuard, TailAnswer, TailRequest, newest_sequence};
+use query::{ArrivalCursor, QueryGuard, TailAnswer, TailRequest};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::openapi::{Example, Operation};
@@ -77,7 +78,7 @@ struct TailParams {
     /// The query, in the search language. Empty matches every record.
     #[serde(default)]
     q: String,
-    /// Starts after this sequence instead of now; `start` starts at the first stored record.
+    /// Starts after this `id`, or `newest_sequence` of a search, instead of now; `start` starts at the first stored record.
     after: Option<String>,
 }
 
@@ -96,7 +97,8 @@ const EXAMPLE: Example =
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let description = format!(
-        "Each record is a `message` event with the record as `data` and its sequence as `id`. The other events are:\n\n\
+        "Each record is a `message` event with the record as `data` and its sequence as `id`; with a bucket, `id` has a \
+         sequence for each collector, and any collector can continue from it. The other events are:\n\n\
          - `begin`, with `after`: where the stream starts.\n\
          - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query \
          memory was short; null if they could not be counted.\n\
@@ -125,10 +127,11 @@ async fn by_get(
     let params = given(params)?;
     // A reconnecting browser sends its last position, which is later than the one the page first asked for.
     let last_event = headers.get("last-event-id").map(|value| value.to_str().unwrap_or("not text"));
+    let arrivals = ArrivalText::of(&state);
     let start = match (last_event.filter(|id| !id.is_empty()), params.after.as_deref()) {
-        (Some(id), _) => Start::Behind(sequence("Last-Event-ID", id)?),
+        (Some(id), _) => Start::Behind(arrivals.read("Last-Event-ID", id)?),
         (None, Some("start")) => Start::First,
-        (None, Some(after)) => Start::Behind(sequence("after", after)?),
+        (None, Some(after)) => Start::Behind(arrivals.read("after", after)?),
         (None, None) => Start::Now,
     };
     let slot = state.tails.admit(access.tenant())?;
@@ -151,7 +154,7 @@ async fn by_get(
 
 /// Starts a client's stream. Each frame of the body is a whole message, or whole events.
 pub(crate) fn follow(state: ApiState, access: Access, slot: Slot, subject: Subject, regex_bytes: usize) -> Body {
-    let (after, quiet) = (None, Duration::ZERO);
+    let (after, quiet) = (ArrivalCursor::default(), Duration::ZERO);
     let follower =
         Follower { state, access, slot, subject, regex_bytes, after, quiet, has_begun: false, has_ended: false };
     Body::new(TailBody { step: Some(Box::pin(follower.next())) })
@@ -166,18 +169,14 @@ pub(crate) enum Subject {
     Loki(Arc<LokiTail>),
 }
 
-fn sequence(name: &'static str, text: &str) -> Result<u64, ApiError> {
-    text.parse().map_err(|_| ApiError::parameter(name, format!("{name} is the sequence of a record")))
-}
-
 /// Where a stream begins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Start {
     /// After the newest record stored when the stream begins.
     Now,
     /// With the first record that is stored.
     First,
-    Behind(u64),
+    Behind(ArrivalCursor),
 }
 
 /// One client's stream.
@@ -189,7 +188,7 @@ struct Follower {
     /// Reserved during each poll.
     regex_bytes: usize,
     has_begun: bool,
-    after: Option<u64>,
+    after: ArrivalCursor,
     /// How long nothing was sent.
     quiet: Duration,
     has_ended: bool,
@@ -200,12 +199,12 @@ pub(crate) enum TailPoll {
     /// Records from before a restart are being replayed.
     Replaying,
     Begun {
-        after: Option<u64>,
+        after: ArrivalCursor,
         text: Option<Bytes>,
     },
     Arrived {
         text: Option<Bytes>,
-        next: Option<u64>,
+        next: ArrivalCursor,
         has_more: bool,
     },
 }
@@ -251,7 +250,7 @@ impl Follower {
             if self.quiet >= TAIL_QUIET_MAX && matches!(self.subject, Subject::Events(..)) {
                 self.quiet = Duration::ZERO;
                 // A comment with the stream's position, so a client that reconnects resumes from there.
-                let id = self.after.map(|after| format!("id: {after}\n")).unwrap_or_default();
+                let id = id_line(ArrivalText::of(&self.state).write(&self.after));
                 return Some((self, format!(":\n{id}\n").into()));
             }
             self.quiet += TAIL_INTERVAL;
@@ -264,90 +263,101 @@ impl Follower {
 
     fn ended(mut self, reason: &'static str) -> Option<(Follower, Bytes)> {
         self.has_ended = true;
-        let text = event(self.after, &Event::End { reason });
+        let text = event(ArrivalText::of(&self.state).write(&self.after), &Event::End { reason });
         matches!(self.subject, Subject::Events(..)).then(|| (self, text.into()))
     }
 
     async fn look(&self) -> TailPoll {
         let tenant = self.state.ingest.tenants().find(&self.slot.tenant);
-        let (store, has_begun, after) = (self.state.store.clone(), self.has_begun, self.after);
+        let (store, has_begun, after) = (self.state.store.clone(), self.has_begun, self.after.clone());
         let pool = &self.state.pool;
         let (subject, memory) = (self.subject.clone(), pool.text_memory(&self.slot.tenant));
-        let regex_bytes = self.regex_bytes;
+        let (regex_bytes, arrivals) = (self.regex_bytes, ArrivalText::of(&self.state));
         let work = move |guard: &QueryGuard| {
             let regexes = guard.for_series();
             hold_regexes(&regexes, regex_bytes)?;
             let snapshot = snapshot_of(&store, tenant);
             match subject {
                 _ if snapshot.is_replaying() || store.is_replaying() => Ok(TailPoll::Replaying),
-                Subject::Events(_, start) if !has_begun => Ok(begun(&snapshot, start)),
+                Subject::Events(_, start) if !has_begun => Ok(begun(&snapshot, start, arrivals)),
                 Subject::Events(filter, _) => {
                     let (filter, records_max, backlog_max) = ((*filter).clone(), TAIL_RECORDS, TAIL_BACKLOG_RECORDS);
                     let request = TailRequest { filter, after, records_max, backlog_max };
-                    Ok(arrived(query::tail(&snapshot, &request, guard)?, memory))
+                    Ok(arrived(query::tail(&snapshot, &request, guard)?, arrivals, memory))
                 }
-                Subject::Loki(tail) if !has_begun => Ok(tail.begin(snapshot, &memory, guard)),
-                Subject::Loki(tail) => tail.arrived(&snapshot, after, &memory, guard),
+                Subject::Loki(tail) if !has_begun => Ok(tail.begin(snapshot, arrivals.now, &memory, guard)),
+                Subject::Loki(tail) => tail.arrived(&snapshot, &after, &memory, guard),
             }
         };
         let asker = Asker { within: TAIL_ROUND_MAX, ..pool.asker(&self.slot.tenant) };
         // If there is no turn now, or the poll fails, the next poll covers these records.
-        let nothing = |_| TailPoll::Arrived { text: None, next: self.after, has_more: false };
+        let nothing = |_| TailPoll::Arrived { text: None, next: self.after.clone(), has_more: false };
         pool.run(asker, work).await.unwrap_or_else(nothing)
     }
 }
 
-fn begun(snapshot: &Snapshot, start: Start) -> TailPoll {
-    let newest = newest_sequence(snapshot);
+fn begun(snapshot: &Snapshot, start: Start, arrivals: ArrivalText) -> TailPoll {
+    let end = ArrivalCursor::at_end(snapshot, arrivals.now).unwrap_or_default();
     let after = match start {
-        Start::Now => newest,
-        Start::First => None,
-        // The client cannot have seen an unstored sequence: it meant another store, or this one has lost all its data.
-        Start::Behind(after) => Some(newest.map_or(after, |newest| after.min(newest))),
+        Start::Now => end,
+        Start::First => ArrivalCursor::default(),
+        Start::Behind(mut after) => {
+            // The client cannot have seen an unstored sequence of this collector: it meant another store, or this one has lost
+            // all its data. It may well have seen more of other collectors.
+            let own = snapshot.collectors()[0].id;
+            if let Some((after, newest)) =
+                after.after.get_mut(&own).zip(end.after.get(&own).filter(|newest| **newest > 0))
+            {
+                *after = *newest.min(after);
+            }
+            after
+        }
     };
-    let text = event(after, &Event::Begin { after: after.map(|after| after.to_string()) });
-    TailPoll::Begun { after, text: Some(text.into()) }
+    let id = arrivals.write(&after);
+    TailPoll::Begun { after, text: Some(event(id.clone(), &Event::Begin { after: id }).into()) }
 }
 
 /// Writes what arrived as events, as much as one chunk takes.
-fn arrived(answer: TailAnswer, memory: MemoryBudget) -> TailPoll {
+fn arrived(answer: TailAnswer, arrivals: ArrivalText, memory: MemoryBudget) -> TailPoll {
     let mut text = Text { bytes: Vec::new(), memory: memory.try_reserve(0) };
     if let Some(reason) = answer.cut_short {
-        text.put(&event(answer.next, &Event::Missed { reason: reason.name(), records: None }));
+        text.put(&event(arrivals.write(&answer.next), &Event::Missed { reason: reason.name(), records: None }));
         return TailPoll::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more };
     }
-    if answer.has_damage {
-        text.put(&event(None, &Event::Missed { reason: CutShort::Damaged.name(), records: None }));
+    if let Some(flaw) = answer.flaw {
+        text.put(&event(None, &Event::Missed { reason: flaw.name(), records: None }));
     }
     if answer.missed > 0 {
         text.put(&event(None, &Event::Missed { reason: "too_slow", records: Some(answer.missed) }));
     }
-    let last = answer.records.len().saturating_sub(1);
+    let (mut next, last) = (answer.start, answer.records.len().saturating_sub(1));
     for (index, record) in answer.records.iter().enumerate() {
-        let sequence = record.position.sequence;
-        let shown = format!("id: {sequence}\ndata: {}\n\n", text_of(&render::record(record)));
+        let before = next.clone();
+        next.pass(record.position);
+        let shown = format!("{}data: {}\n\n", id_line(arrivals.write(&next)), text_of(&render::record(record)));
         if !text.put(&shown) {
             // There is no memory for it now. The next poll sends it or, if that is too late, counts it as missed.
-            let before = index.checked_sub(1).and_then(|before| answer.records.get(before));
-            let next = before.map_or(sequence.checked_sub(1), |before| Some(before.position.sequence));
-            return TailPoll::Arrived { text: text.into_bytes(), next, has_more: false };
+            return TailPoll::Arrived { text: text.into_bytes(), next: before, has_more: false };
         }
         if text.bytes.len() >= TAIL_CHUNK_BYTES && index < last {
-            return TailPoll::Arrived { text: text.into_bytes(), next: Some(sequence), has_more: true };
+            return TailPoll::Arrived { text: text.into_bytes(), next, has_more: true };
         }
     }
     TailPoll::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more }
 }
 
-/// Formats an event; `id` is the sequence up to which its reader is then complete.
-fn event(id: Option<u64>, event: &Event) -> String {
+/// Formats an event; `id` is the place up to which its reader is then complete.
+fn event(id: Option<String>, event: &Event) -> String {
     let name = match event {
         Event::Begin { .. } => "begin",
         Event::Missed { .. } => "missed",
         Event::End { .. } => "end",
     };
-    let id = id.map(|id| format!("id: {id}\n")).unwrap_or_default();
-    format!("event: {name}\n{id}data: {}\n\n", text_of(event))
+    format!("event: {name}\n{}data: {}\n\n", id_line(id), text_of(event))
+}
+
+fn id_line(id: Option<String>) -> String {
+    id.map(|id| format!("id: {id}\n")).unwrap_or_default()
 }
 
 /// A chunk of the stream, charged until it is sent.

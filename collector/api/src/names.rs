@@ -116,6 +116,8 @@ enum NamesCutShort {
     Replaying,
     /// A part is damaged.
     Damaged,
+    /// A part could not be fetched from the bucket.
+    Unreachable,
     /// There is not enough memory to index all data.
     Memory,
     /// Older data has not been indexed yet. Each request continues the work.
@@ -233,6 +235,7 @@ fn names_of(found: NamesAnswer, signal: Option<Telemetry>, missing_bridges: Vec<
     let of_data = found.cut_short.map(|reason| match reason {
         CutShort::Replaying => NamesCutShort::Replaying,
         CutShort::Damaged => NamesCutShort::Damaged,
+        CutShort::Unreachable => NamesCutShort::Unreachable,
         CutShort::Memory => NamesCutShort::Memory,
         CutShort::Deadline => NamesCutShort::Indexing,
     });

@@ -195,11 +195,14 @@ pub(crate) fn closed(range: TimeRange, has_end: bool, now: Timestamp) -> TimeRan
     TimeRange { start: range.start, end }
 }
 
+/// Stands for a tenant that never sent anything.
+pub(crate) const UNKNOWN_TENANT: TenantId = TenantId(u32::MAX);
+
 /// The records of a tenant; one that never sent anything has no number, and no records.
 pub(crate) fn snapshot_of(store: &RecordStore, tenant: Option<TenantId>) -> Snapshot {
     match tenant {
         Some(tenant) => store.snapshot(tenant),
-        None => RecordStore::new(store.signal()).snapshot(TenantId(0)),
+        None => store.snapshot(UNKNOWN_TENANT).restricted_to(&[], &[]),
     }
 }
 

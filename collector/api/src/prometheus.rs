@@ -32,7 +32,7 @@ use schemars::JsonSchema;
 use service::openapi::Operation;
 
 pub(crate) use backtest::declare as declare_rules_check;
-pub(crate) use delete::declare as declare_delete;
+pub(crate) use delete::{declare as declare_delete, delete_for_peer};
 pub(crate) use error::PrometheusError;
 pub(crate) use otel_names::names_of as otlp_names_of;
 pub(crate) use params::Params;

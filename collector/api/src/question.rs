@@ -7,16 +7,18 @@
 
 use crate::answer_text::{Answer, AnswerText};
 use crate::error::ApiError;
-use crate::json::{self, CutShortReason};
+use crate::json;
+use crate::limits::TRACE_SPANS_MAX;
+use crate::missing::Lacks;
 use crate::params::{QuestionParams, closed, given, parse_filter, snapshot_of};
 use crate::routes::{Access, ApiState, Routes};
 use crate::work::{Effort, Explanation};
 use axum::body::{Body, Bytes};
 use axum::extract::{Query, State};
 use axum::http::Uri;
-use basics::{ErrorClass, MemoryBudget, TenantId};
-use model::{Filter, Present, QuestionWatch, TimeRange};
-use query::{CutShort, QueryGuard, SeriesGuard};
+use basics::{ErrorClass, MemoryBudget, TenantId, Timestamp};
+use model::{Filter, Present, QuestionWatch, TimeRange, TraceId};
+use query::{CutShort, QueryGuard, SeriesGuard, TraceAnswer};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -24,6 +26,7 @@ use service::openapi::Operation;
 use service::server::collect;
 use service::{BodyLimits, Scope, paid};
 use signals::Snapshot;
+use std::cell::RefCell;
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,6 +45,8 @@ pub(crate) struct Question<'g> {
     regexes: SeriesGuard,
     asked: Duration,
     text_memory: MemoryBudget,
+    /// What was missing before any snapshot was taken.
+    lacks: RefCell<Lacks>,
 }
 
 /// A question with its parameters. It is not generic, so the query pool is compiled once instead of once per route.
@@ -96,6 +101,11 @@ impl Asked {
 }
 
 impl ApiState {
+    /// What an answer about a range may lack. Call this before taking the snapshot, which then has at least the rest.
+    pub(crate) fn lacks(&self, range: TimeRange) -> Lacks {
+        Lacks(self.missing.within(range))
+    }
+
     /// Reads the body of a request, and charges it to the caller's tenant as it comes.
     pub(crate) async fn read_body(&self, access: &Access, body: Body, bytes_max: usize) -> Result<Bytes, ApiError> {
         let limits = BodyLimits { budget: self.pool.text_memory(access.tenant()), bytes_max: bytes_max as u64 };
@@ -124,7 +134,8 @@ impl ApiState {
         let run = move |guard: &QueryGuard| {
             let text_memory = state.pool.text_memory(&tenant);
             let tenant = state.ingest.tenants().find(&tenant);
-            work(&Question { state: state.clone(), tenant, guard, regexes: guard.for_series(), asked, text_memory })
+            let (regexes, lacks) = (guard.for_series(), RefCell::new(state.lacks(TimeRange::ALL)));
+            work(&Question { state: state.clone(), tenant, guard, regexes, asked, text_memory, lacks })
         };
         self.pool.answer(access.tenant(), key, run).await
     }
@@ -145,13 +156,36 @@ impl<'g> Question<'g> {
         let present = self.state.present(params.tz.as_deref())?;
         let filter = self.filter(&params.q, present)?;
         let range = params.range(present)?;
+        self.is_about(range);
         let closed_range = closed(range, params.end.is_some(), present.now);
         Ok(Selection { present, filter, range, closed_range, is_explained: params.is_explained()? })
     }
 
+    /// Limits [`Question::lacks`] to what matters for a range.
+    pub(crate) fn is_about(&self, range: TimeRange) {
+        self.lacks.borrow_mut().keep_within(range);
+    }
+
+    /// Like [`Question::is_about`], for all times up to one, inclusive.
+    pub(crate) fn is_about_times_until(&self, last: Timestamp) {
+        self.is_about(TimeRange { start: Timestamp::MIN, end: last.saturating_add(Duration::from_nanos(1)) });
+    }
+
+    /// The data of other collectors that the answer may lack.
+    pub(crate) fn lacks(&self) -> Lacks {
+        self.lacks.borrow().clone()
+    }
+
+    /// Reads the spans of a trace, with a warning if another collector may have more.
+    pub(crate) fn trace(&self, snapshot: &Snapshot, id: TraceId) -> Result<TraceAnswer, ApiError> {
+        let mut trace = query::trace(snapshot, id, TRACE_SPANS_MAX, self.guard)?;
+        trace.warning = self.lacks().near(&trace.records).text();
+        Ok(trace)
+    }
+
     /// Returns the fields that end an answer; `explained` is the work, if the caller asked for it.
     pub(crate) fn effort(&self, scanned: u64, cut_short: Option<CutShort>, explained: Option<&query::Work>) -> Effort {
-        let (cut_short, explain) = (CutShortReason::of(cut_short), explained.map(Explanation::of));
+        let (cut_short, explain) = (self.lacks().with(cut_short), explained.map(Explanation::of));
         Effort { cut_short, explain, scanned, took_ms: self.took_ms() }
     }
 

@@ -5,6 +5,7 @@
 //! Start at [`tables`].
 
 use crate::alert_sender::{self, AlertReceivers};
+use crate::collectors::{self, BucketCollectors};
 use crate::error::ApiError;
 use crate::incident::IncidentFile;
 use crate::limits::{ApiSettings, VIEW_CHANGES_MAX};
@@ -12,6 +13,7 @@ use crate::logs_export::Exports;
 use crate::logs_tail::Tails;
 use crate::names::{self, NameIndexes};
 use crate::params::present;
+use crate::peers::Peers;
 use crate::prometheus::PrometheusError;
 use crate::query_pool::QueryPool;
 use crate::rule_book::RuleBook;
@@ -37,7 +39,7 @@ use serde_json::Value;
 use service::openapi::{Document, Example, Operation};
 use service::telemetry::AUDIT_TARGET;
 use service::{BoxError, Caller, ResponseBody, Scope, Shutdown};
-use signals::{RecordStore, RetentionSettings};
+use signals::{MissingData, RecordStore, RetentionSettings};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tower_service::Service;
@@ -82,6 +84,12 @@ pub struct ApiState {
     pub(crate) incident: Option<Arc<IncidentFile>>,
     /// Where people reach the page; empty if that is not configured.
     pub(crate) external_url: Arc<str>,
+    /// What answers lack of other collectors.
+    pub(crate) missing: Arc<MissingData>,
+    /// `None` without a bucket.
+    pub(crate) peers: Option<Arc<dyn Peers>>,
+    /// `None` without a bucket.
+    pub(crate) collectors: Option<Arc<dyn BucketCollectors>>,
     stop: Shutdown,
 }
 
@@ -114,6 +122,9 @@ impl ApiState {
             alert_receivers: AlertReceivers::default(),
             views: None,
             incident: None,
+            collectors: None,
+            missing: Arc::default(),
+            peers: None,
             external_url: Arc::default(),
             view_changes: Arc::new(Slots::new(VIEW_CHANGES_MAX, VIEW_CHANGES_MAX / 2)),
             tails,
@@ -171,6 +182,12 @@ impl ApiState {
         ApiState { external_url: url.into(), ..self }
     }
 
+    /// Lets answers name the collectors whose newest data they lack.
+    #[must_use]
+    pub fn with_missing(self, missing: Arc<MissingData>) -> ApiState {
+        ApiState { missing, ..self }
+    }
+
     /// Enables saved views.
     #[must_use]
     pub fn with_views(self, views: Arc<ViewStore>) -> ApiState {
@@ -202,6 +219,32 @@ impl Api {
     #[must_use]
     pub fn showing(&self, file: Arc<IncidentFile>) -> Api {
         Api::new(ApiState { incident: Some(file), ..(*self.state).clone() }, self.document)
+    }
+
+    /// Creates the same API for a collector that shares a bucket.
+    #[must_use]
+    pub fn with_peers(&self, peers: Arc<dyn Peers>) -> Api {
+        Api::new(ApiState { peers: Some(peers), ..(*self.state).clone() }, self.document)
+    }
+
+    /// Deletes samples of this collector because another one has asked for it; see [`PeerDelete::Series`](crate::PeerDelete).
+    ///
+    /// # Errors
+    /// Who must act, and why no samples were deleted.
+    pub async fn delete_series_for_peer(
+        &self,
+        tenant: &TenantName,
+        selectors: Vec<String>,
+        range_ms: (i64, i64),
+    ) -> Result<(), (ErrorClass, String)> {
+        let deleted = prometheus::delete_for_peer(&self.state, tenant, selectors, range_ms).await;
+        deleted.map_err(|error| (error.class(), error.into_parts().1))
+    }
+
+    /// Creates the same API for a process that shares a bucket with these collectors.
+    #[must_use]
+    pub fn listing(&self, collectors: Arc<dyn BucketCollectors>) -> Api {
+        Api::new(ApiState { collectors: Some(collectors), ..(*self.state).clone() }, self.document)
     }
 
     /// Ends open-ended responses and refuses new ones: the first step of a shutdown.
@@ -277,6 +320,7 @@ fn tables(document: fn() -> Value) -> [Routes; 3] {
     findings::declare(&mut general);
     crate::gate::declare(&mut general);
     ingest_page::declare(&mut general);
+    collectors::declare(&mut general);
     refused_requests::declare(&mut general);
     advice::declare(&mut general);
     saved_views::declare(&mut general);

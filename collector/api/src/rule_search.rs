@@ -1,11 +1,12 @@
 //! Answers the searches of rules with the query engine: the other side of [`rules::Records`].
 //!
-//! Always true: an answer that is cut short is an error, and is never passed on.
+//! Always true: an answer that is cut short is an error, and is never passed on. Data of another collector that has
+//! not arrived is no error: alerts must go on while a machine is down.
 
 use crate::params::snapshot_of;
 use basics::{MemoryBudget, TenantId, Timestamp, error_chain};
 use model::{Amount, AmountKind, Signal, Value};
-use query::{Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard, SlidingRequest};
+use query::{ArrivalCursor, Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard, Sequences, SlidingRequest};
 use rules::{Records, SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX, SearchRequest, Table, TableCell};
 use signals::{RecordStore, Snapshot};
 use std::sync::Arc;
@@ -56,15 +57,16 @@ impl StoredRecords<'_> {
 }
 
 impl Records for StoredRecords<'_> {
-    fn newest_sequence(&self, signal: Signal) -> Option<u64> {
-        let snapshot = self.snapshot(signal);
-        (!snapshot.is_replaying()).then(|| query::newest_sequence(&snapshot).unwrap_or(0))
+    fn newest_sequences(&self, signal: Signal) -> Option<Sequences> {
+        ArrivalCursor::at_end(&self.snapshot(signal), None).map(|cursor| cursor.after)
     }
 
     fn search(&self, request: &SearchRequest) -> Result<Table, String> {
         let (guard, snapshot) = ((self.guard)(), self.snapshot(request.signal));
         let _regexes = guard.reserve(request.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
-        let answer = query::pipeline_with_late(&snapshot, &pipeline_of(request), request.late_after, &guard);
+        let late_after =
+            request.late_after.clone().map(|after| ArrivalCursor { after, since: Some(request.range.start) });
+        let answer = query::pipeline_with_late(&snapshot, &pipeline_of(request), late_after.as_ref(), &guard);
         let answer = answer.map_err(|error| error_chain(&error))?;
         if let Some(reason) = answer.cut_short {
             return Err(incomplete(reason));
@@ -87,6 +89,7 @@ fn incomplete(reason: CutShort) -> String {
     let advice = match reason {
         CutShort::Replaying => "records from before a restart are still being read back",
         CutShort::Damaged => "a part is damaged; the log of the collector names it",
+        CutShort::Unreachable => "a part could not be fetched from the bucket",
         CutShort::Memory => "it needs too much memory; group by fields with fewer values",
         CutShort::Deadline => "it takes too long; narrow it, or shorten its range of time",
     };

@@ -61,10 +61,14 @@ pub(crate) fn declare(routes: &mut Routes) {
     tags::declare(routes);
 }
 
-/// Fails for an incomplete answer that is empty: Grafana would say that nothing matches.
-fn progress(found: usize, cut_short: Option<CutShort>) -> Result<Progress, ApiError> {
+/// Fails for an answer that ended early and is empty: Grafana would say that nothing matches. Each collector whose data
+/// is missing counts as an unfinished job.
+fn progress(question: &Question<'_>, found: usize, cut_short: Option<CutShort>) -> Result<Progress, ApiError> {
     match cut_short.filter(|_| found == 0) {
-        None => Ok(Progress { completed_jobs: cut_short.is_none().into(), total_jobs: 1 }),
+        None => Ok(Progress {
+            completed_jobs: cut_short.is_none().into(),
+            total_jobs: question.lacks().0.iter().fold(1, |jobs, _| jobs + 1),
+        }),
         Some(reason) => {
             let message = format!("the search ended early ({}); try again, or use a shorter time range", reason.name());
             Err(ApiError::new(ErrorClass::Unavailable, message))
@@ -86,7 +90,9 @@ fn range_of(question: &Question<'_>, start: Option<&String>, end: Option<&String
     };
     let (start, end) = (time("start", start)?, time("end", end)?);
     let start = start.unwrap_or_else(|| end.unwrap_or_else(|| question.state.clock.now()).saturating_sub(LOOK_BACK));
-    Ok(TimeRange { start, end: end.unwrap_or(Timestamp::MAX) })
+    let range = TimeRange { start, end: end.unwrap_or(Timestamp::MAX) };
+    question.is_about(range);
+    Ok(range)
 }
 
 /// A count that is capped instead of refused.

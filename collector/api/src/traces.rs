@@ -3,8 +3,9 @@
 
 use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
 use crate::error::ApiError;
-use crate::json::{self, CutShortReason, Text, Time};
+use crate::json::{self, Text, Time};
 use crate::limits::{TRACE_LOGS_MAX, TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
+use crate::missing::{Completeness, Lacks};
 use crate::params::{Params, QuestionParams, flag, given, number, snapshot_of};
 use crate::question::{QUESTION_ERRORS, Question, Selection, add_question};
 use crate::render::{self, LogRecord, Source, SpanRecord};
@@ -126,7 +127,8 @@ struct Trace {
 
 #[derive(Serialize, JsonSchema)]
 struct TraceEnd {
-    cut_short: CutShortReason,
+    #[serde(flatten)]
+    cut_short: Completeness,
     /// The oldest log records are missing.
     has_more_logs: bool,
     /// Spans are missing. Roots are kept first, then errors, then the longest.
@@ -217,6 +219,7 @@ impl<'r> Sources<'r> {
 
 /// What belongs to a trace.
 struct WholeTrace {
+    lacks: Lacks,
     spans: TraceAnswer,
     logs: TraceAnswer,
 }
@@ -238,7 +241,8 @@ fn whole(question: &Question<'_>, (trace_id, params): (String, TraceParams)) -> 
     let spans = query::trace(&snapshot_of(&state.spans.store, question.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
     let mut logs = query::trace(&snapshot_of(&state.logs.store, question.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
     spans.adopt_logs(&mut logs.records);
-    let whole = WholeTrace { spans, logs };
+    let lacks = question.lacks().near(spans.records.iter().chain(&logs.records));
+    let whole = WholeTrace { spans, logs, lacks };
     if whole.spans.records.is_empty() && whole.logs.records.is_empty() && whole.cut_short().is_none() {
         let message = match digits {
             // Some senders have ids of half the length.
@@ -248,7 +252,7 @@ fn whole(question: &Question<'_>, (trace_id, params): (String, TraceParams)) -> 
             ),
             _ => format!("there is no such trace; an id has 32 digits, and this one has {digits}"),
         };
-        return Err(ApiError::new(ErrorClass::NotFound, message));
+        return Err(ApiError::new(ErrorClass::NotFound, whole.lacks.after(message)));
     }
     write(trace_id, whole, is_compact, question.text(), || question.took_ms())
 }
@@ -281,7 +285,7 @@ fn write(
         put_list(&mut text, "],\"sources\":[", sources.streams.into_iter().map(render::source))?;
     }
     let end = TraceEnd {
-        cut_short: CutShortReason::of(whole.cut_short()),
+        cut_short: whole.lacks.with(whole.cut_short()),
         has_more_logs: whole.logs.has_more,
         has_more_spans: whole.spans.has_more,
         took_ms: took(),

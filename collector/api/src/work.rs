@@ -1,6 +1,6 @@
 //! What answering a question cost, as JSON.
 
-use crate::json::CutShortReason;
+use crate::missing::Completeness;
 use query::Work;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -8,7 +8,8 @@ use serde::Serialize;
 // The fields that most answers end with.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct Effort {
-    pub(crate) cut_short: CutShortReason,
+    #[serde(flatten)]
+    pub(crate) cut_short: Completeness,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) explain: Option<Explanation>,
     /// Records that were examined.

@@ -7,6 +7,8 @@ pub enum CutShort {
     Replaying,
     /// A part is damaged. Its records are missing; it is named in the log of the process.
     Damaged,
+    /// A part could not be fetched from the bucket, or not in time. Its records are missing.
+    Unreachable,
     /// The memory of all queries together is in use.
     Memory,
     /// The query's time was up.
@@ -19,15 +21,14 @@ impl CutShort {
         match self {
             CutShort::Replaying => "replaying",
             CutShort::Damaged => "damaged",
+            CutShort::Unreachable => "unreachable",
             CutShort::Memory => "memory",
             CutShort::Deadline => "deadline",
         }
     }
 
-    /// The reason that an answer gives.
-    pub fn first(is_replaying: bool, has_damage: bool, stopped: Option<CutShort>) -> Option<CutShort> {
-        let replaying = is_replaying.then_some(CutShort::Replaying);
-        let damaged = has_damage.then_some(CutShort::Damaged);
-        replaying.or(damaged).or(stopped)
+    /// The reason that an answer gives. `flaw` says why some part was not read.
+    pub fn first(is_replaying: bool, flaw: Option<CutShort>, stopped: Option<CutShort>) -> Option<CutShort> {
+        is_replaying.then_some(CutShort::Replaying).or(flaw).or(stopped)
     }
 }

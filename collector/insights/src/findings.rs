@@ -177,7 +177,7 @@ impl<'a> Inquiry<'a> {
         self.work = self.work.and(work);
         match cut_short {
             None | Some(CutShort::Damaged) => true,
-            Some(CutShort::Replaying | CutShort::Memory | CutShort::Deadline) => false,
+            Some(CutShort::Replaying | CutShort::Unreachable | CutShort::Memory | CutShort::Deadline) => false,
         }
     }
 

@@ -107,3 +107,8 @@ pub(crate) const GATE_WARM_UP_MAX: Duration = Duration::from_secs(60);
 pub(crate) const GATE_LAST_PART_MAX: Duration = Duration::from_secs(60);
 /// The last seconds are not judged, because their spans are still on their way.
 pub(crate) const GATE_SETTLE: Duration = Duration::from_secs(10);
+/// Of the parts that are only in the bucket, the index of names reads the newest up to this size, for each tenant and signal.
+/// Names that occur only in older ones are not offered.
+pub(crate) const NAMES_REMOTE_BYTES_MAX: u64 = 256 << 20;
+/// The same limit as a number of parts.
+pub(crate) const NAMES_REMOTE_PARTS_MAX: usize = 256;

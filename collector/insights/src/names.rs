@@ -183,7 +183,8 @@ impl TenantNames {
         unread.sort_by_key(|source| Reverse(source.source.newest));
 
         let is_replaying = sources.records.iter().any(Snapshot::is_replaying);
-        let mut has_damage = sources.records.iter().any(|snapshot| !snapshot.quarantined().is_empty());
+        let has_damage = sources.records.iter().any(|snapshot| !snapshot.quarantined().is_empty());
+        let mut flaw = has_damage.then_some(CutShort::Damaged);
         let mut stopped = None;
         let until = sources.clock.monotonic() + NAMES_CATCH_UP_TIME;
         for (number, source) in unread.into_iter().enumerate() {
@@ -194,7 +195,7 @@ impl TenantNames {
             }
             let read = source.read(guard)?;
             match read.cut_short {
-                Some(CutShort::Damaged) => has_damage = true,
+                Some(reason @ (CutShort::Damaged | CutShort::Unreachable)) => flaw = flaw.or(Some(reason)),
                 Some(reason) => stopped = Some(reason),
                 None => {
                     let source = Source { truncated: read.truncated, ..source.source };
@@ -205,7 +206,7 @@ impl TenantNames {
                 break;
             }
         }
-        Ok((CutShort::first(is_replaying, has_damage, stopped), stopped == Some(CutShort::Deadline)))
+        Ok((CutShort::first(is_replaying, flaw, stopped), stopped == Some(CutShort::Deadline)))
     }
 
     /// Builds a new index when the catalog has other names than the present one.

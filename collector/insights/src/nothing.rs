@@ -78,13 +78,13 @@ pub struct Near {
 pub fn nothing(snapshot: &Snapshot, request: &NothingRequest, guard: &QueryGuard) -> Result<NothingAnswer, QueryError> {
     let guard = &guard.sooner(NOTHING_TIME);
     let mut answer = NothingAnswer::default();
-    let mut reader = SnapshotReader { snapshot, guard, has_damage: false };
+    let mut reader = SnapshotReader { snapshot, guard, flaw: None };
     let stopped = match look(&mut reader, request, &mut answer) {
         Ok(()) => None,
         Err(Interrupted::Stopped(stop)) => Some(stop.cut_short()?),
         Err(Interrupted::Failed(error)) => return Err(error),
     };
-    answer.cut_short = CutShort::first(snapshot.is_replaying(), reader.has_damage, stopped);
+    answer.cut_short = CutShort::first(snapshot.is_replaying(), reader.flaw, stopped);
     Ok(answer)
 }
 
@@ -104,7 +104,7 @@ impl From<QueryError> for Interrupted {
 struct SnapshotReader<'a> {
     snapshot: &'a Snapshot,
     guard: &'a QueryGuard,
-    has_damage: bool,
+    flaw: Option<CutShort>,
 }
 
 fn look(
@@ -186,7 +186,7 @@ impl SnapshotReader<'_> {
 
     /// The time of the newest match in a range.
     fn newest(&mut self, filter: &Filter, range: TimeRange) -> Result<Option<Timestamp>, Interrupted> {
-        let scan = Scan::new(self.snapshot, filter, Window::of(range))?;
+        let scan = Scan::new(self.snapshot, filter, Window::of(range), self.guard)?;
         let mut newest = Newest::new(1);
         let progress = scan.newest_first(&mut newest, self.guard);
         self.check(&scan, progress.stop)?;
@@ -211,7 +211,7 @@ impl SnapshotReader<'_> {
     fn sample<'a>(&mut self, range: TimeRange, asked: &'a [(usize, Asked)]) -> Result<Sample<'a>, Interrupted> {
         let mut sample = Sample { asked, words: vec![HashMap::new(); asked.len()], records: 0 };
         if !asked.is_empty() {
-            let scan = Scan::unfiltered(self.snapshot, range);
+            let scan = Scan::unfiltered(self.snapshot, range, self.guard);
             let progress = scan.newest_first(&mut sample, self.guard);
             self.check(&scan, progress.stop)?;
         }
@@ -224,14 +224,14 @@ impl SnapshotReader<'_> {
         range: TimeRange,
         records_max: Option<usize>,
     ) -> Result<MatchingAnswer, Interrupted> {
-        let scan = Scan::new(self.snapshot, filter, Window::of(range))?;
+        let scan = Scan::new(self.snapshot, filter, Window::of(range), self.guard)?;
         let (answer, stop) = matches_of(&scan, records_max, self.guard)?;
         self.check(&scan, stop)?;
         Ok(answer)
     }
 
     fn check(&mut self, scan: &Scan, stop: Option<Stop>) -> Result<(), Interrupted> {
-        self.has_damage |= scan.has_damage();
+        self.flaw = self.flaw.or(scan.flaw());
         stop.map_or(Ok(()), |stop| Err(Interrupted::Stopped(stop)))
     }
 }
@@ -316,7 +316,8 @@ fn near(
     }
     let names = FieldsRequest { filter: Filter::All, range: request.range, records_max: NEAR_SAMPLE_RECORDS / 10 };
     let names = fields(reader.snapshot, &names, reader.guard)?;
-    reader.has_damage |= names.cut_short == Some(CutShort::Damaged);
+    reader.flaw =
+        reader.flaw.or(names.cut_short.filter(|reason| matches!(reason, CutShort::Damaged | CutShort::Unreachable)));
     if let Some(reason @ (CutShort::Deadline | CutShort::Memory)) = names.cut_short {
         return Err(Interrupted::Stopped(Stop::CutShort(reason)));
     }

@@ -116,11 +116,11 @@ pub fn services(
     request: &ServicesRequest,
     guard: &QueryGuard,
 ) -> Result<ServicesAnswer, QueryError> {
-    let senders = Senders::of(snapshot, request.range);
+    let senders = Senders::of(snapshot, request.range, guard);
     // Only pairs of spans tell which requests of a proxy its service has reported too.
     let traffic =
         count(request.of(snapshot), if senders.has_proxies { Wanted::Calls } else { Wanted::Requests }, guard)?;
-    let names = traffic.names(request.of(snapshot));
+    let names = traffic.names(request.of(snapshot), guard);
     let groups = Graph::of(&traffic.counts, &names).nodes.into_iter().filter_map(|((_, service), tally)| {
         let (figures, proxy) = tally.figures();
         Some(GroupFigures {
@@ -143,14 +143,18 @@ pub fn service_labels(
     guard: &QueryGuard,
 ) -> Result<(Vec<Box<str>>, Option<CutShort>), QueryError> {
     let traffic = count(request.of(snapshot), Wanted::Requests, guard)?;
-    let nodes = Graph::of(&traffic.counts, &traffic.names(request.of(snapshot))).nodes;
+    let nodes = Graph::of(&traffic.counts, &traffic.names(request.of(snapshot), guard)).nodes;
     let labels = nodes.into_iter().filter_map(|((_, service), tally)| tally.last.map(|_| service));
     Ok((labels.collect(), traffic.cut_short))
 }
 
 /// The labels of those senders in a range whose name alone does not tell them apart.
-pub fn qualified_services(snapshot: &Snapshot, range: TimeRange) -> BTreeMap<model::ServiceId, Box<str>> {
-    let Senders { names, ids, .. } = Senders::of(snapshot, range);
+pub fn qualified_services(
+    snapshot: &Snapshot,
+    range: TimeRange,
+    guard: &QueryGuard,
+) -> BTreeMap<model::ServiceId, Box<str>> {
+    let Senders { names, ids, .. } = Senders::of(snapshot, range, guard);
     let labelled = ids.into_iter().map(|id| (names.label(&id), id));
     labelled.filter(|(label, id)| *label != id.name).map(|(label, id)| (id, label)).collect()
 }
@@ -172,7 +176,7 @@ pub fn operations(
     guard: &QueryGuard,
 ) -> Result<ServicesAnswer, QueryError> {
     let traffic = count(request.of(snapshot), Wanted::Operations(service), guard)?;
-    let names = Senders::of(snapshot, request.range).names;
+    let names = Senders::of(snapshot, request.range, guard).names;
     let mut found: BTreeMap<(Box<str>, &str, u8), (Requests, i64)> = BTreeMap::new();
     for (class, total) in traffic.counts.totals.iter() {
         let class = &traffic.counts.classes()[class];

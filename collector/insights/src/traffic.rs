@@ -215,9 +215,9 @@ impl Traffic {
     }
 
     /// The names of the services. Without a filter the counts have exactly those of the range.
-    pub(crate) fn names(&self, selection: Selection<'_>) -> ServiceNames {
+    pub(crate) fn names(&self, selection: Selection<'_>, guard: &QueryGuard) -> ServiceNames {
         if *selection.filter != Filter::All {
-            return Senders::of(selection.snapshot, selection.range).names;
+            return Senders::of(selection.snapshot, selection.range, guard).names;
         }
         let classes = self.counts.classes();
         (0..).take(classes.len()).map(|class| &classes[class].service).collect()
@@ -321,9 +321,9 @@ pub(crate) struct Senders {
 }
 
 impl Senders {
-    pub(crate) fn of(snapshot: &Snapshot, range: TimeRange) -> Senders {
+    pub(crate) fn of(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Senders {
         let mut senders = Senders::default();
-        for_each_stream(snapshot, range, &mut |stream| {
+        for_each_stream(snapshot, range, guard, &mut |stream| {
             senders.has_proxies |= stream.proxy().is_some();
             let id = stream.service_id();
             senders.names.add(&id);
@@ -334,13 +334,14 @@ impl Senders {
 }
 
 /// Calls `each` with the streams of the batches and parts that have records in a range. Some come more than once.
-pub fn for_each_stream(snapshot: &Snapshot, range: TimeRange, each: &mut dyn FnMut(&Arc<Stream>)) {
+pub fn for_each_stream(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard, each: &mut dyn FnMut(&Arc<Stream>)) {
     let mut seen = HashSet::new();
     for batch in snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty()) {
         batch.streams().iter().filter(|stream| seen.insert(Arc::as_ptr(stream))).for_each(&mut *each);
     }
-    for part in snapshot.parts().iter().filter(|part| !part.entry().extent().intersect(range).is_empty()) {
-        // The scan reports a part that cannot be opened.
+    let parts = snapshot.parts().iter().filter(|part| !part.entry().extent().intersect(range).is_empty());
+    for (part, _) in query::engine::prefetching(parts, guard).filter(|(_, is_in_time)| *is_in_time) {
+        // The scan reports a part that cannot be opened, or not in time.
         part.part().streams().iter().flat_map(|streams| streams.iter()).for_each(&mut *each);
     }
 }

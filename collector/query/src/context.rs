@@ -89,7 +89,7 @@ fn widen(
             start: time.saturating_sub(back),
             end: time.saturating_add(forth).saturating_add(Duration::from_nanos(1)),
         };
-        let scan = Scan::unfiltered(snapshot, range);
+        let scan = Scan::unfiltered(snapshot, range, guard);
         let sources = &scan.sources;
         let sides = Sides { before: request.before, after: request.after };
         let hit = Row { position: Some(record.position), record: Some(record.clone()), made: Vec::new(), bytes: 0 };
@@ -97,9 +97,7 @@ fn widen(
             let rows = ContextCollector::new(vec![hit], sides, request.is_of_stream).read(&scan, &mut held, guard)?;
             Ok((rows, held.settle()))
         });
-        if sources.has_damage() {
-            answer.cut_short = answer.cut_short.into_iter().chain([CutShort::Damaged]).min();
-        }
+        answer.cut_short = answer.cut_short.into_iter().chain(sources.flaw()).min();
         answer.work = answer.work.and(sources.work());
         let (rows, memory) = around?;
         let records = rows.into_iter().filter_map(|row| row.record);

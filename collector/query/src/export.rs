@@ -66,7 +66,8 @@ pub fn export(
     guard: &QueryGuard,
     take: &mut dyn FnMut(ExportRow) -> ControlFlow<ExportEnd>,
 ) -> Result<ExportAnswer, QueryError> {
-    let scan = Scan::new(snapshot, &request.filter, Window { before: request.before, ..Window::of(request.range) })?;
+    let scan =
+        Scan::new(snapshot, &request.filter, Window { before: request.before, ..Window::of(request.range) }, guard)?;
     let mut exporter = Exporter {
         sources: &scan.sources,
         columns: request.columns.as_deref(),

@@ -88,7 +88,7 @@ fn own_fields(signal: Signal) -> &'static [Field] {
 ///
 /// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn fields(snapshot: &Snapshot, request: &FieldsRequest, guard: &QueryGuard) -> Result<FieldsAnswer, QueryError> {
-    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
+    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
     let mut answer = FieldsAnswer::default();
     let (fields, mut table) = (RecordFields::new()?, Table::default());
     let stop = count(&scan, request.records_max, &fields, &mut table, &mut answer, guard).err();

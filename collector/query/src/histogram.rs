@@ -66,7 +66,7 @@ pub fn histogram(
     request: &HistogramRequest,
     guard: &QueryGuard,
 ) -> Result<HistogramAnswer, QueryError> {
-    let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
+    let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
     let grid = Grid::new(request.range, request.bucket)?;
     let mut total = BucketCounts::new(&grid);
     let mut scanned = 0;

@@ -16,6 +16,7 @@
 //! `pipeline.rs`. LogQL starts at [`lines`].
 
 mod answer;
+mod arrivals;
 mod context;
 mod export;
 mod fields;
@@ -37,6 +38,7 @@ mod tail;
 mod traces;
 mod work;
 
+pub use arrivals::{ArrivalCursor, Sequences};
 pub use context::{ContextAnswer, ContextRequest, context};
 pub use evaluate::{CutShort, Job, QueryError, QueryGuard, SeriesGuard, WorkerPool};
 pub use export::{ExportAnswer, ExportEnd, ExportRequest, ExportRow, export};
@@ -52,7 +54,7 @@ pub use pipeline::{
 };
 pub use sample::{SampleAnswer, SampleRequest, sample};
 pub use search::{SearchAnswer, SearchRequest, search};
-pub use tail::{TailAnswer, TailRequest, newest_sequence, tail};
+pub use tail::{TailAnswer, TailRequest, tail};
 pub use traces::{
     ClockSkew, RootSpan, ServiceShare, SpansetsAnswer, SpansetsRequest, TraceAnswer, TraceSummary, TracesAnswer,
     TracesOrder, TracesRequest, spansets, trace, traces,
@@ -69,7 +71,7 @@ pub mod engine {
     pub use crate::patterns::{CountedPattern, PatternCell, PatternGrouping, count_patterns};
     pub use crate::sample::scrambled;
     pub use crate::scan::{
-        Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanAnswer, Window, scan_all,
+        Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanAnswer, Window, prefetching, scan_all,
     };
     pub use crate::summaries::{SummarizedPiece, SummaryTable, scan_with_summaries};
     pub use crate::traces::of_id;

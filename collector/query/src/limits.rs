@@ -52,3 +52,7 @@ pub(crate) const SPANSETS_MAX: usize = 64;
 pub(crate) const CANDIDATES_MAX: usize = 1_000;
 /// Most matching spans of a trace that can be returned with its summary.
 pub const SPANSET_SPANS_MAX: usize = 100;
+/// While a query opens a part that is only in the bucket, this many of the next ones are being fetched.
+pub(crate) const PREFETCHED_PARTS: usize = 8;
+/// A search first opens this many of the newest parts that are only in the bucket, and then each time four times as many.
+pub(crate) const FIRST_REMOTE_PARTS: usize = 4;

@@ -46,7 +46,7 @@ pub fn lines(snapshot: &Snapshot, request: &LinesRequest<'_>, guard: &QueryGuard
     if request.is_forward {
         return oldest_lines(snapshot, request, guard);
     }
-    let scan = Scan::new(snapshot, &request.plan.filter, Window::of(request.range))?;
+    let scan = Scan::new(snapshot, &request.plan.filter, Window::of(request.range), guard)?;
     let mut newest = NewestLines { steps: LineSteps::new(request.plan)?, newest: Newest::new(request.limit) };
     let progress = scan.newest_first(&mut newest, guard);
     let (found, _memory) = newest.newest.into_sorted(progress.stopped_at());
@@ -63,7 +63,7 @@ fn oldest_lines(
     let mut scanned = 0;
     for share in FORWARD_SHARES {
         let range = TimeRange { start, end: start.saturating_add(end.since(start) / share) };
-        let scan = Scan::new(snapshot, &request.plan.filter, Window::of(range))?;
+        let scan = Scan::new(snapshot, &request.plan.filter, Window::of(range), guard)?;
         let make =
             || Ok(OldestLines { steps: LineSteps::new(request.plan)?, limit: request.limit, found: BinaryHeap::new() });
         let (outputs, progress) = scan.in_any_order(guard, make)?;

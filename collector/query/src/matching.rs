@@ -5,8 +5,9 @@ use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use basics::{Reservation, Timestamp};
 use evaluate::{CutShort, QueryError, QueryGuard, Stop};
-use model::{Filter, RecordPosition, TimeRange};
+use model::{CollectorId, Filter, RecordPosition, TimeRange};
 use signals::{RecordColumns, Snapshot};
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// What is asked.
@@ -23,8 +24,8 @@ pub struct MatchingRequest {
 /// What was found.
 #[derive(Debug, Default)]
 pub struct MatchingAnswer {
-    /// The sequences of records that match, in no order.
-    pub sequences: Vec<u64>,
+    /// The sequences of records that match, by collector, in no order.
+    pub sequences: BTreeMap<CollectorId, Vec<u64>>,
     /// The oldest and the newest of the times of all that match.
     pub times: Option<(Timestamp, Timestamp)>,
     /// How many of the scanned records match.
@@ -48,7 +49,7 @@ pub fn matching(
     request: &MatchingRequest,
     guard: &QueryGuard,
 ) -> Result<MatchingAnswer, QueryError> {
-    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
+    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
     let (answer, stop) = matches_of(&scan, request.records_max, guard)?;
     Ok(MatchingAnswer { cut_short: scan.cut_short(stop)?, ..answer })
 }
@@ -108,7 +109,7 @@ impl Accumulator for MatchList<'_> {
         let (times, sequences) = (batch.times(), batch.sequences());
         for row in matches.rows().take(self.limit.admit(matches.count())) {
             if self.limit.records_max.is_some() {
-                self.answer.name(sequences[row], guard)?;
+                self.answer.name(batch.collector(), sequences[row], guard)?;
             }
             self.answer.matched += 1;
             self.answer.include_time(Timestamp(times[row]));
@@ -122,6 +123,11 @@ impl Accumulator for MatchList<'_> {
 }
 
 impl MatchingAnswer {
+    /// The sequences of one collector's records.
+    pub fn sequences_of(&self, collector: CollectorId) -> Vec<u64> {
+        self.sequences.get(&collector).cloned().unwrap_or_default()
+    }
+
     /// Adds the matches of another worker.
     fn and(mut self, other: MatchingAnswer) -> MatchingAnswer {
         self.matched += other.matched;
@@ -129,8 +135,11 @@ impl MatchingAnswer {
             self.include_time(oldest);
             self.include_time(newest);
         }
-        self.sequences.reserve_exact(other.sequences.len());
-        self.sequences.extend(other.sequences);
+        for (collector, others) in other.sequences {
+            let sequences = self.sequences.entry(collector).or_default();
+            sequences.reserve_exact(others.len());
+            sequences.extend(others);
+        }
         self.memory.extend(other.memory);
         self
     }
@@ -140,14 +149,15 @@ impl MatchingAnswer {
         self.times = Some((oldest.min(time), newest.max(time)));
     }
 
-    fn name(&mut self, sequence: u64, guard: &QueryGuard) -> Result<(), Stop> {
-        if self.sequences.len() == self.sequences.capacity() {
-            let more = self.sequences.len().max(SEQUENCES_PER_RESERVATION);
+    fn name(&mut self, collector: CollectorId, sequence: u64, guard: &QueryGuard) -> Result<(), Stop> {
+        let sequences = self.sequences.entry(collector).or_default();
+        if sequences.len() == sequences.capacity() {
+            let more = sequences.len().max(SEQUENCES_PER_RESERVATION);
             // While a list grows, the old one is there as well; and the store makes a copy of it.
             self.memory.push(guard.reserve((more * size_of::<u64>() * 2) as u64)?);
-            self.sequences.reserve_exact(more);
+            sequences.reserve_exact(more);
         }
-        self.sequences.push(sequence);
+        sequences.push(sequence);
         Ok(())
     }
 }

@@ -21,7 +21,7 @@ use crate::scan::{Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use evaluate::{CutShort, QueryError, QueryGuard, Stop};
-use model::{CollectorId, Filter, Record, RecordPosition, TimeRange, TimeStep};
+use model::{Filter, Record, RecordPosition, TimeRange, TimeStep};
 use signals::{RecordColumns, Snapshot};
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -93,7 +93,7 @@ pub fn patterns(
     let by_bucket = PatternGrouping { is_by_service: false, cell_of: &bucket_of, only: None };
     let is_one_pass = grid.count() <= TREND_BUCKETS_AT_ONCE;
     let grouping = if is_one_pass { by_bucket } else { PatternGrouping { cell_of: &|_| Some(0), ..by_bucket } };
-    let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range))?;
+    let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
     let (mut shown, mut progress) = counts::count(&mut scan, snapshot.signal(), grouping, guard)?;
     let mut answer = PatternsAnswer {
         has_more: shown.len() > request.count,
@@ -148,8 +148,8 @@ fn add_examples(
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
     let newest = |pattern: &CountedPattern| {
-        let NewestRecord { time, sequence, source, row } = pattern.newest;
-        let position = RecordPosition { time: Timestamp(time), sequence, collector: CollectorId::default() };
+        let NewestRecord { time, sequence, collector, source, row } = pattern.newest;
+        let position = RecordPosition { time: Timestamp(time), sequence, collector };
         FoundRecord { position, source, row }
     };
     let found: Vec<FoundRecord> = shown.iter().map(newest).collect();

@@ -43,8 +43,9 @@ pub use sliding::{SlidingRequest, sliding};
 pub(crate) use step::all_fields_of_filter;
 pub(crate) use view::{Base, Row, View, touch_position};
 
+use crate::arrivals::ArrivalCursor;
 use crate::limits::{CONTEXT_HITS_MAX, ENTRY_BYTES, PATTERNS_DEFAULT, PIPES_GRACE};
-use crate::scan::{Held, Scan, Sources, Window};
+use crate::scan::{Arrived, Held, Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use evaluate::{CutShort, QueryError, QueryGuard, Stop};
@@ -142,22 +143,24 @@ pub fn pipeline(
     pipeline_with_late(snapshot, request, None, guard)
 }
 
-/// Like [`pipeline`], and also over the records before the range whose sequence is higher than `late_after`.
+/// Like [`pipeline`], and also over the records before the range that arrived after `late_after`.
 pub fn pipeline_with_late(
     snapshot: &Snapshot,
     request: &PipelineRequest,
-    late_after: Option<u64>,
+    late_after: Option<&ArrivalCursor>,
     guard: &QueryGuard,
 ) -> Result<PipelineAnswer, QueryError> {
     let mut plan = Plan::new(request)?;
-    let mut scan = Scan::new(snapshot, &plan.filter, Window { late_after, ..Window::of(request.range) })?;
+    let (late_after, stop) = late_after.map(|cursor| cursor.bounds(snapshot, guard)).unwrap_or_default();
+    let arrived = Arrived { late_after, ..Arrived::default() };
+    let mut scan = Scan::of_arrivals(snapshot, &plan.filter, Window::of(request.range), arrived, guard)?;
     let (targets, mut progress) = gather::gather(&mut scan, &mut plan, request, guard)?;
+    progress.stop = Stop::first([progress.stop, stop]);
     if progress.stop == Some(Stop::Cancelled) {
         return Err(QueryError::Cancelled);
     }
     let rate_range = rate_range(scan.range(), request.now);
-    let mut run =
-        Run { snapshot, sources: &scan.sources, plan: &plan, rate_range, has_damage: false, work: Work::default() };
+    let mut run = Run { snapshot, sources: &scan.sources, plan: &plan, rate_range, flaw: None, work: Work::default() };
     let mut state = PipelineState { columns: plan.columns.clone(), ..PipelineState::default() };
     let mut memory = None;
     let late_guard = guard.later(PIPES_GRACE);
@@ -180,7 +183,7 @@ pub fn pipeline_with_late(
         rows: rows_of(state),
         scanned: progress.scanned,
         matched: progress.matched,
-        cut_short: scan.cut_short(progress.stop)?.into_iter().chain(run.has_damage.then_some(CutShort::Damaged)).min(),
+        cut_short: scan.cut_short(progress.stop)?.into_iter().chain(run.flaw).min(),
         work: scan.sources.work().and(run.work),
         _memory: memory,
     })
@@ -279,7 +282,7 @@ struct Run<'a> {
     plan: &'a Plan,
     rate_range: Option<TimeRange>,
     /// True when a scan for the context of records met damage.
-    has_damage: bool,
+    flaw: Option<CutShort>,
     /// The work of the scans for context.
     work: Work,
 }
@@ -330,9 +333,9 @@ impl Run<'_> {
         }
         // The second scan needs the memory of the row groups that the first one left open.
         self.sources.close_all();
-        let scan = Scan::unfiltered(self.snapshot, TimeRange::ALL);
+        let scan = Scan::unfiltered(self.snapshot, TimeRange::ALL, guard);
         let around = ContextCollector::new(hits, sides, true).read(&scan, held, guard);
-        self.has_damage |= scan.sources.has_damage();
+        self.flaw = self.flaw.or(scan.flaw());
         // The first scan counts all bytes that this thread reads.
         self.work = self.work.and(Work { index_bytes_read: 0, record_bytes_read: 0, ..scan.sources.work() });
         state.rows = around?;

@@ -13,9 +13,9 @@ use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use evaluate::{CutShort, QueryError, QueryGuard, Stop};
-use model::{Filter, Record, TimeRange};
+use model::{CollectorId, Filter, Record, TimeRange};
 use signals::{RecordColumns, Snapshot};
-use std::collections::BinaryHeap;
+use std::collections::{BTreeMap, BinaryHeap};
 
 /// What is asked.
 #[derive(Debug, Clone, Copy)]
@@ -48,8 +48,11 @@ pub fn sample(
     guard: &QueryGuard,
     each: &mut dyn FnMut(&Record, &QueryGuard) -> Result<(), Stop>,
 ) -> Result<SampleAnswer, QueryError> {
-    let scan = Scan::new(snapshot, request.filter, Window::of(request.range))?;
-    let make = || Ok(Lowest { limit: request.records_max, found: BinaryHeap::new() });
+    let scan = Scan::new(snapshot, request.filter, Window::of(request.range), guard)?;
+    let mut ids: Vec<CollectorId> = snapshot.collectors().iter().map(|view| view.id).collect();
+    ids.sort_unstable();
+    let salts: BTreeMap<CollectorId, u64> = ids.into_iter().zip((0..).map(scrambled)).collect();
+    let make = || Ok(Lowest { limit: request.records_max, found: BinaryHeap::new(), salts: salts.clone() });
     let (outputs, progress) = scan.in_any_order(guard, make)?;
     let mut drawn = outputs.concat();
     drawn.sort_unstable();
@@ -85,6 +88,7 @@ pub fn scrambled(number: u64) -> u64 {
 struct Lowest {
     limit: usize,
     found: BinaryHeap<(u64, FoundRecord)>,
+    salts: BTreeMap<CollectorId, u64>,
 }
 
 impl Accumulator for Lowest {
@@ -94,14 +98,18 @@ impl Accumulator for Lowest {
 
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count())?;
-        let sequences = matches.columns().batch().sequences();
+        let batch = matches.columns().batch();
+        // Without it, the records of several collectors that share a sequence would be drawn together.
+        let (sequences, salt) = (batch.sequences(), self.salts.get(&batch.collector()).copied().unwrap_or(0));
         for row in matches.rows() {
-            let rank = scrambled(sequences[row]);
+            let rank = scrambled(sequences[row] ^ salt);
             if self.found.len() < self.limit {
                 // The heap grows by doubling, and is copied once when the workers are done.
                 held.take(3 * size_of::<(u64, FoundRecord)>() as u64)?;
                 self.found.push((rank, matches.found(row)));
-            } else if let Some(mut highest) = self.found.peek_mut().filter(|highest| rank < highest.0) {
+            } else if let Some(mut highest) =
+                self.found.peek_mut().filter(|highest| rank <= highest.0 && (rank, matches.found(row)) < **highest)
+            {
                 *highest = (rank, matches.found(row));
             }
         }

@@ -8,6 +8,7 @@
 //! Always true:
 //! - columns are read before the scan asks whether the part is damaged, because an unreadable column looks empty;
 //! - damage is always reported, and the rest of the damaged row group is not read;
+//! - sequences are compared within one collector only;
 //! - the guard is checked before each slice, and no lock is held then: the thread may be parked there.
 //!
 //! Start at [`Worker::read_slices`].
@@ -19,7 +20,9 @@ mod sources;
 
 pub use accumulator::{Accumulator, Matches, ParallelAccumulator};
 pub use held::Held;
+pub(crate) use plan::Arrived;
 pub use plan::Window;
+pub use sources::prefetching;
 pub(crate) use sources::{Picked, Sources};
 
 use crate::work::Work;
@@ -81,30 +84,46 @@ pub fn scan_all<A: ParallelAccumulator>(
     guard: &QueryGuard,
     make: impl Fn() -> Result<A, QueryError> + Sync,
 ) -> Result<ScanAnswer<A::Output>, QueryError> {
-    let scan = Scan::new(snapshot, filter, window.into())?;
+    let scan = Scan::new(snapshot, filter, window.into(), guard)?;
     let (outputs, Progress { scanned, stop, memory, .. }) = scan.in_any_order(guard, make)?;
     Ok(ScanAnswer { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
 }
 
 impl Scan {
     /// Compiles the filter and lists the sources. Reads no records yet.
-    pub fn new(snapshot: &Snapshot, filter: &Filter, window: Window) -> Result<Scan, QueryError> {
+    pub fn new(snapshot: &Snapshot, filter: &Filter, window: Window, guard: &QueryGuard) -> Result<Scan, QueryError> {
+        Scan::of_arrivals(snapshot, filter, window, Arrived::default(), guard)
+    }
+
+    /// Like [`Scan::new`], with conditions on when records arrived.
+    pub(crate) fn of_arrivals(
+        snapshot: &Snapshot,
+        filter: &Filter,
+        window: Window,
+        arrived: Arrived,
+        guard: &QueryGuard,
+    ) -> Result<Scan, QueryError> {
         let question = Question::compile(filter)?;
         // Log records have no duration, so earlier ones need no test.
         let range = if snapshot.signal() == Signal::Logs { window.starts() } else { window.range };
         let window = Window { range: range.intersect(question.time_range()), ..window };
-        let sources = Sources::new(snapshot, &window);
+        let sources = Sources::new(snapshot, &window, arrived, guard);
         Ok(Scan { filter: filter.clone(), question, window, is_replaying: snapshot.is_replaying(), sources })
     }
 
     /// A scan that matches every record of a range.
-    pub fn unfiltered(snapshot: &Snapshot, range: TimeRange) -> Scan {
-        Scan::new(snapshot, &Filter::All, Window::of(range)).expect("a filter without conditions compiles")
+    pub fn unfiltered(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Scan {
+        Scan::new(snapshot, &Filter::All, Window::of(range), guard).expect("a filter without conditions compiles")
     }
 
-    /// True when some source could not be read.
-    pub fn has_damage(&self) -> bool {
-        self.sources.has_damage()
+    /// Why some source could not be read, if so.
+    pub fn flaw(&self) -> Option<CutShort> {
+        self.sources.flaw()
+    }
+
+    /// Fails if a part could not be fetched. Unlike damage, that may be over when the next scan of the query meets the part.
+    pub(crate) fn require_reachable(&self) -> Result<(), Stop> {
+        if self.sources.has_unreachable() { Err(Stop::CutShort(CutShort::Unreachable)) } else { Ok(()) }
     }
 
     pub(crate) fn filter(&self) -> &Filter {
@@ -151,7 +170,7 @@ impl Scan {
     /// Why the answer is incomplete, given all that was read so far. Fails when the query was cancelled.
     pub(crate) fn cut_short(&self, stop: Option<Stop>) -> Result<Option<CutShort>, QueryError> {
         let stopped = stop.map(Stop::cut_short).transpose()?;
-        Ok(CutShort::first(self.is_replaying, self.sources.has_damage(), stopped))
+        Ok(CutShort::first(self.is_replaying, self.sources.flaw(), stopped))
     }
 
     fn on_each_worker<T: Send>(

@@ -22,6 +22,7 @@ pub struct SummarizedPiece {
     pub(crate) summary: PieceSummary,
     /// The scan's number for its first row group.
     pub(crate) first_source: usize,
+    pub(crate) collector: model::CollectorId,
 }
 
 /// A table of a summary. It is charged to the query's memory as long as it is held.
@@ -82,7 +83,7 @@ pub fn scan_with_summaries<A: ParallelAccumulator>(
     mut accept: impl FnMut(&SummarizedPiece) -> Result<bool, Stop>,
     make: impl Fn() -> Result<A, QueryError> + Sync,
 ) -> Result<ScanAnswer<A::Output>, QueryError> {
-    let mut scan = Scan::new(snapshot, filter, window.into())?;
+    let mut scan = Scan::new(snapshot, filter, window.into(), guard)?;
     let taken = take(&mut scan, guard, &mut accept);
     let (outputs, read) = match taken.stop {
         None => scan.in_any_order(guard, make)?,
@@ -108,7 +109,11 @@ pub(crate) fn take(
             if !is_within || progress.stop.is_some() {
                 continue;
             }
-            let piece = SummarizedPiece { first_source: groups.source_of(summary.groups().start), summary };
+            let piece = SummarizedPiece {
+                first_source: groups.source_of(summary.groups().start),
+                collector: part.collector(),
+                summary,
+            };
             match guard.look().and_then(|()| accept(&piece)) {
                 Ok(true) => {
                     progress.scanned += piece.records();

@@ -3,6 +3,7 @@
 mod answers;
 mod behind_escapes;
 mod bit_rot;
+mod collectors;
 mod corpus;
 mod damaged_shapes;
 mod endings;

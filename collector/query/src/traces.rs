@@ -127,6 +127,8 @@ pub fn of_id(trace_id: TraceId) -> Filter {
 /// A trace.
 #[derive(Debug, Default)]
 pub struct TraceAnswer {
+    /// A further warning about the trace, which the caller may add.
+    pub warning: Option<String>,
     /// Its spans, each once and with an id of its own, or log records that name it. Oldest first, with times as sent.
     pub records: Vec<Record>,
     /// The clocks that differ from that of its root.
@@ -150,7 +152,7 @@ pub fn trace(
     records_max: usize,
     guard: &QueryGuard,
 ) -> Result<TraceAnswer, QueryError> {
-    let scan = Scan::new(snapshot, &of_id(trace_id), Window::of(TimeRange::ALL))?;
+    let scan = Scan::new(snapshot, &of_id(trace_id), Window::of(TimeRange::ALL), guard)?;
     let mut kept = Kept::new(records_max);
     let progress = scan.newest_first(&mut kept, guard);
     let has_more = kept.has_left_out();
@@ -202,7 +204,7 @@ impl TraceAnswer {
         repair_ids(&mut outlines);
         let mut kept = outlines.iter().peekable();
         self.records.retain_mut(|record| {
-            let Some(outline) = kept.next_if(|outline| outline.sequence == record.position.sequence) else {
+            let Some(outline) = kept.next_if(|outline| outline.is_of(record)) else {
                 return false;
             };
             if let Some(sent) =

@@ -4,7 +4,7 @@ use crate::alert::{Alert, AlertState, TOLD_AGAIN_MS, millis};
 use crate::limits::{ENDED_ALERTS_MAX, LINK_SEARCH_MAX, REST_FACTOR, SLOW_SEARCH};
 use crate::link::Links;
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
-use crate::search::{Arrivals, Records, Search, SearchRequest};
+use crate::search::{Arrivals, Records, Search, SearchRequest, Sequences};
 use crate::template::{Expander, External, Template};
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{LabelSet, NAME_LABEL, NativeHistogram, STALE, Sample, SampleValue, SeriesSink};
@@ -178,7 +178,7 @@ impl Group {
                     asker.ask(query, asked_ms).map_err(|error| error.to_string()).and_then(points_of)
                 }
                 Ok(RuleQuery::Records(search)) => {
-                    state.search(&search.clone(), self.interval, late_after, asked_ms, asker)
+                    state.search(&search.clone(), self.interval, late_after.clone(), asked_ms, asker)
                 }
                 Err(invalid) => Err(invalid.reason.clone()),
             };
@@ -328,6 +328,10 @@ impl History {
         self.alerts.retain(|_, alert| end_of(alert).is_none_or(|at_ms| at_ms >= oldest_ms) || alert.told_ms.is_none());
     }
 
+    pub(crate) fn extend_grace(&mut self, until_ms: i64) {
+        self.grace_until_ms = self.grace_until_ms.max(Some(until_ms));
+    }
+
     /// Ends the wait for series after a restart.
     pub(crate) fn end_grace(&mut self) {
         self.grace_until_ms = None;
@@ -387,14 +391,14 @@ impl RuleState {
         }
     }
 
-    /// Returns the sequence after which late records count. Arrivals are noted even when the search fails, and forgotten
+    /// Returns the sequences after which late records count. Arrivals are noted even when the search fails, and forgotten
     /// while the rule is invalid, so that its next evaluation does not take all that came meanwhile for one window.
-    fn note_arrivals(&mut self, group: &Group, now_ms: i64, asker: &dyn Asker) -> Option<u64> {
+    fn note_arrivals(&mut self, group: &Group, now_ms: i64, asker: &dyn Asker) -> Option<Sequences> {
         let Some(search) = self.rule.search().filter(|_| !group.is_removed) else {
             self.history.arrivals = Arrivals::default();
             return None;
         };
-        let newest = asker.records()?.newest_sequence(search.signal)?;
+        let newest = asker.records()?.newest_sequences(search.signal)?;
         self.history.arrivals.note(now_ms, newest, search.window, group.interval)
     }
 
@@ -406,7 +410,7 @@ impl RuleState {
         &mut self,
         search: &Search,
         interval: Duration,
-        late_after: Option<u64>,
+        late_after: Option<Sequences>,
         time_ms: i64,
         asker: &dyn Asker,
     ) -> Result<Vec<Point>, String> {
@@ -429,7 +433,7 @@ impl RuleState {
     }
 
     /// Finds how far back the links of new alerts must reach to show records that arrived late.
-    fn date_new_alerts(&mut self, late_after: Option<u64>, now_ms: i64, asked_ms: i64, asker: &dyn Asker) {
+    fn date_new_alerts(&mut self, late_after: Option<Sequences>, now_ms: i64, asked_ms: i64, asker: &dyn Asker) {
         let (Some(search), Some(records)) = (self.rule.search(), asker.records()) else { return };
         if self.search_took > LINK_SEARCH_MAX {
             return;

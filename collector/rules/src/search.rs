@@ -23,12 +23,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use arrivals::Arrivals;
+pub use arrivals::Sequences;
 pub use curves::Curves;
 
 /// Answers searches: the seam to the query engine.
 pub trait Records {
-    /// The sequence of the record that arrived last, or 0. `None` while the store is being replayed.
-    fn newest_sequence(&self, signal: Signal) -> Option<u64>;
+    /// For each collector the sequence of the record that arrived last, or 0. `None` while the store is being replayed.
+    fn newest_sequences(&self, signal: Signal) -> Option<Sequences>;
 
     /// The whole answer, of which [`SEARCH_ROWS_MAX`] rows and one more are enough.
     ///
@@ -48,8 +49,9 @@ pub struct SearchRequest {
     pub pipes: Vec<Pipe>,
     /// The window.
     pub range: TimeRange,
-    /// Records before the window count too if their sequence is higher than this.
-    pub late_after: Option<u64>,
+    /// Records before the window count too if their sequence is higher than that of their collector here. Those of
+    /// other collectors count if they arrived within the window.
+    pub late_after: Option<Sequences>,
     /// The memory that its regular expressions need.
     pub regex_bytes: usize,
 }

@@ -4,7 +4,7 @@
 //! Always true:
 //! - a record's time is the one sent, else the observed one, else the time of receipt; the same after a replay;
 //! - a record's sequence is its request's position in the write-ahead log and its ordinal in the request, so it is
-//!   unique in the tenant and the same after a replay;
+//!   unique among the records of its tenant and collector, and the same after a replay;
 //! - nothing of a record is lost or retyped: [`RecordColumns::record`] gives back what was sent;
 //! - records that [`RecordStore::append`] took are in every snapshot taken after it returned.
 //!
@@ -18,6 +18,7 @@ mod assemble;
 mod columns;
 mod logs;
 mod patterns;
+mod snapshot;
 mod spans;
 mod store;
 mod streams;
@@ -27,7 +28,8 @@ pub use assemble::{NewRecords, batches_of, first_sequence_of};
 pub use columns::{AddedColumn, RecordColumns, SpanView};
 pub use parts::retention::{DaysLeft, RetentionRule, RetentionRules, RetentionSettings};
 pub use parts::{
-    LivePart, PartId, PartSettings, PartStats, RebuildReport, SealReport, StoreBackup, StoreCheck, StoreError,
+    LivePart, Missing, MissingData, Peer, PartId, PartSettings, PartStats, RebuildReport, SealReport, StoreBackup, StoreCheck, StoreError,
 };
 pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, message_of};
-pub use store::{DELETE_RECORDS_MAX, RecordStore, Snapshot, days_left};
+pub use snapshot::{CollectorView, Snapshot};
+pub use store::{DELETE_RECORDS_MAX, RecordStore, days_left};

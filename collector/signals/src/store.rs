@@ -1,14 +1,16 @@
 //! The store of one signal: one thread appends, another seals, and any thread takes snapshots.
 
+mod replica;
+
 use crate::assemble::{NewRecords, assemble, position_of};
 use crate::columns::layout;
+use crate::snapshot::{ArrivalLog, CollectorView, Snapshot};
 use crate::streams::StreamTable;
 use basics::{Disk, MemoryBudget, TenantId, Timestamp};
 use model::{CollectorId, Signal};
-use parts::manifest::PartEntry;
 use parts::retention::{DaysLeft, RetentionSettings};
 use parts::{
-    Batch, DeletedRecords, HeadStats, HiddenSequences, LivePart, PartSettings, PartStats, PartStore, RebuildReport,
+    DeletedRecords, HeadStats, HiddenSequences, PartSettings, PartStats, PartStore, RebuildReport, Replicas,
     SealReport, StoreBackup, StoreCheck, StoreError,
 };
 use std::collections::HashMap;
@@ -27,6 +29,9 @@ pub struct RecordStore {
     /// Held by the writer while it appends, and briefly while the head is frozen.
     writing: Mutex<Writing>,
     is_replaying: AtomicBool,
+    arrivals: Arc<ArrivalLog>,
+    replicas: Replicas<RecordStore>,
+    requested: Mutex<HashMap<TenantId, RequestedDeletes>>,
 }
 
 /// What only the writer knows.
@@ -37,15 +42,12 @@ struct Writing {
     next: u64,
 }
 
-/// The records of one tenant at one moment. Clones share it.
+/// Deletes that the owner of a replica has been asked for, and has not published yet.
 #[derive(Debug, Clone)]
-pub struct Snapshot {
-    signal: Signal,
-    batches: Arc<[Arc<Batch>]>,
-    parts: Arc<[Arc<LivePart>]>,
-    hidden: Arc<HiddenSequences>,
-    quarantined: Arc<[Arc<PartEntry>]>,
-    is_replaying: bool,
+struct RequestedDeletes {
+    sequences: Arc<[u64]>,
+    /// The owner's deleted records when they were last read, and their union with `sequences`.
+    union: Option<[Arc<HiddenSequences>; 2]>,
 }
 
 impl RecordStore {
@@ -102,7 +104,15 @@ impl RecordStore {
 
     fn with(signal: Signal, parts: PartStore) -> RecordStore {
         let writing = Writing { streams: HashMap::new(), next: parts.sealed() };
-        RecordStore { signal, parts, writing: Mutex::new(writing), is_replaying: AtomicBool::new(false) }
+        RecordStore {
+            signal,
+            parts,
+            writing: Mutex::new(writing),
+            is_replaying: AtomicBool::new(false),
+            arrivals: Arc::default(),
+            replicas: Replicas::default(),
+            requested: Mutex::default(),
+        }
     }
 
     /// What its records are.
@@ -110,11 +120,17 @@ impl RecordStore {
         self.signal
     }
 
+    /// The collector that took its records in.
+    pub fn collector(&self) -> CollectorId {
+        self.parts.layout().collector()
+    }
+
     /// Makes records searchable, in the order given, which is that of their positions.
     pub fn append(&self, records: Vec<NewRecords>) {
         let mut writing = self.writing();
         for new in records {
             let (tenant, position) = (new.tenant, new.position);
+            self.arrivals.note(new.received, position);
             let table = writing.streams.entry(tenant).or_default();
             for (batch, reservation) in assemble(self.signal, self.parts.layout(), table, new) {
                 self.parts.append(tenant, batch, reservation);
@@ -188,19 +204,75 @@ impl RecordStore {
         self.parts.sealed()
     }
 
-    /// The records of a tenant. A tenant that never sent anything has none.
+    /// The records of a tenant, with those of all replicas. A tenant that never sent anything has none.
     pub fn snapshot(&self, tenant: TenantId) -> Snapshot {
-        // Read before the head: a replay that ends in between is then reported needlessly, but never missed.
-        let is_replaying = self.is_replaying.load(Ordering::Acquire);
-        let snapshot = self.parts.snapshot(tenant);
+        let (mut batches, mut parts, mut quarantined) = (Vec::new(), Vec::new(), Vec::new());
+        let mut collectors: Vec<CollectorView> = Vec::new();
+        let replicas = self.replicas.all();
+        let of_peers = replicas.iter().map(|(peer, replica)| (&**replica, Some(peer), peer.tenant(tenant)));
+        for (store, peer, tenant) in std::iter::once((self, None, Some(tenant))).chain(of_peers) {
+            let id = store.collector();
+            // Two names with one id are copies of one data directory. Their records cannot be told apart.
+            if collectors.iter().any(|known| known.id == id) {
+                continue;
+            }
+            // Read before the head: a replay that ends in between is then reported needlessly, but never missed.
+            let is_catching_up = store.is_replaying();
+            let mut hidden = Arc::default();
+            if let Some(tenant) = tenant {
+                // Also read first: a request is forgotten only after the store hides its records.
+                let requested = store.requested().get(&tenant).cloned();
+                let snapshot = store.parts.snapshot(tenant);
+                batches.extend(snapshot.batches().cloned());
+                parts.extend(snapshot.parts().iter().cloned());
+                quarantined.extend(snapshot.quarantined().iter().map(|part| (id, part.clone())));
+                hidden = store.hidden_with(tenant, snapshot.hidden(), requested);
+            }
+            let (peer, arrivals) = (peer.cloned(), store.arrivals.clone());
+            collectors.push(CollectorView { id, peer, hidden, is_catching_up, arrivals });
+        }
         Snapshot {
             signal: self.signal,
-            batches: snapshot.batches().cloned().collect(),
-            parts: snapshot.parts().iter().cloned().collect(),
-            hidden: snapshot.hidden().clone(),
-            quarantined: snapshot.quarantined().iter().cloned().collect(),
-            is_replaying,
+            batches: batches.into(),
+            parts: parts.into(),
+            is_replaying: collectors[0].is_catching_up,
+            collectors: collectors.into(),
+            quarantined: quarantined.into(),
         }
+    }
+
+    /// The stores of the other collectors, whose records are in every snapshot. A replica is marked as replaying until it
+    /// has caught up for the first time.
+    pub fn replicas(&self) -> &Replicas<RecordStore> {
+        &self.replicas
+    }
+
+    /// Hides records of a replica that its owner has been asked to delete, in place of those of the previous call. The
+    /// tenants are numbered as the owner numbers them.
+    pub fn hide_requested(&self, requested: HashMap<TenantId, Vec<u64>>) {
+        let of_tenant = |sequences: Vec<u64>| RequestedDeletes { sequences: sequences.into(), union: None };
+        *self.requested() = requested.into_iter().map(|(tenant, sequences)| (tenant, of_tenant(sequences))).collect();
+    }
+
+    fn hidden_with(
+        &self,
+        tenant: TenantId,
+        hidden: &Arc<HiddenSequences>,
+        requested: Option<RequestedDeletes>,
+    ) -> Arc<HiddenSequences> {
+        let Some(RequestedDeletes { sequences, union }) = requested else { return hidden.clone() };
+        if let Some([_, union]) = union.filter(|[known, _]| Arc::ptr_eq(known, hidden) || known == hidden) {
+            return union;
+        }
+        let union = Arc::new(hidden.with(&sequences));
+        if let Some(same) = self.requested().get_mut(&tenant).filter(|now| Arc::ptr_eq(&now.sequences, &sequences)) {
+            same.union = Some([hidden.clone(), union.clone()]);
+        }
+        union
+    }
+
+    fn requested(&self) -> MutexGuard<'_, HashMap<TenantId, RequestedDeletes>> {
+        self.requested.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn writing(&self) -> MutexGuard<'_, Writing> {
@@ -237,44 +309,6 @@ pub fn days_left<'a>(
     let rates: Vec<f64> = alone.map(|left| left.map_or(0.0, |left| left.bytes_per_day)).collect();
     let all: f64 = rates.iter().sum();
     stores.zip(rates).map(|((store, settings), own)| store.parts.days_left(settings, all - own, now)).collect()
-}
-
-impl Snapshot {
-    /// What its records are.
-    pub fn signal(&self) -> Signal {
-        self.signal
-    }
-
-    /// A snapshot of some of its batches and parts. Deleted records stay hidden; the state of the rest is not reported.
-    pub fn restricted_to(&self, batches: &[Arc<Batch>], parts: &[Arc<LivePart>]) -> Snapshot {
-        let (batches, parts) = (batches.into(), parts.into());
-        Snapshot { batches, parts, quarantined: Arc::default(), is_replaying: false, ..self.clone() }
-    }
-
-    /// The batches in memory, oldest arrival first. Their times may overlap.
-    pub fn batches(&self) -> &[Arc<Batch>] {
-        &self.batches
-    }
-
-    /// The parts. Their times may overlap.
-    pub fn parts(&self) -> &[Arc<LivePart>] {
-        &self.parts
-    }
-
-    /// The deleted records. Batches and parts may still hold them; answers must not.
-    pub fn hidden(&self) -> &Arc<HiddenSequences> {
-        &self.hidden
-    }
-
-    /// The parts in quarantine, whose records are missing.
-    pub fn quarantined(&self) -> &[Arc<PartEntry>] {
-        &self.quarantined
-    }
-
-    /// True when records of the previous run may be missing.
-    pub fn is_replaying(&self) -> bool {
-        self.is_replaying
-    }
 }
 
 #[cfg(test)]

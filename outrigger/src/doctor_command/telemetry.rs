@@ -60,7 +60,12 @@ async fn advice(connection: &Connection, since: &str) -> Vec<Finding> {
     let text = |value: &Value| escaped(value.as_str().unwrap_or_default());
     let finding = |one: &Value| Finding::weak(text(&one["message"]), text(&one["remedy"]));
     let mut found: Vec<Finding> = list(&answer, "advice").iter().map(finding).collect();
-    if answer["cut_short"].is_string() {
+    if answer["cut_short"] == "missing" {
+        found.push(Finding::weak(
+            "the senders of a collector that is away could not be checked",
+            "start it, or adopt it",
+        ));
+    } else if answer["cut_short"].is_string() {
         found.push(Finding::weak("not all senders could be checked", "give a shorter --since"));
     }
     found

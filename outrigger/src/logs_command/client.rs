@@ -43,8 +43,10 @@ pub(crate) struct Page {
     pub(crate) records: Vec<Value>,
     pub(crate) next: Option<String>,
     pub(crate) cut_short: Option<String>,
+    /// The collectors whose data may be missing.
+    pub(crate) missing: Value,
     /// The newest sequence in the collector's store at the time; `None` when it is empty or still replaying.
-    pub(crate) newest_sequence: Option<u64>,
+    pub(crate) newest_sequence: Option<String>,
     pub(crate) scanned: u64,
     pub(crate) took_ms: f64,
     /// What was skipped and what was read, if requested.
@@ -154,12 +156,14 @@ fn page_of(mut answer: Value) -> Page {
         Value::Array(records) => records,
         _ => Vec::new(),
     };
-    let newest_sequence = answer["newest_sequence"].as_str().and_then(|text| text.parse().ok());
+    let newest_sequence =
+        answer["newest_sequence"].as_str().filter(|text| super::follow::is_cursor(text)).map(str::to_owned);
     let text = |value: &Value| value.as_str().map(str::to_owned);
     let whole = |value: Value| Some(value).filter(|value| !value.is_null());
     Page {
         next: text(&answer["next"]),
         cut_short: text(&answer["cut_short"]),
+        missing: answer["missing"].take(),
         newest_sequence,
         scanned: answer["scanned"].as_u64().unwrap_or(0),
         took_ms: answer["took_ms"].as_f64().unwrap_or(0.0),

@@ -2,7 +2,7 @@
 
 use super::LogsArgs;
 use super::client::{ApiClient, encoded};
-use super::follow::cut_short_text;
+use super::follow::{cut_short_text, incomplete_text};
 use super::view::escaped;
 use crate::failure::Failure;
 use http_body_util::BodyExt;
@@ -99,17 +99,15 @@ impl End {
                 let Ok(last) = serde_json::from_str::<Value>(&line) else {
                     return Err(Failure::unavailable("the export broke off: its last line is missing".to_owned()));
                 };
-                last["summary"]["cut_short"].as_str().map(str::to_owned)
+                incomplete_text(&last["summary"])
             }
-            Format::Csv => line.strip_prefix("# cut short: ").map(str::to_owned),
+            Format::Csv => line.strip_prefix("# cut short: ").map(|said| {
+                let reason = said.split(';').next().unwrap_or_default();
+                let lacks = said.split(';').filter(|piece| piece.ends_with("may be missing"));
+                lacks.fold(cut_short_text(reason, &Value::Null), |text, lack| text + ";" + &escaped(lack))
+            }),
         };
-        match reason {
-            None => Ok(()),
-            Some(reason) => {
-                let reason = reason.split(';').next().unwrap_or_default();
-                Err(Failure::unavailable(cut_short_text(&escaped(reason))))
-            }
-        }
+        reason.map_or(Ok(()), |text| Err(Failure::unavailable(text)))
     }
 }
 

@@ -32,14 +32,14 @@ struct EventOutput {
     note: Option<String>,
 }
 
-/// Prints the records that arrive after a sequence, until the output is closed.
+/// Prints the records that arrive after a search, until the output is closed.
 pub(super) async fn run(
     args: &LogsArgs,
     connection: &Connection,
-    after: Option<u64>,
+    after: Option<String>,
     out: &mut Printer,
 ) -> Result<(), Failure> {
-    let mut follower = Follower { after: after.map(|after| after.to_string()) };
+    let mut follower = Follower { after };
     let mut tries = 0;
     loop {
         let path = follower.path(&args.query);
@@ -87,7 +87,7 @@ impl Follower {
     }
 
     fn take(&mut self, event: Event) -> EventOutput {
-        if let Some(id) = event.id.filter(|id| id.bytes().all(|byte| byte.is_ascii_digit())) {
+        if let Some(id) = event.id.filter(|id| is_cursor(id)) {
             self.after = Some(id);
         }
         let data = || serde_json::from_str::<Value>(&event.data).unwrap_or_default();
@@ -114,15 +114,33 @@ impl Follower {
     }
 }
 
+/// True for a place in the order of arrival that can be sent back as it is.
+pub(super) fn is_cursor(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_'))
+}
+
 pub(super) fn is_replaying(page: &Page) -> bool {
     page.cut_short.as_deref() == Some("replaying")
 }
 
-/// What an incomplete answer lacks, and what helps.
-pub(crate) fn cut_short_text(reason: &str) -> String {
+/// What an answer lacks, and what helps; `None` when it is complete.
+pub(crate) fn incomplete_text(answer: &Value) -> Option<String> {
+    Some(cut_short_text(answer["cut_short"].as_str()?, &answer["missing"]))
+}
+
+/// Like [`incomplete_text`], for the values of `cut_short` and `missing`.
+pub(crate) fn cut_short_text(reason: &str, missing: &Value) -> String {
+    let lacks = missing.as_array().into_iter().flatten().map(|missing| {
+        let whose =
+            missing["collector"].as_str().map_or("other collectors".to_owned(), |name| format!("collector {name}"));
+        let since = missing["since"].as_str().map(|since| format!(" since {since}")).unwrap_or_default();
+        view::escaped(&format!("; data of {whose}{since} may be missing"))
+    });
     let advice = match reason {
         "replaying" => "the collector is still reading its log after a restart; ask again in a moment",
         "deadline" | "memory" => "the query is too broad; narrow the time or the terms",
+        "missing" => "another collector is away or behind",
+        "unreachable" => "some data could not be fetched from the bucket; ask again",
         "revoked" => "the collector no longer permits it with this token",
         "damaged" => {
             "some data cannot be read from disk, and the collector's log names the files; `outrigger data rebuild-index` \
@@ -130,7 +148,7 @@ pub(crate) fn cut_short_text(reason: &str) -> String {
         }
         _ => "ask again",
     };
-    format!("the answer is incomplete ({}): {advice}", view::escaped(reason))
+    format!("the answer is incomplete ({}): {advice}{}", view::escaped(reason), lacks.collect::<String>())
 }
 
 #[cfg(test)]

@@ -81,13 +81,13 @@ async fn pages_are_asked_for_until_there_are_enough() {
     let (page, asked) = fetched(vec![first, second], 3).await;
     assert_eq!(page.records.iter().map(client::sequence_of).collect::<Vec<_>>(), [4, 3, 2]);
     assert_eq!((asked[1]["cursor"].as_str(), asked[1]["limit"].as_u64()), (Some("3"), Some(1)));
-    assert_eq!(page.newest_sequence, Some(4), "what came meanwhile is left to who follows");
+    assert_eq!(page.newest_sequence.as_deref(), Some("4"), "what came meanwhile is left to who follows");
 }
 
 #[tokio::test]
 async fn whoever_wants_no_record_still_learns_where_to_follow_from() {
     let one = r#"{"records":[{"sequence":"4"}],"next":"4","cut_short":null,"newest_sequence":"9"}"#;
     let (page, asked) = fetched(vec![one], 0).await;
-    assert_eq!((page.records.len(), page.newest_sequence), (0, Some(9)));
+    assert_eq!((page.records.len(), page.newest_sequence.as_deref()), (0, Some("9")));
     assert_eq!(asked[0]["limit"], 1, "the API takes no less");
 }

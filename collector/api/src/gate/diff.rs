@@ -113,6 +113,7 @@ fn count(question: &Question<'_>, params: SideParams) -> Result<Answer, ApiError
     let range = closed(params.time.range(present)?, params.time.end.is_some(), present.now);
     let (service, field) = (service_of(params.service.as_deref())?, field_of(params.field.as_deref())?);
     let side = Side::new(&service, &field, name_of("version", params.version.as_deref())?.as_deref(), range);
+    question.is_about(range);
     let (profile, effort) = with_sources(question, |sources| insights::profile(sources, &side))?;
     let observations = profile.observations();
     let counted = |count: Count| (count.seen, count.weight);

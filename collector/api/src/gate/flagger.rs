@@ -66,5 +66,5 @@ fn found(question: &Question<'_>, (params, wanted): (GateParams, &str)) -> Resul
         return answer(question, &judged);
     }
     let first = judged.1.changes.first().map(|change| format!(": {}", change.text)).unwrap_or_default();
-    Err(ApiError::new(ErrorClass::NotFound, summary(&judged) + &first))
+    Err(ApiError::new(ErrorClass::NotFound, question.lacks().after(summary(&judged) + &first)))
 }

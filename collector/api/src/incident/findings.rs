@@ -21,7 +21,8 @@ pub(super) fn of_range(question: &Question<'_>, range: TimeRange, limit: usize) 
     // Masking may lengthen it.
     let found = Some(text).filter(|text| text.len() <= INCIDENT_JSON_BYTES_MAX / 2);
     let found: Value = found.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(|| too_large("size"))?;
-    match found["cut_short"].as_str() {
+    // The summary of the file says what other collectors had not delivered.
+    match found["cut_short"].as_str().filter(|reason| *reason != crate::missing::MISSING) {
         Some(reason) => Err(too_large(reason)),
         None => Ok(found),
     }

@@ -105,6 +105,7 @@ pub(crate) fn warnings(trace: &TraceAnswer) -> Vec<String> {
     too_long
         .into_iter()
         .chain(trace.cut_short.map(|reason| format!("spans may be missing: {}", reason.name())))
+        .chain(trace.warning.clone())
         .chain(trace.clock_skews.iter().map(ToString::to_string))
         .collect()
 }

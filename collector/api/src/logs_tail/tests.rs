@@ -20,15 +20,19 @@ fn record(sequence: u64, body: &str) -> Record {
     }
 }
 
+fn after(sequence: u64) -> ArrivalCursor {
+    ArrivalCursor::after(model::CollectorId(0), sequence)
+}
+
 fn answer(records: Vec<Record>) -> TailAnswer {
-    let next = records.last().map(|record| record.position.sequence);
-    TailAnswer { records, next, ..TailAnswer::default() }
+    let (start, next) = (after(records[0].position.sequence - 1), after(records.last().unwrap().position.sequence));
+    TailAnswer { records, start, next, ..TailAnswer::default() }
 }
 
 fn look_of(answer: TailAnswer, memory_bytes: u64) -> (String, Option<u64>, bool) {
-    match arrived(answer, MemoryBudget::new(memory_bytes)) {
+    match arrived(answer, ArrivalText::new(model::CollectorId(0), None), MemoryBudget::new(memory_bytes)) {
         TailPoll::Arrived { text, next, has_more } => {
-            (String::from_utf8(text.unwrap_or_default().to_vec()).unwrap(), next, has_more)
+            (String::from_utf8(text.unwrap_or_default().to_vec()).unwrap(), next.after.into_values().next(), has_more)
         }
         TailPoll::Replaying | TailPoll::Begun { .. } => panic!("records are expected"),
     }
@@ -46,7 +50,7 @@ fn a_record_is_an_event_of_one_line_with_its_sequence() {
 fn what_was_missed_stands_before_what_came() {
     let (text, ..) = look_of(TailAnswer { missed: 5, ..answer(vec![record(7, "x")]) }, 1 << 20);
     assert!(text.starts_with("event: missed\ndata: {\"reason\":\"too_slow\",\"records\":5}\n\nid: 7\n"), "{text}");
-    let cut = TailAnswer { cut_short: Some(CutShort::Deadline), next: Some(9), ..TailAnswer::default() };
+    let cut = TailAnswer { cut_short: Some(query::CutShort::Deadline), next: after(9), ..TailAnswer::default() };
     let (text, next, _) = look_of(cut, 1 << 20);
     assert_eq!(
         (text.as_str(), next),
@@ -70,4 +74,17 @@ fn what_there_is_no_memory_for_comes_later() {
     assert_eq!((text.matches("id: ").count(), next, has_more), (1, Some(7), false));
     let (text, next, _) = look_of(answer(vec![record(7, &"y".repeat(2_000))]), 1_000);
     assert_eq!((text.as_str(), next), ("", Some(6)));
+}
+
+#[test]
+fn with_a_bucket_any_collector_reads_the_id_that_another_wrote() {
+    let (one, other, now) = (model::CollectorId(0xa), model::CollectorId(0xb), Some(Timestamp(5_000_000)));
+    let cursor = ArrivalCursor { after: [(one, 7), (other, 0)].into(), since: now };
+    let id = ArrivalText::new(one, now).write(&cursor).unwrap();
+    assert_eq!(id, "0000000a.7_0000000b.0_t5");
+    let reader = ArrivalText::new(other, Some(Timestamp(9)));
+    assert_eq!(reader.read("after", &id).unwrap(), cursor);
+    for wrong in ["", "1.5", "0000000a.", "0000000a.7_", "t", "t9223372036854775807", &"t1_".repeat(2_000)] {
+        assert!(reader.read("after", wrong).is_err(), "{wrong}");
+    }
 }

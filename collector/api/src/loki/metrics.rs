@@ -84,7 +84,7 @@ fn answered(
              sum by (…), or fewer series with topk"
         )));
     }
-    answer::write(&promql::Answer { warnings: Vec::new(), infos: Vec::new(), ..evaluated }, question.text())
+    answer::write(&promql::Answer { warnings: reader.warnings, infos: Vec::new(), ..evaluated }, question.text())
 }
 
 /// The results of the range aggregations, as the metrics `_0`, `_1` and so on. Their series carry no name.

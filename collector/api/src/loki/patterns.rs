@@ -39,6 +39,7 @@ pub(super) fn patterns(question: &Question<'_>, request: &Request) -> Result<Ans
     let asked = PatternsRequest { filter: plan.filter, range, count: LOKI_PATTERNS_MAX, bucket, now };
     let found = query::patterns(&reader.snapshot, &asked, reader.guard)?;
     reader.note(found.cut_short);
+    reader.note_missing(range);
     let pattern = |facts: &PatternFacts| {
         let seconds = found.bucket_starts.iter().map(|start| start.0.div_euclid(1_000_000_000));
         let samples = seconds.zip(facts.trend.iter().copied()).filter(|(_, count)| *count > 0).collect();

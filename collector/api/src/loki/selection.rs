@@ -2,6 +2,7 @@
 
 use super::params::{Request, invalid};
 use crate::error::ApiError;
+use crate::missing::Lacks;
 use crate::question::{Question, hold_regexes};
 use basics::ErrorClass;
 use logql::limits::KEYS_PER_LABEL_MAX;
@@ -39,15 +40,16 @@ pub(super) struct Reader<'g> {
     /// Holds regular expressions, and what is made of the records.
     memory: SeriesGuard,
     pub(super) warnings: Vec<String>,
+    lacks: Lacks,
 }
 
 impl<'g> Reader<'g> {
     pub(super) fn new(snapshot: Snapshot, guard: &'g QueryGuard) -> Reader<'g> {
-        Reader { snapshot, guard, memory: guard.for_series(), warnings: Vec::new() }
+        Reader { snapshot, guard, memory: guard.for_series(), warnings: Vec::new(), lacks: Lacks::default() }
     }
 
     pub(super) fn of(question: &Question<'g>) -> Reader<'g> {
-        Reader::new(question.snapshot(), question.guard)
+        Reader { lacks: question.lacks(), ..Reader::new(question.snapshot(), question.guard) }
     }
 
     /// Reads a log query.
@@ -77,6 +79,7 @@ impl<'g> Reader<'g> {
 
     pub(super) fn lines(&mut self, request: &LinesRequest<'_>) -> Result<SearchAnswer, ApiError> {
         let answer = query::lines(&self.snapshot, request, self.guard).map_err(refused)?;
+        self.note_missing(request.range);
         self.note(answer.cut_short);
         Ok(answer)
     }
@@ -101,6 +104,7 @@ impl<'g> Reader<'g> {
         }
         let request = CountRequest { plan: &plan, grouping, keys: &keys, function, windows, range };
         let answer = query::count_lines(&self.snapshot, &request, self.guard).map_err(refused)?;
+        self.note_missing(windows.range().intersect(range));
         self.note(answer.cut_short);
         Ok(answer)
     }
@@ -113,6 +117,13 @@ impl<'g> Reader<'g> {
     /// Charges memory until the answer is written.
     pub(super) fn hold(&self, bytes: usize) -> Result<(), ApiError> {
         self.memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(|_| stopped(Stop::OUT_OF_MEMORY))
+    }
+
+    /// Adds the warning for an answer about a range that other collectors may have more lines of.
+    pub(super) fn note_missing(&mut self, range: TimeRange) {
+        let mut lacks = self.lacks.clone();
+        lacks.keep_within(range);
+        self.warnings.extend(lacks.text().filter(|warning| !self.warnings.contains(warning)));
     }
 
     /// Adds the warning for an answer that was cut short.
@@ -142,6 +153,7 @@ fn explained(reason: CutShort) -> &'static str {
     match reason {
         CutShort::Replaying => "the newest records are still being read back after a restart",
         CutShort::Damaged => "a stored part is damaged, and the collector's log names it",
+        CutShort::Unreachable => "a stored part could not be fetched from the bucket in time; try again",
         CutShort::Memory => "collector.query.memory was used up; ask for fewer lines or series",
         CutShort::Deadline => "the query took longer than collector.query.timeout allows; ask for a shorter time",
     }

@@ -24,12 +24,11 @@ use http_body_util::BodyExt;
 use logql::LogQuery;
 use model::TimeRange;
 use query::engine::Stop;
-use query::{LineSteps, LinesRequest, QueryGuard, TailRequest, newest_sequence};
+use query::{ArrivalCursor, LineSteps, LinesRequest, QueryGuard, TailRequest};
 use service::server::accept_websocket;
 use service::{BoxError, Scope, paid};
 use signals::Snapshot;
 use std::io::Write;
-use std::ops::Range;
 use std::sync::Arc;
 
 /// The length of a message without its streams, at most.
@@ -83,8 +82,14 @@ pub(crate) struct LokiTail {
 
 impl LokiTail {
     /// The first message: the newest stored lines, oldest first.
-    pub(crate) fn begin(&self, snapshot: Snapshot, memory: &MemoryBudget, guard: &QueryGuard) -> TailPoll {
-        let after = newest_sequence(&snapshot);
+    pub(crate) fn begin(
+        &self,
+        snapshot: Snapshot,
+        now: Option<Timestamp>,
+        memory: &MemoryBudget,
+        guard: &QueryGuard,
+    ) -> TailPoll {
+        let after = ArrivalCursor::at_end(&snapshot, now).unwrap_or_default();
         let message = || {
             let (mut reader, range) =
                 (Reader::new(snapshot, guard), TimeRange { start: self.start, end: Timestamp::MAX });
@@ -98,11 +103,11 @@ impl LokiTail {
         TailPoll::Begun { after, text: message().or_else(|_| self.message(None, true, memory)).unwrap_or(None) }
     }
 
-    /// The next message: the lines that arrived after a sequence.
+    /// The next message: the lines that arrived after a cursor.
     pub(crate) fn arrived(
         &self,
         snapshot: &Snapshot,
-        after: Option<u64>,
+        after: &ArrivalCursor,
         memory: &MemoryBudget,
         guard: &QueryGuard,
     ) -> Result<TailPoll, ApiError> {
@@ -110,7 +115,7 @@ impl LokiTail {
             // The keys of these records make the plan too large. Every later poll would meet them and fail too.
             Err(error) if error.class() == ErrorClass::Invalid => {
                 let text = self.message(None, true, memory)?;
-                Ok(TailPoll::Arrived { text, next: newest_sequence(snapshot), has_more: false })
+                Ok(TailPoll::Arrived { text, next: after.past(snapshot), has_more: false })
             }
             poll => poll,
         }
@@ -119,28 +124,30 @@ impl LokiTail {
     fn lines_after(
         &self,
         snapshot: &Snapshot,
-        after: Option<u64>,
+        after: &ArrivalCursor,
         memory: &MemoryBudget,
         guard: &QueryGuard,
     ) -> Result<TailPoll, ApiError> {
         // Planned for each poll, since new records may bring new keys.
-        let is_new = |sequences: Range<u64>| after.is_none_or(|after| sequences.end.saturating_sub(1) > after);
-        let batches: Vec<_> =
-            snapshot.batches().iter().filter(|batch| is_new(batch.sequence_range())).cloned().collect();
-        let parts: Vec<_> = snapshot.parts().iter().filter(|part| is_new(part.sequence_range())).cloned().collect();
-        let plan = Reader::new(snapshot.restricted_to(&batches, &parts), guard).plan(&self.logs, TimeRange::ALL)?;
+        let plan =
+            Reader::new(after.news_in(snapshot, guard).map_err(stopped)?, guard).plan(&self.logs, TimeRange::ALL)?;
         let steps = LineSteps::new(&plan)?;
-        let request =
-            TailRequest { filter: plan.filter, after, records_max: TAIL_RECORDS, backlog_max: TAIL_BACKLOG_RECORDS };
+        let request = TailRequest {
+            filter: plan.filter,
+            after: after.clone(),
+            records_max: TAIL_RECORDS,
+            backlog_max: TAIL_BACKLOG_RECORDS,
+        };
         let found = query::tail(snapshot, &request, guard)?;
-        let mut has_dropped = found.missed > 0 || found.has_damage || found.cut_short.is_some();
-        let (mut next, mut has_more) = (found.next, found.has_more);
+        let mut has_dropped = found.missed > 0 || found.flaw.is_some() || found.cut_short.is_some();
+        let (mut passed, mut next, mut has_more) = (found.start, found.next, found.has_more);
         let mut streams = Streams::new(self.is_categorized, guard).map_err(stopped)?;
         for record in &found.records {
             let is_added = streams.add(record, &steps, guard).is_ok();
             has_dropped |= !is_added;
+            passed.pass(record.position);
             if !is_added || streams.bytes >= TAIL_CHUNK_BYTES as u64 {
-                (next, has_more) = (Some(record.position.sequence), true);
+                (next, has_more) = (passed, true);
                 break;
             }
         }

@@ -92,6 +92,11 @@ impl Report {
         }
         let reason = answers.iter().find_map(|answer| answer["cut_short"].as_str());
         self.left_out.extend(reason.map(incomplete));
+        let missing = answers.iter().find_map(|answer| answer["missing"].as_array());
+        self.left_out.extend(missing.into_iter().flatten().map(|missing| {
+            let since = missing["since"].as_str().map(|since| format!(" since {since}")).unwrap_or_default();
+            format!("Data of {}{since} may be missing.", missing["collector"].as_str().unwrap_or("other collectors"))
+        }));
         let Report { data, left_out, next, link, is_manual, .. } = self;
         let link = link.filter(|link| link.len() <= TOOL_HINT_BYTES_MAX);
         Shown { notice: (!is_manual).then_some(UNTRUSTED), data, left_out, next, link }
@@ -121,6 +126,8 @@ pub(super) fn incomplete(reason: &str) -> String {
     let why = match reason {
         "replaying" => "the collector is still reading its log after a restart; ask again in a moment",
         "damaged" => "some data cannot be read from disk; tell the operator",
+        "unreachable" => "some data could not be fetched from the bucket; ask again",
+        "missing" => "another collector is away or behind; asking differently does not help",
         "indexing" => "older data is still being indexed; ask again",
         "bridge" => "a cache-proxy or queue-bridge has not answered, so its names are missing",
         "limit" => "there are more names than the index holds; `fields` lists those of matching records",

@@ -182,7 +182,8 @@ pub(super) fn list_with_warning(
     items: impl Iterator<Item: Serialize>,
     warning: Option<&str>,
 ) -> Result<Answer, PrometheusError> {
-    let end = warning.map_or_else(|| "]}".to_owned(), |warning| format!("],\"warnings\":[{}]}}", text_of(&warning)));
+    let warnings: Vec<String> = warning.map(str::to_owned).into_iter().chain(question.lacks().text()).collect();
+    let end = if warnings.is_empty() { "]}".to_owned() } else { format!("],\"warnings\":{}}}", text_of(&warnings)) };
     let mut text = question.text();
     let mut write = |before: &str, item: &str| {
         let written = text.piece(|text| {

@@ -1,12 +1,13 @@
 //! Deletes series: `POST /api/v1/metrics/delete`, and Prometheus' `delete_series` and `clean_tombstones`. Samples are hidden
 //! at once and removed from disk later.
 //!
-//! Always true: a delete covers everything that was acknowledged before it. The process log records what was deleted, by whom,
+//! Other collectors are sent the selectors, and delete their own samples up to the time of the request.
+//!
+//! Always true: a delete covers everything that was acknowledged before it, or names the collectors that still have to apply it. The process log records what was deleted, by whom,
 //! and for which selectors.
 
 use super::answer::Success;
 use super::error::{PrometheusError, PrometheusErrorBody};
-use super::listings::UNKNOWN_TENANT;
 use super::otel_names::with_series;
 use super::params::Params;
 use crate::backup::wait_until_stored;
@@ -14,14 +15,16 @@ use crate::error::ApiError;
 use crate::json::milliseconds;
 use crate::limits::{DELETE_EXAMPLES_MAX, REMOVAL_WAIT};
 use crate::logs_delete::params_of;
+use crate::params::UNKNOWN_TENANT;
 use crate::params::{TextOrNumber, parse_range, text_or_number};
+use crate::peers::PeerDelete;
 use crate::question::QUESTION_ERRORS;
 use crate::routes::{Access, ApiState, Routes};
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
-use basics::{ErrorClass, TenantId, error_chain};
+use basics::{ErrorClass, TenantId, TenantName, error_chain};
 use metric_store::{FreezeNow, MetricStoreError, SeriesDelete};
 use model::{LabelSet, QuestionWatch, SeriesSelection, TimeRange};
 use query::QueryGuard;
@@ -70,10 +73,21 @@ struct SeriesDeleteAnswer {
     matched: usize,
     /// Names that match but are not stored, each with the series to delete instead.
     notes: Vec<String>,
+    /// The collectors that have not applied the delete yet. Their samples are shown until they have. Absent when there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pending: Vec<String>,
     took_ms: f64,
 }
 
+/// Who asks for a delete, for the process log.
+struct Requester {
+    tenant: TenantName,
+    caller: String,
+    peer: String,
+}
+
 /// A delete as the caller wrote it.
+#[derive(Clone)]
 struct Deletion {
     selectors: Vec<String>,
     /// Both ends included.
@@ -111,7 +125,10 @@ pub(super) fn declare_of_prometheus(routes: &mut Routes) {
                     .json::<PrometheusErrorBody>(503, "It timed out, or the collector is overloaded.")
             };
             let delete = operation("delete_series", "Prometheus: deletes the samples of series")
-                .json::<Success<()>>(200, "Done, with warnings about names that match but are not stored.")
+                .json::<Success<()>>(
+                    200,
+                    "Done, with warnings about names that are not stored, or collectors that are behind.",
+                )
                 .json::<PrometheusErrorBody>(400, "A parameter is invalid, or only names match that are not stored.");
             let parameters = [super::MATCH, super::START, super::END].into_iter();
             routes
@@ -139,7 +156,7 @@ async fn by_post(
     };
     let [first_ms, end_ms] = [range.start, range.end].map(|time| time.0.saturating_sub(1).div_euclid(1_000_000) + 1);
     let deletion = Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run };
-    let (series, notes) = run(&state, &access, deletion).await?;
+    let ((series, notes), pending) = run(&state, &access, deletion).await?;
     let texts = |labels: &LabelSet| labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     Ok(Json(SeriesDeleteAnswer {
         deleted: if dry_run { 0 } else { series.len() },
@@ -147,6 +164,7 @@ async fn by_post(
         examples: series.iter().take(DELETE_EXAMPLES_MAX).map(texts).collect(),
         matched: series.len(),
         notes,
+        pending,
         took_ms: milliseconds(state.clock.monotonic().saturating_sub(started)),
     }))
 }
@@ -162,11 +180,14 @@ async fn delete_series(
         return Err(PrometheusError::parameter("match[]", "it is missing; send a selector such as match[]=up"));
     }
     let deletion = Deletion { selectors, range_ms: params.range(state.clock.now())?, dry_run: false };
-    let (series, notes) = run(&state, &access, deletion).await?;
-    match (notes.is_empty(), series.is_empty()) {
-        (true, _) => Ok(StatusCode::NO_CONTENT.into_response()),
-        (false, true) => Err(PrometheusError::parameter("match[]", notes.join("; "))),
-        (false, false) => Ok(Json(Success::of(()).warning(notes)).into_response()),
+    let ((series, mut notes), pending) = run(&state, &access, deletion).await?;
+    if series.is_empty() && !notes.is_empty() {
+        return Err(PrometheusError::parameter("match[]", notes.join("; ")));
+    }
+    notes.extend(pending.iter().map(|name| format!("collector {name} has not applied the delete yet")));
+    match notes.is_empty() {
+        true => Ok(StatusCode::NO_CONTENT.into_response()),
+        false => Ok(Json(Success::of(()).warning(notes)).into_response()),
     }
 }
 
@@ -183,13 +204,53 @@ async fn clean_tombstones(State(state): State<ApiState>, access: Access) -> Resu
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn run(state: &ApiState, access: &Access, deletion: Deletion) -> Result<Matched, ApiError> {
+/// Deletes here and at all other collectors. Also returns those that have not applied it yet.
+async fn run(state: &ApiState, access: &Access, deletion: Deletion) -> Result<(Matched, Vec<String>), ApiError> {
+    let now_ms = state.clock.now().0.div_euclid(1_000_000);
+    if !deletion.dry_run {
+        state.require_writable()?;
+        if state.lacks(TimeRange::ALL).0.iter().any(|missing| missing.collector.is_none()) {
+            let message =
+                "no samples were deleted: the other collectors are not known yet; try again when the bucket answers";
+            return Err(ApiError::new(ErrorClass::Unavailable, message));
+        }
+    }
+    wait_for_intake(state).await?;
+    access.require_still(Scope::Admin)?;
+    let tenant = access.tenant().clone();
+    let requester = Requester { tenant, caller: access.name().to_owned(), peer: access.peer().to_string() };
+    let matched = run_here(state, requester, deletion.clone()).await?;
+    // An owner may apply it much later, and must then keep what it has received since.
+    let Deletion { selectors, range_ms: (first_ms, last_ms), dry_run } = deletion;
+    let delete = PeerDelete::Series { selectors, range_ms: (first_ms, last_ms.min(now_ms)) };
+    let owners = state.store.replicas().all();
+    let deletes = owners.iter().filter(|_| !dry_run).map(|(peer, _)| (peer.clone(), delete.clone())).collect();
+    Ok((matched, state.delete_at_peers(access.tenant(), deletes).await?))
+}
+
+/// Applies the delete that another collector has sent.
+pub(crate) async fn delete_for_peer(
+    state: &ApiState,
+    tenant: &TenantName,
+    selectors: Vec<String>,
+    range_ms: (i64, i64),
+) -> Result<(), ApiError> {
+    wait_for_intake(state).await?;
+    let requester =
+        Requester { tenant: tenant.clone(), caller: "another collector".to_owned(), peer: "bucket".to_owned() };
+    run_here(state, requester, Deletion { selectors, range_ms, dry_run: false }).await.map(drop)
+}
+
+async fn wait_for_intake(state: &ApiState) -> Result<(), ApiError> {
     if let Some(backup) = &state.backup {
         wait_until_stored(backup, &backup.target()).await?;
     }
-    access.require_still(Scope::Admin)?;
-    let (shared, tenant) = (state.clone(), state.ingest.tenants().find(access.tenant()));
-    let (name, caller, peer) = (access.tenant().to_string(), access.name().to_owned(), access.peer().to_string());
+    Ok(())
+}
+
+async fn run_here(state: &ApiState, requester: Requester, deletion: Deletion) -> Result<Matched, ApiError> {
+    let Requester { tenant: tenant_name, caller, peer } = requester;
+    let (shared, tenant, name) = (state.clone(), state.ingest.tenants().find(&tenant_name), tenant_name.to_string());
     let is_dry_run = deletion.dry_run;
     let work = move |guard: &QueryGuard| {
         let (query, (first_ms, last_ms)) = (deletion.selectors.join(" or "), deletion.range_ms);
@@ -205,9 +266,9 @@ async fn run(state: &ApiState, access: &Access, deletion: Deletion) -> Result<Ma
         }
         Ok::<_, PrometheusError>((series, notes))
     };
-    let matched = state.pool.run(state.pool.asker(access.tenant()), work).await?;
+    let matched = state.pool.run(state.pool.asker(&tenant_name), work).await?;
     if !is_dry_run {
-        state.names.forget(access.tenant());
+        state.names.forget(&tenant_name);
     }
     Ok(matched)
 }
@@ -262,7 +323,7 @@ fn refused(error: &MetricStoreError) -> PrometheusError {
             (error.class(), "too many deleted series wait to be removed from disk; try again in a minute".to_owned())
         }
         // Their messages contain file paths.
-        MetricStoreError::Store(_) | MetricStoreError::Newest { .. } => (
+        MetricStoreError::Store(_) | MetricStoreError::Newest { .. } | MetricStoreError::Changes => (
             ErrorClass::Unavailable,
             "the delete could not be written to disk; the log of the process says why".to_owned(),
         ),

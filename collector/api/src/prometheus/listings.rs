@@ -5,11 +5,12 @@ use super::params::Params;
 use super::{answer, ask};
 use crate::answer_text::Answer;
 use crate::json::labels_of;
+use crate::params::UNKNOWN_TENANT;
 use crate::question::Question;
 use crate::routes::{Access, ApiState};
 use axum::Json;
 use axum::extract::{Path, State};
-use basics::{ErrorClass, TenantId};
+use basics::ErrorClass;
 use metric_store::{ClassicView, MetricStore, SeriesSnapshot};
 use model::{SeriesError, SeriesSelection, SeriesSource};
 use query::SeriesGuard;
@@ -21,8 +22,6 @@ use std::sync::Arc;
 
 /// The Prometheus version whose API this is; tools read it to detect features.
 const PROMETHEUS_VERSION: &str = "3.0.0";
-/// Stands for a tenant that never sent anything: it has no number, and no series. The directory never gives this one.
-pub(super) const UNKNOWN_TENANT: TenantId = TenantId(u32::MAX);
 
 impl ApiState {
     /// The history of metrics.

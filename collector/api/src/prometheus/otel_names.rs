@@ -4,7 +4,7 @@
 //! A name that Prometheus would not have written itself is looked up among the metrics that were sent. Others cost nothing.
 
 use super::error::PrometheusError;
-use super::listings::UNKNOWN_TENANT;
+use crate::params::UNKNOWN_TENANT;
 use crate::routes::ApiState;
 use basics::TenantId;
 use fleet_metrics::FamilyView;

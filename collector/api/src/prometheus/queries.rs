@@ -9,6 +9,7 @@ use crate::limits::{LOOKBACK_MS, RANGE_STEPS_MAX, STEPS_USUAL};
 use crate::question::Question;
 use crate::routes::{Access, ApiState};
 use axum::extract::State;
+use basics::Timestamp;
 use model::QuestionWatch;
 use promql::{Engine, PromqlError, Query, Settings, Steps, Value};
 
@@ -21,6 +22,7 @@ pub(crate) async fn instant(
     let work = |question: &Question<'_>, params: &Params| {
         let now = question.state.clock.now();
         let time_ms = params.time("time", now)?.unwrap_or(now.0.div_euclid(1_000_000));
+        question.is_about_times_until(Timestamp(time_ms.saturating_mul(1_000_000)));
         answered(question, params, None, |engine, query| engine.instant(query, time_ms))
     };
     ask(&state, &access, "instant query", params, work).await
@@ -44,6 +46,7 @@ pub(crate) async fn range(
             return Err(PrometheusError::parameter("step", message));
         }
         let steps = Steps { first_ms, last_ms, step_ms };
+        question.is_about_times_until(Timestamp(last_ms.saturating_mul(1_000_000)));
         answered(question, params, Some(step_ms), |engine, query| engine.range(query, steps))
     };
     ask(&state, &access, "range query", params, work).await
@@ -91,6 +94,7 @@ fn answered(
     if state.metrics_ingest.as_ref().is_some_and(|ingest| ingest.is_replaying()) {
         answer.warnings.push(REPLAYING.to_owned());
     }
+    answer.warnings.extend(question.lacks().text());
     let is_empty = match &answer.value {
         Value::Vector(points) => points.is_empty(),
         Value::Matrix(series) => series.is_empty(),

@@ -124,7 +124,7 @@ fn search(question: &Question<'_>, params: SearchParams) -> Result<Answer, ApiEr
         spans_max: count_of("spss", params.spss.as_ref(), SPANS_DEFAULT, SPANSET_SPANS_MAX)?,
     };
     let answer = query::spansets(&question.snapshot(), &request, question.guard)?;
-    let metrics = progress(answer.traces.len(), answer.cut_short)?;
+    let metrics = progress(question, answer.traces.len(), answer.cut_short)?;
     // One trace at a time, because a query may name a long attribute of a resource for each span.
     let mut text = question.text();
     let labels = ServiceLabels::of(answer.traces.iter().flat_map(|(_, spans)| spans));

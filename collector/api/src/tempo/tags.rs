@@ -162,7 +162,7 @@ fn names(question: &Question<'_>, params: &TagParams) -> Result<Scopes, ApiError
         }
     };
     let mut of_senders = BTreeSet::new();
-    insights::for_each_stream(&snapshot, range, &mut |stream| {
+    insights::for_each_stream(&snapshot, range, question.guard, &mut |stream| {
         let resource =
             stream.resource.iter().map(|(key, _)| ("resource", &**key)).chain([("resource", "service.name")]);
         for (scope, key) in resource.chain(stream.scope.iter().map(|(key, _)| ("instrumentation", &**key))) {
@@ -178,7 +178,7 @@ fn names(question: &Question<'_>, params: &TagParams) -> Result<Scopes, ApiError
     let shown = shown
         .filter_map(|name| Some(TempoScope { name, tags: scopes.remove(name)?.into_iter().take(limit).collect() }));
     let scopes: Vec<TempoScope> = shown.collect();
-    Ok(Scopes { metrics: progress(scopes.len(), sample.cut_short)?, scopes })
+    Ok(Scopes { metrics: progress(question, scopes.len(), sample.cut_short)?, scopes })
 }
 
 /// The scope of one of our fields, and its key there; `None` for what is no attribute in TraceQL.
@@ -208,7 +208,7 @@ fn values(question: &Question<'_>, attribute: &Attribute, params: &TagParams) ->
         }
     };
     found.truncate(limit);
-    Ok(Values { metrics: progress(found.len(), cut_short)?, tag_values: found.into_iter().collect() })
+    Ok(Values { metrics: progress(question, found.len(), cut_short)?, tag_values: found.into_iter().collect() })
 }
 
 fn stored_values(

@@ -7,7 +7,6 @@ use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
 use crate::error::ApiError;
 use crate::jaeger::render::warnings;
 use crate::json::text_of;
-use crate::limits::TRACE_SPANS_MAX;
 use crate::otlp_json::{self, Dialect};
 use crate::question::Question;
 use crate::routes::{Access, ApiState, Routes};
@@ -85,12 +84,13 @@ pub(super) fn declare(routes: &mut Routes) {
 
 fn write(question: &Question<'_>, Wanted { trace_id, version, is_protobuf }: Wanted) -> Result<Answer, ApiError> {
     let id = parse_trace_id(&trace_id)?;
-    let trace = query::trace(&question.snapshot(), id, TRACE_SPANS_MAX, question.guard)?;
-    super::progress(trace.records.len(), trace.cut_short)?;
+    let trace = question.trace(&question.snapshot(), id)?;
+    super::progress(question, trace.records.len(), trace.cut_short)?;
     if trace.records.is_empty() {
-        return Err(ApiError::new(ErrorClass::NotFound, format!("there is no trace {id}")));
+        return Err(ApiError::new(ErrorClass::NotFound, question.lacks().after(format!("there is no trace {id}"))));
     }
-    let missing = (trace.has_more || trace.cut_short.is_some()).then(|| warnings(&trace).join("; "));
+    let missing =
+        (trace.has_more || trace.cut_short.is_some() || trace.warning.is_some()).then(|| warnings(&trace).join("; "));
     if !is_protobuf {
         let status =
             missing.map_or_else(String::new, |why| format!(r#","status":"PARTIAL","message":{}"#, text_of(&why)));

@@ -46,7 +46,7 @@ impl Neighbours {
         let selection = Selection { snapshot: sources.spans, filter: &Filter::All, range };
         let traffic = count(selection, Wanted::Calls, sources.guard)?;
         effort.add(traffic.scanned, traffic.cut_short);
-        let (names, classes) = (traffic.names(selection), traffic.counts.classes());
+        let (names, classes) = (traffic.names(selection, sources.guard), traffic.counts.classes());
         let senders = (0..).take(classes.len()).map(|class| &classes[class].service);
         let own: BTreeSet<Box<str>> = senders.filter(|id| is_meant(id, service)).map(|id| names.label(id)).collect();
         let named = |label: Box<str>| if own.contains(&label) { service.into() } else { label };

@@ -113,7 +113,7 @@ pub(super) fn read(sources: Sources<'_>, side: &Side, effort: &mut Effort) -> Re
         all.halvings = all.halvings.max(reader.halvings);
     }
     all.thin_out();
-    add_requests(&mut profile, &all, &Senders::of(sources.spans, side.range).names);
+    add_requests(&mut profile, &all, &Senders::of(sources.spans, side.range, sources.guard).names);
 
     let second_of = |time: i64| usize::try_from(time.saturating_sub(side.range.start.0) / 1_000_000_000).ok();
     let mut patterns = |levels: &str, cell_of: &(dyn Fn(i64) -> Option<usize> + Sync)| {

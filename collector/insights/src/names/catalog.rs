@@ -8,7 +8,7 @@
 use super::{Name, NameKind};
 use crate::limits::{NAME_BYTES_MAX, NAME_ENTRY_BYTES, SOURCE_BYTES, names_max};
 use basics::{MemoryBudget, Reservation, Timestamp};
-use model::{Signal, Telemetry};
+use model::{CollectorId, Signal, Telemetry};
 use parts::Batch;
 use signals::PartId;
 use std::cmp::Reverse;
@@ -20,7 +20,7 @@ use std::sync::{Arc, Weak};
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) enum SourceId {
     Batch { address: usize, deleted: u64 },
-    Part { signal: Signal, id: PartId, deleted: u64 },
+    Part { signal: Signal, collector: CollectorId, id: PartId, deleted: u64 },
     Families,
     History,
     Bridge(NameKind, Box<str>),

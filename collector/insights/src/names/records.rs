@@ -9,13 +9,17 @@
 use super::catalog::{Source, SourceId};
 use super::field_tally::{FieldTallies, Sample};
 use super::{Name, NameKind};
-use crate::limits::{NAME_BYTES_MAX, SAMPLED_GROUPS, SAMPLED_RECORDS_PER_SLICE, SOURCE_OPERATIONS_MAX};
+use crate::limits::{
+    NAME_BYTES_MAX, NAMES_REMOTE_BYTES_MAX, NAMES_REMOTE_PARTS_MAX, SAMPLED_GROUPS, SAMPLED_RECORDS_PER_SLICE,
+    SOURCE_OPERATIONS_MAX,
+};
 use basics::{Reservation, TextHash};
 use model::{Field, Filter, Record, RecordField, ServiceId, Signal, Stream, Telemetry, TimeRange, Value};
 use parts::AttributeColumn;
 use query::engine::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, RecordFields, Stop, scan_all};
 use query::{CutShort, QueryError, QueryGuard};
-use signals::{RecordColumns, Snapshot};
+use signals::{LivePart, RecordColumns, Snapshot};
+use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
@@ -42,8 +46,8 @@ pub(super) struct SourceNames {
 /// Lists the batches and parts of a snapshot.
 pub(super) fn sources_of(snapshot: &Snapshot) -> impl Iterator<Item = RecordSource> {
     let signal = snapshot.signal();
-    let deleted = |sequences: Range<u64>| {
-        BuildHasherDefault::<DefaultHasher>::default().hash_one(snapshot.hidden().within(sequences))
+    let deleted = |collector, sequences: Range<u64>| {
+        BuildHasherDefault::<DefaultHasher>::default().hash_one(snapshot.hidden(collector).within(sequences))
     };
     let source = move |times: TimeRange, _batch| {
         let signal = match signal {
@@ -53,16 +57,35 @@ pub(super) fn sources_of(snapshot: &Snapshot) -> impl Iterator<Item = RecordSour
         Source { signal: Some(signal), newest: times.end, truncated: Vec::new(), _batch }
     };
     let batches = snapshot.batches().iter().map(move |batch| RecordSource {
-        id: SourceId::Batch { address: Arc::as_ptr(batch).addr(), deleted: deleted(batch.sequence_range()) },
+        id: SourceId::Batch {
+            address: Arc::as_ptr(batch).addr(),
+            deleted: deleted(batch.collector(), batch.sequence_range()),
+        },
         source: source(batch.time_range(), Arc::downgrade(batch)),
         snapshot: snapshot.restricted_to(std::slice::from_ref(batch), &[]),
     });
-    let parts = snapshot.parts().iter().map(move |part| RecordSource {
-        id: SourceId::Part { signal, id: part.id(), deleted: deleted(part.sequence_range()) },
-        source: source(part.time_range(), Weak::new()),
-        snapshot: snapshot.restricted_to(&[], std::slice::from_ref(part)),
+    let parts = parts_to_index(snapshot).map(move |part| {
+        let collector = part.part().collector();
+        RecordSource {
+            id: SourceId::Part { signal, collector, id: part.id(), deleted: deleted(collector, part.sequence_range()) },
+            source: source(part.time_range(), Weak::new()),
+            snapshot: snapshot.restricted_to(&[], std::slice::from_ref(part)),
+        }
     });
     batches.chain(parts)
+}
+
+/// All parts on the local disk, and the newest of those that must be fetched.
+fn parts_to_index(snapshot: &Snapshot) -> impl Iterator<Item = &Arc<LivePart>> {
+    let (mut remote, local): (Vec<_>, Vec<_>) = snapshot.parts().iter().partition(|part| part.is_remote());
+    remote.sort_by_key(|part| Reverse(part.time_range().end));
+    let mut bytes_before = 0;
+    let is_within_limit = move |part: &&Arc<LivePart>| {
+        let is_within = bytes_before < NAMES_REMOTE_BYTES_MAX;
+        bytes_before += part.entry().file_bytes();
+        is_within
+    };
+    local.into_iter().chain(remote.into_iter().take(NAMES_REMOTE_PARTS_MAX).take_while(is_within_limit))
 }
 
 impl RecordSource {

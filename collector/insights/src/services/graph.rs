@@ -116,7 +116,7 @@ pub fn service_graph(
     guard: &QueryGuard,
 ) -> Result<GraphAnswer, QueryError> {
     let traffic = count(request.of(snapshot), Wanted::Calls, guard)?;
-    let names = traffic.names(request.of(snapshot));
+    let names = traffic.names(request.of(snapshot), guard);
     let Graph { nodes, edges, queued: mut calls, .. } = Graph::of(&traffic.counts, &names);
     let is_service = |name: &str| nodes.contains_key(&(NodeKind::Service, name.into()));
     for (pair, tally) in edges.iter().filter(|((from, to), _)| is_service(from) && is_service(to)) {

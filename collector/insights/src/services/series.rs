@@ -89,7 +89,7 @@ pub fn service_series(
 ) -> Result<SeriesAnswer, QueryError> {
     let width = i64::try_from(shape.width.as_nanos()).unwrap_or(i64::MAX).max(1);
     let traffic = count(request.of(snapshot), Wanted::Courses(width), guard)?;
-    let (names, classes) = (traffic.names(request.of(snapshot)), traffic.counts.classes());
+    let (names, classes) = (traffic.names(request.of(snapshot), guard), traffic.counts.classes());
     let slots: Vec<(u32, i64, &Slot)> = traffic.counts.courses.iter().collect();
     let mut by_operation = BTreeMap::<_, Vec<(i64, &Slot)>>::new();
     let operation_of = |class: &SpanClass| (names.label(&class.service), class.name.clone(), class.proxy.is_some());

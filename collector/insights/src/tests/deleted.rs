@@ -144,7 +144,7 @@ fn all_answers(snapshot: &Snapshot) -> Vec<(String, String)> {
         ControlFlow::Continue(())
     });
     note("export", exact(&(exported.unwrap().records, rows)));
-    let asked = TailRequest { filter: Filter::All, after: None, records_max: 1_000, backlog_max: 1_000 };
+    let asked = TailRequest { filter: Filter::All, after: Default::default(), records_max: 1_000, backlog_max: 1_000 };
     note("tail", exact(&tail(snapshot, &asked, &guard).unwrap().records));
     for query in ["del:yes", "user:gone", "secret"] {
         let asked = NothingRequest { filter: filter_of(query), range: TimeRange::ALL };
@@ -161,9 +161,9 @@ fn what_was_deleted_is_in_no_pattern_value_field_or_neighbourhood() {
         let store = store_of(&records, sealed, |_| true);
         let before = all_answers(&store.snapshot(TENANT));
         let deleted = matching(&store.snapshot(TENANT), &request("del:yes", Some(1_000)), &patient_guard()).unwrap();
-        assert_eq!(deleted.sequences.len(), REQUEST_RECORDS);
-        let sequences = deleted.sequences.clone();
-        store.hide(TENANT, deleted.sequences, deleted.times.unwrap(), NOW).unwrap();
+        assert_eq!(deleted.sequences_of(model::CollectorId(0)).len(), REQUEST_RECORDS);
+        let sequences = deleted.sequences_of(model::CollectorId(0));
+        store.hide(TENANT, deleted.sequences_of(model::CollectorId(0)), deleted.times.unwrap(), NOW).unwrap();
         let snapshot = store.snapshot(TENANT);
         let never_came = store_of(&records, sealed, |number| !is_deleted(number)).snapshot(TENANT);
         let answers = all_answers(&snapshot).into_iter().zip(all_answers(&never_came)).zip(before);

@@ -94,13 +94,17 @@ fn ask(question: &str, disk: &FaultyDisk, guard: &QueryGuard) -> (String, Option
         "matching" => {
             let mut answer =
                 matching(snapshot, &MatchingRequest { filter, range, records_max: Some(99) }, guard).unwrap();
-            answer.sequences.sort_unstable();
+            answer.sequences.values_mut().for_each(|sequences| sequences.sort_unstable());
             (exact(&(answer.sequences, answer.times)), answer.cut_short)
         }
         "tail" => {
-            let answer =
-                tail(snapshot, &TailRequest { filter, after: None, records_max: 5, backlog_max: 15 }, guard).unwrap();
-            (exact(&(answer.records, answer.missed, answer.next)), answer.has_damage.then_some(CutShort::Damaged))
+            let answer = tail(
+                snapshot,
+                &TailRequest { filter, after: Default::default(), records_max: 5, backlog_max: 15 },
+                guard,
+            )
+            .unwrap();
+            (exact(&(answer.records, answer.missed, answer.next)), answer.flaw)
         }
         "patterns" => {
             let answer =
@@ -180,7 +184,7 @@ fn workers_together_name_no_more_records_than_the_limit() {
         let request = MatchingRequest { filter: Filter::All, range: RANGE, records_max: Some(records_max) };
         let answer = matching(&store.snapshot(TENANT), &request, &standing_guard()).unwrap();
         assert_eq!(
-            (answer.sequences.len(), answer.matched, answer.has_more),
+            (answer.sequences_of(model::CollectorId(0)).len(), answer.matched, answer.has_more),
             (records_max, records_max as u64, has_more)
         );
     }

@@ -60,7 +60,7 @@ pub fn count_lines(
     guard: &QueryGuard,
 ) -> Result<CountAnswer, QueryError> {
     let mut scan =
-        Scan::new(snapshot, &request.plan.filter, Window::of(request.windows.range().intersect(request.range)))?;
+        Scan::new(snapshot, &request.plan.filter, Window::of(request.windows.range().intersect(request.range)), guard)?;
     let mut total = Counter::new(request)?;
     let counted = total.take_rollups(&mut scan, guard);
     let (outputs, mut progress) = scan.in_any_order(guard, || Counter::new(request))?;
@@ -338,7 +338,7 @@ impl<'a> Counter<'a> {
             if let RangeFunction::OfEach(_) = function {
                 // The list grows by doubling, and is copied when the workers' tables are joined.
                 held.take(4 * size_of::<Sample>() as u64)?;
-                self.table.lines[series].samples.push(((record.position.time.0, record.position.sequence), value));
+                self.table.lines[series].samples.push((record.position, value));
             } else {
                 self.table.add(series, cell, value, held)?;
             }

@@ -2,7 +2,7 @@
 //!
 //! A part lists its keys and its streams, so no record is read. The exception is a part with too many keys to list.
 
-use crate::scan::{Accumulator, Held, Matches, Scan};
+use crate::scan::{Accumulator, Held, Matches, Scan, prefetching};
 use evaluate::{QueryGuard, Stop};
 use logql::Keys;
 use model::{Stream, TimeRange};
@@ -20,7 +20,7 @@ pub fn label_keys<'n>(
     range: TimeRange,
     guard: &QueryGuard,
 ) -> Result<Keys, Stop> {
-    let mut found = FoundKeys(Keys::of(labels));
+    let mut found = FoundKeys(Keys::of(labels), 0);
     if found.0.is_complete() {
         return Ok(found.0);
     }
@@ -30,19 +30,21 @@ pub fn label_keys<'n>(
         found.note_rows(batch, 0..batch.len(), guard)?;
     }
     let mut unlisted = Vec::new();
-    for part in snapshot.parts().iter().filter(|part| is_asked(part.time_range())) {
+    for (part, is_in_time) in prefetching(snapshot.parts().iter().filter(|part| is_asked(part.time_range())), guard) {
         // The query's own scan reports a part that cannot be opened.
-        found.note_streams(&part.part().streams().unwrap_or_default(), guard)?;
-        if !part.part().for_each_key(&mut |key| found.0.note(key)).unwrap_or(false) {
+        let streams = if is_in_time { part.part().streams().ok() } else { None };
+        found.note_streams(streams.as_deref().unwrap_or_default(), guard)?;
+        if streams.is_none() || !part.part().for_each_key(&mut |key| found.0.note(key)).unwrap_or(false) {
             unlisted.push(part.clone());
         }
         guard.look()?;
     }
-    Scan::unfiltered(&snapshot.restricted_to(&[], &unlisted), range).newest_first(&mut found, guard).result()?;
+    Scan::unfiltered(&snapshot.restricted_to(&[], &unlisted), range, guard).newest_first(&mut found, guard).result()?;
     Ok(found.0)
 }
 
-struct FoundKeys(Keys);
+/// The keys so far, and the address of the streams that the scan met last.
+struct FoundKeys(Keys, usize);
 
 impl FoundKeys {
     fn note_streams(&mut self, streams: &[Arc<Stream>], guard: &QueryGuard) -> Result<(), Stop> {
@@ -73,6 +75,12 @@ impl Accumulator for FoundKeys {
     }
 
     fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        self.note_rows(matches.columns().batch(), matches.rows(), guard)
+        let batch = matches.columns().batch();
+        // The part could not be fetched when its streams were asked for.
+        if self.1 != batch.streams().as_ptr().addr() {
+            self.1 = batch.streams().as_ptr().addr();
+            self.note_streams(batch.streams(), guard)?;
+        }
+        self.note_rows(batch, matches.rows(), guard)
     }
 }

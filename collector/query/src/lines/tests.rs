@@ -148,6 +148,8 @@ fn a_statistic_is_of_all_values_of_its_window() {
         (Statistic::Quantile(0.5), 4.5),
         (Statistic::Quantile(0.75), 5.5),
     ] {
+        let samples =
+            samples.map(|((time, _), value)| (model::RecordPosition::first_at(basics::Timestamp(time)), value));
         assert!((windows::statistic_of(statistic, &samples) - want).abs() < 1e-12, "{statistic:?}");
     }
 }

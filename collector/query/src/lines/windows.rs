@@ -113,8 +113,8 @@ pub(super) fn slide<E>(
     Ok(())
 }
 
-/// The time and the sequence of a record that is in some window, and its unwrapped value.
-pub(super) type Sample = ((i64, u64), f64);
+/// The position of a record that is in some window, and its unwrapped value.
+pub(super) type Sample = (model::RecordPosition, f64);
 
 /// Passes each window that holds a sample to `each`, in order, with its samples from the oldest on.
 pub(super) fn slide_samples<E>(
@@ -123,7 +123,7 @@ pub(super) fn slide_samples<E>(
     mut each: impl FnMut(u32, &[Sample]) -> Result<(), E>,
 ) -> Result<(), E> {
     samples.sort_unstable_by_key(|(order, _)| *order);
-    let cell = |((time, _), _): &Sample| windows.cell(*time).expect("a sample is in some window");
+    let cell = |(position, _): &Sample| windows.cell(position.time.0).expect("a sample is in some window");
     let (mut rest, mut window) = (&*samples, 0);
     while let Some(oldest) = rest.first() {
         window = window.max(cell(oldest).0);

@@ -23,23 +23,23 @@ fn it_names_each_record_that_matches_and_no_other() {
     let answer = matching(&snapshot, &request("disk", Some(100)), &patient_guard()).unwrap();
     let found = search(&snapshot, &request_of(filter_of("disk")), &patient_guard()).unwrap();
     let mut want: Vec<u64> = found.records.iter().map(|record| record.position.sequence).collect();
-    let mut named = answer.sequences.clone();
+    let mut named = answer.sequences_of(model::CollectorId(0));
     want.sort_unstable();
     named.sort_unstable();
     assert_eq!((named.len(), named), (8, want));
     assert_eq!((answer.matched, answer.scanned, answer.has_more, answer.cut_short), (8, 50, false, None));
     assert_eq!(answer.times, Some((NOW, NOW)));
     let counted = matching(&snapshot, &request("disk", None), &patient_guard()).unwrap();
-    assert_eq!((counted.matched, counted.sequences.len(), counted.has_more), (8, 0, false));
+    assert_eq!((counted.matched, counted.sequences_of(model::CollectorId(0)).len(), counted.has_more), (8, 0, false));
 }
 
 #[test]
 fn at_its_ceiling_it_says_that_there_are_more() {
     let snapshot = snapshot_of(&(0..20).map(|_| record("x")).collect::<Vec<_>>());
     let exactly = matching(&snapshot, &request("x", Some(20)), &patient_guard()).unwrap();
-    assert_eq!((exactly.sequences.len(), exactly.has_more), (20, false));
+    assert_eq!((exactly.sequences_of(model::CollectorId(0)).len(), exactly.has_more), (20, false));
     let fewer = matching(&snapshot, &request("x", Some(19)), &patient_guard()).unwrap();
-    assert_eq!((fewer.sequences.len(), fewer.has_more), (19, true));
+    assert_eq!((fewer.sequences_of(model::CollectorId(0)).len(), fewer.has_more), (19, true));
 }
 
 #[test]
@@ -49,7 +49,7 @@ fn without_time_or_memory_it_is_cut_short() {
     assert_eq!(late.cut_short, Some(CutShort::Deadline));
     let poor = matching(&snapshot, &request("x", Some(10_000)), &guard_of(1 << 30, 20_000)).unwrap();
     assert_eq!(poor.cut_short, Some(CutShort::Memory));
-    assert!(poor.sequences.len() < 3_000);
+    assert!(poor.sequences_of(model::CollectorId(0)).len() < 3_000);
 }
 
 /// What happens to a store between two looks at it.
@@ -142,7 +142,7 @@ proptest! {
                     prop_assert!(found.cut_short.is_none() && !found.has_more);
                     model.records.retain(|record| !testkit::naive::matches(&request.filter, record));
                     if let Some(times) = found.times {
-                        store.hide(TENANT, found.sequences, times, NOW).unwrap();
+                        store.hide(TENANT, found.sequences_of(model::CollectorId(0)), times, NOW).unwrap();
                     }
                 }
             }

@@ -43,7 +43,7 @@ pub fn count_patterns(
     grouping: PatternGrouping<'_>,
     guard: &QueryGuard,
 ) -> Result<ScanAnswer<CountedPattern>, QueryError> {
-    let mut scan = Scan::new(snapshot, filter, Window::of(range))?;
+    let mut scan = Scan::new(snapshot, filter, Window::of(range), guard)?;
     let (outputs, Progress { scanned, stop, memory, .. }) = count(&mut scan, snapshot.signal(), grouping, guard)?;
     Ok(ScanAnswer { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
 }
@@ -135,7 +135,8 @@ fn add_piece(
         let stream = &rows.streams()[rows.stream_indexes()[pattern.row] as usize];
         let Some(counted) = tally.pattern(shape, stream, held)? else { continue };
         let ((time, sequence), (group, row)) = (pattern.newest, pattern.newest_at);
-        counted.newest = counted.newest.max(NewestRecord { time, sequence, source: piece.first_source + group, row });
+        let (collector, source) = (piece.collector, piece.first_source + group);
+        counted.newest = counted.newest.max(NewestRecord { time, sequence, collector, source, row });
         for slot in &found.slots[pattern.slots.clone()] {
             let (cell, count) = (cells[slot.slot], slot.count);
             counted.add(PatternCell { cell, count, first: slot.first, last: slot.last }, held)?;
@@ -247,7 +248,8 @@ impl Accumulator for Reader<'_> {
             let Some(counted) = self.tally.pattern(shape, &batch.streams()[streams[row] as usize], held)? else {
                 continue;
             };
-            counted.newest = counted.newest.max(NewestRecord { time, sequence, source: matches.source, row });
+            let (collector, source) = (batch.collector(), matches.source);
+            counted.newest = counted.newest.max(NewestRecord { time, sequence, collector, source, row });
             counted.add(PatternCell { cell, count: 1, first: time, last: time }, held)?;
         }
         Ok(())

@@ -44,6 +44,7 @@ pub struct PatternCell {
 pub(super) struct NewestRecord {
     pub(super) time: i64,
     pub(super) sequence: u64,
+    pub(super) collector: model::CollectorId,
     pub(super) source: usize,
     pub(super) row: usize,
 }
@@ -220,7 +221,7 @@ impl<'a> Tally<'a> {
             shape: text.clone(),
             service: service.map(|service| self.services[service].clone()),
             cells: Vec::new(),
-            newest: NewestRecord { time: i64::MIN, sequence: 0, source: 0, row: 0 },
+            newest: NewestRecord { time: i64::MIN, sequence: 0, collector: model::CollectorId(0), source: 0, row: 0 },
         });
         Ok(&mut self.patterns[index])
     }

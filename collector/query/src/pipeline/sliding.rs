@@ -53,7 +53,7 @@ pub fn sliding(
     groups.push(GroupColumn { by: StatGroup::TimeBucket(bucket_of(first.range, *step)), name: Some("".into()) });
 
     let mut plan = Plan::new(&whole)?;
-    let mut scan = Scan::new(snapshot, &plan.filter, Window::of(whole.range))?;
+    let mut scan = Scan::new(snapshot, &plan.filter, Window::of(whole.range), guard)?;
     let (targets, mut progress) = gather::gather(&mut scan, &mut plan, &whole, guard)?;
     let merged = gather::merge(targets, &mut progress, &scan.sources, guard);
     if let Some(cut_short) = scan.cut_short(progress.stop)? {
@@ -75,7 +75,7 @@ pub fn sliding(
             choose(&mut state.columns, step);
         }
         let rate_range = Some(range);
-        let mut run = Run { snapshot, sources, plan: &plan, rate_range, has_damage: false, work: Work::default() };
+        let mut run = Run { snapshot, sources, plan: &plan, rate_range, flaw: None, work: Work::default() };
         run.rest(&behind[steps.len()..], &mut state, &mut held, guard)?;
         state.rows.truncate(first.rows_max.saturating_add(1));
         state.settle_columns(&mut held, guard)?;

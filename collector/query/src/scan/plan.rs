@@ -8,10 +8,11 @@
 //! of its slices does up to its own newest record.
 
 use super::sources::Sources;
+use crate::arrivals::{Sequences, may_exceed};
 use crate::limits::WORK_PER_GROUP;
 use basics::Timestamp;
 use evaluate::{Mask, QueryGuard, Question, Slice, Stop};
-use model::{RecordPosition, TimeRange};
+use model::{CollectorId, RecordPosition, TimeRange};
 use parts::Batch;
 use signals::RecordColumns;
 use std::collections::BinaryHeap;
@@ -27,10 +28,15 @@ pub struct Window {
     pub(crate) since: Timestamp,
     /// Only records strictly before this position.
     pub(crate) before: Option<RecordPosition>,
-    /// Only records of a higher sequence.
-    pub(crate) after_sequence: Option<u64>,
+}
+
+/// Conditions on the sequences of records. They do not apply to a collector that they do not list.
+#[derive(Debug, Default)]
+pub(crate) struct Arrived {
+    /// Only records of a higher sequence are inside.
+    pub(crate) after: Sequences,
     /// Records of a higher sequence are inside even if their time is before the range.
-    pub(crate) late_after: Option<u64>,
+    pub(crate) late_after: Sequences,
 }
 
 /// The slices that one worker has yet to read.
@@ -86,7 +92,7 @@ impl From<TimeRange> for Window {
 impl Window {
     /// All records that began in a range.
     pub fn of(range: TimeRange) -> Window {
-        Window { range, since: Timestamp::MIN, before: None, after_sequence: None, late_after: None }
+        Window { range, since: Timestamp::MIN, before: None }
     }
 
     /// Like [`Window::of`], with the spans that began before the range and end after its start.
@@ -95,10 +101,18 @@ impl Window {
         Window { since: range.start, ..Window::of(TimeRange { start, ..range }) }
     }
 
-    /// The window for records with these sequences: it has no start if some of them may be late.
-    pub(crate) fn for_sequences(&self, sequences: Range<u64>) -> Window {
-        let has_late = self.late_after.is_some_and(|after| sequences.end.saturating_sub(1) > after);
-        if has_late { Window { range: TimeRange { start: Timestamp::MIN, ..self.range }, ..*self } } else { *self }
+    /// The window for these sequences of a collector: it has no start if some of them may be late. `None` when all of them
+    /// arrived too early.
+    pub(crate) fn for_sequences(
+        &self,
+        arrived: &Arrived,
+        collector: CollectorId,
+        sequences: Range<u64>,
+    ) -> Option<Window> {
+        let has_late = may_exceed(&arrived.late_after, collector, &sequences).unwrap_or(false);
+        let start = if has_late { Timestamp::MIN } else { self.range.start };
+        let window = Window { range: TimeRange { start, ..self.range }, ..*self };
+        may_exceed(&arrived.after, collector, &sequences).unwrap_or(true).then_some(window)
     }
 
     /// The range in which every record that began there is inside.
@@ -117,9 +131,6 @@ impl Window {
 
     /// The records of a sorted batch that may be inside, sequences aside.
     fn rows_of(&self, batch: &Batch) -> Range<usize> {
-        if !self.may_hold_sequences(batch.sequence_range()) {
-            return 0..0;
-        }
         let times = batch.times();
         let mut start = times.partition_point(|time| *time < self.starts().start.0);
         if self.since > self.range.start && batch.extent().end > self.since {
@@ -131,11 +142,6 @@ impl Window {
             end = end.min(first_row_from(batch, before));
         }
         start..end.max(start)
-    }
-
-    /// True when a record with one of these sequences may be inside.
-    pub(crate) fn may_hold_sequences(&self, sequences: Range<u64>) -> bool {
-        self.after_sequence.is_none_or(|after| sequences.end.saturating_sub(1) > after)
     }
 
     /// True when a record that began at one of these times, and is within `extent`, may be inside.
@@ -151,14 +157,10 @@ impl Window {
         self.before.map_or(newest, |before| newest.min(before))
     }
 
-    /// The records of a slice that are inside.
+    /// The records of a slice that are inside, sequences aside.
     fn candidates(&self, batch: &Batch, rows: Range<usize>) -> Mask {
         let mut candidates = Mask::first(rows.len());
         // Columns of a row group are read from disk on first use, so avoid needless ones.
-        if let Some(after) = self.after_sequence {
-            let sequences = &batch.sequences()[rows.clone()];
-            candidates = candidates.retain(|row| sequences[row] > after);
-        }
         if !batch.is_sorted() && self.range.intersect(batch.time_range()) != batch.time_range() {
             let times = &batch.times()[rows.clone()];
             candidates = candidates.retain(|row| self.range.contains(Timestamp(times[row])));
@@ -193,7 +195,8 @@ impl<'s> ReadPlan<'s> {
         slice_records: usize,
     ) -> ReadPlan<'s> {
         let in_memory = sources.in_memory().filter_map(|(source, batch)| {
-            let rows = window.for_sequences(batch.sequence_range()).rows_of(batch);
+            let rows =
+                window.for_sequences(sources.arrived(), batch.collector(), batch.sequence_range())?.rows_of(batch);
             let last = rows.end.checked_sub(1).filter(|_| !rows.is_empty())?;
             Some(Unread { newest: batch.position(last), source, start: rows.start, end: rows.end, is_closed: false })
         });
@@ -263,13 +266,18 @@ impl<'s> ReadPlan<'s> {
 
     /// The records of a slice that are asked about. Here, and nowhere else, deleted ones are left out.
     fn candidates(&self, batch: &Batch, rows: Range<usize>) -> Mask {
-        let window = self.window.for_sequences(batch.sequence_range());
+        let (arrived, collector) = (self.sources.arrived(), batch.collector());
+        let window = self.window.for_sequences(arrived, collector, batch.sequence_range()).unwrap_or(self.window);
         let mut candidates = window.candidates(batch, rows.clone());
-        if let Some(after) = window.late_after.filter(|_| window.range != self.window.range) {
+        if let Some(after) = arrived.after.get(&collector).copied() {
+            let sequences = &batch.sequences()[rows.clone()];
+            candidates = candidates.retain(|row| sequences[row] > after);
+        }
+        if let Some(after) = arrived.late_after.get(&collector).copied().filter(|_| window.range != self.window.range) {
             let (times, sequences) = (&batch.times()[rows.clone()], &batch.sequences()[rows.clone()]);
             candidates = candidates.retain(|row| times[row] >= self.window.range.start.0 || sequences[row] > after);
         }
-        let hidden = self.sources.hidden();
+        let hidden = self.sources.hidden(collector);
         if !hidden.meets(batch.sequence_range()) {
             return candidates;
         }

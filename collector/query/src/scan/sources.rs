@@ -3,17 +3,18 @@
 //! A row group takes memory from the query's budget as long as it is open. A few are open at a time, since parts
 //! overlap in time; the least recently used is closed to open another.
 
-use super::plan::Window;
-use crate::limits::{GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, WORKERS_MAX};
+use super::plan::{Arrived, Window};
+use crate::limits::{GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, PREFETCHED_PARTS, WORKERS_MAX};
 use crate::work::Work;
-use basics::Reservation;
+use basics::{ErrorClass, Reservation};
 use evaluate::limits::OPEN_GROUPS_MAX;
-use evaluate::{QueryGuard, Stop};
-use model::TimeRange;
+use evaluate::{CutShort, QueryGuard, Stop};
+use model::{CollectorId, TimeRange};
 use parts::manifest::PartEntry;
-use parts::{Batch, BytesRead, HiddenSequences, LivePart, Part, StoredGroup};
+use parts::{Batch, BytesRead, HiddenSequences, LivePart, Part, PartError, StoredGroup};
 use signals::{RecordColumns, Snapshot};
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -38,8 +39,18 @@ pub(crate) struct Sources {
 struct SourceList {
     in_memory: Vec<Arc<Batch>>,
     stored: Vec<Stored>,
-    hidden: Arc<HiddenSequences>,
+    hidden: BTreeMap<CollectorId, Arc<HiddenSequences>>,
+    arrived: Arrived,
     has_damage: AtomicBool,
+    has_unreachable: AtomicBool,
+}
+
+impl SourceList {
+    fn note_unreadable(&self, part: &LivePart, error: &PartError) {
+        part.report_damage(error);
+        let is_unreachable = error.class() != ErrorClass::Corrupt && part.is_remote();
+        if is_unreachable { &self.has_unreachable } else { &self.has_damage }.store(true, Relaxed);
+    }
 }
 
 #[derive(Debug)]
@@ -123,33 +134,36 @@ impl Picked {
 impl Sources {
     /// Lists the sources that may hold records of the window. A part that cannot be opened is left out, and its damage
     /// noted.
-    pub(crate) fn new(snapshot: &Snapshot, window: &Window) -> Sources {
-        let is_missing = |part: &Arc<PartEntry>| {
-            window.for_sequences(part.sequence_range()).may_hold_times(part.time_range(), part.extent())
-                && window.may_hold_sequences(part.sequence_range())
+    pub(crate) fn new(snapshot: &Snapshot, window: &Window, arrived: Arrived, guard: &QueryGuard) -> Sources {
+        let may_hold = |collector, sequences, times, extent| {
+            window
+                .for_sequences(&arrived, collector, sequences)
+                .is_some_and(|window| window.may_hold_times(times, extent))
         };
-        let has_damage = AtomicBool::new(snapshot.quarantined().iter().any(is_missing));
-        let (in_memory, hidden) = (snapshot.batches().to_vec(), snapshot.hidden().clone());
-        let mut list = SourceList { in_memory, stored: Vec::new(), hidden, has_damage };
+        let is_asked =
+            |collector, part: &PartEntry| may_hold(collector, part.sequence_range(), part.time_range(), part.extent());
+        let has_damage =
+            AtomicBool::new(snapshot.quarantined().iter().any(|(collector, part)| is_asked(*collector, part)));
+        let hidden = snapshot.collectors().iter().map(|view| (view.id, view.hidden.clone())).collect();
+        let mut list =
+            SourceList { in_memory: snapshot.batches().to_vec(), hidden, has_damage, ..SourceList::default() };
         // Created first, so that it counts the index bytes read below.
         let empty = Sources::default();
-        let mut work = Work { batches: list.in_memory.len() as u64, ..Work::default() };
-        for part in snapshot.parts() {
-            work.parts += 1;
-            if !window.for_sequences(part.sequence_range()).may_hold_times(part.time_range(), part.entry().extent())
-                || !window.may_hold_sequences(part.sequence_range())
-            {
-                work.parts_outside += 1;
+        let parts = snapshot.parts().len() as u64;
+        let mut work = Work { batches: list.in_memory.len() as u64, parts, parts_outside: parts, ..Work::default() };
+        let asked = snapshot.parts().iter().filter(|part| is_asked(part.part().collector(), part.entry()));
+        for (part, is_in_time) in prefetching(asked, guard) {
+            work.parts_outside -= 1;
+            if !is_in_time {
+                list.has_unreachable.store(true, Relaxed);
                 continue;
             }
             match part.part().groups() {
                 Ok(groups) => {
                     work.groups += groups.len() as u64;
-                    let known = list.stored.len();
-                    let listed = groups.len();
+                    let (known, listed, collector) = (list.stored.len(), groups.len(), part.part().collector());
                     let asked = groups.into_iter().filter(|group| {
-                        window.for_sequences(group.sequence_range()).may_hold_times(group.time_range(), group.extent())
-                            && window.may_hold_sequences(group.sequence_range())
+                        may_hold(collector, group.sequence_range(), group.time_range(), group.extent())
                     });
                     list.stored.extend(asked.map(|group| Stored {
                         group,
@@ -160,13 +174,10 @@ impl Sources {
                     }));
                     work.groups_outside += (listed + known - list.stored.len()) as u64;
                 }
-                Err(error) => {
-                    part.report_damage(&error);
-                    list.has_damage.store(true, Relaxed);
-                }
+                Err(error) => list.note_unreadable(part, &error),
             }
         }
-        Sources { list: Arc::new(list), work: Cell::new(work), ..empty }
+        Sources { list: Arc::new(SourceList { arrived, ..list }), work: Cell::new(work), ..empty }
     }
 
     /// Counts what is read from here on by the calling thread: each worker has a thread of its own.
@@ -174,9 +185,13 @@ impl Sources {
         self.read_before.set(BytesRead::of_this_thread());
     }
 
-    /// The deleted records, which no answer may contain.
-    pub(crate) fn hidden(&self) -> &HiddenSequences {
-        &self.list.hidden
+    /// The deleted records of a source's collector, which no answer may contain.
+    pub(crate) fn hidden(&self, collector: CollectorId) -> &HiddenSequences {
+        &self.list.hidden[&collector]
+    }
+
+    pub(crate) fn arrived(&self) -> &Arrived {
+        &self.list.arrived
     }
 
     /// This worker's batches in memory, each with its number.
@@ -252,7 +267,8 @@ impl Sources {
         let list = Arc::get_mut(&mut self.list).expect("no worker is running");
         let (mut first_source, mut work) = (list.in_memory.len(), self.work.get());
         for groups in list.stored.chunk_by_mut(|one, next| Arc::ptr_eq(&one.part, &next.part)) {
-            let taken = choose(groups[0].part.part(), ListedGroups { groups, first_source, hidden: &list.hidden });
+            let part = groups[0].part.part();
+            let taken = choose(part, ListedGroups { groups, first_source, hidden: &list.hidden[&part.collector()] });
             groups.iter_mut().for_each(|stored| stored.is_taken |= taken.binary_search(&stored.group.number()).is_ok());
             work.groups_counted += taken.len() as u64;
             first_source += groups.len();
@@ -337,19 +353,42 @@ impl Sources {
     /// True when the source's batch has reported damage, which is then noted.
     pub(crate) fn is_damaged(&self, source: usize, batch: &Batch) -> bool {
         let Some(damage) = batch.damage() else { return false };
-        if let Some(stored) =
-            source.checked_sub(self.list.in_memory.len()).and_then(|stored| self.list.stored.get(stored))
-        {
-            stored.part.report_damage(damage);
+        match source.checked_sub(self.list.in_memory.len()).and_then(|stored| self.list.stored.get(stored)) {
+            Some(stored) => self.list.note_unreadable(&stored.part, damage),
+            None => self.list.has_damage.store(true, Relaxed),
         }
-        self.list.has_damage.store(true, Relaxed);
         true
     }
 
-    /// True when some source could not be read.
-    pub(crate) fn has_damage(&self) -> bool {
-        self.list.has_damage.load(Relaxed)
+    /// Why some source could not be read, if so.
+    pub(crate) fn flaw(&self) -> Option<CutShort> {
+        let damaged = self.list.has_damage.load(Relaxed).then_some(CutShort::Damaged);
+        damaged.or(self.has_unreachable().then_some(CutShort::Unreachable))
     }
+
+    /// True when a part could not be fetched.
+    pub(super) fn has_unreachable(&self) -> bool {
+        self.list.has_unreachable.load(Relaxed)
+    }
+}
+
+/// Yields the parts for a caller that opens each in turn, and meanwhile fetches the next ones from the bucket.
+///
+/// A part comes with `false` when it would have to be fetched and the guard has ended the query.
+pub fn prefetching<'a>(
+    parts: impl Iterator<Item = &'a Arc<LivePart>>,
+    guard: &'a QueryGuard,
+) -> impl Iterator<Item = (&'a Arc<LivePart>, bool)> {
+    let (remote, local): (Vec<_>, Vec<_>) = parts.partition(|part| part.is_remote());
+    remote.iter().take(PREFETCHED_PARTS).for_each(|part| part.prefetch_remote());
+    let fetched = (0..remote.len()).map(move |number| {
+        let is_in_time = guard.look().is_ok();
+        if let Some(later) = remote.get(number + PREFETCHED_PARTS).filter(|_| is_in_time) {
+            later.prefetch_remote();
+        }
+        (remote[number], is_in_time)
+    });
+    local.into_iter().map(|part| (part, true)).chain(fetched)
 }
 
 /// The memory that a row group takes while it is open.

@@ -8,6 +8,10 @@ use std::sync::Arc;
 use testkit::faulty_disk::FaultyDisk;
 use testkit::generate;
 
+fn cursor(after: Option<u64>) -> ArrivalCursor {
+    after.map(|after| ArrivalCursor::after(CollectorId(0), after)).unwrap_or_default()
+}
+
 /// By rising sequence.
 fn arrived_since(dataset: &Dataset, filter: &Filter, after: Option<u64>) -> Vec<Record> {
     let is_new = |record: &&Record| after.is_none_or(|after| record.position.sequence > after);
@@ -30,13 +34,13 @@ proptest! {
         dataset in dataset(), filter in generate::filter(), after in proptest::option::of(0..9u64), records_max in 1..6usize,
     ) {
         let mut request =
-            TailRequest { filter: filter.clone(), after: after.map(|after| after << 20), records_max, backlog_max: 10_000 };
-        let want = arrived_since(&dataset, &filter, request.after);
+            TailRequest { filter: filter.clone(), after: cursor(after.map(|after| after << 20)), records_max, backlog_max: 10_000 };
+        let want = arrived_since(&dataset, &filter, after.map(|after| after << 20));
         let mut found = Vec::new();
         loop {
             let answer = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
             prop_assert_eq!((answer.missed, answer.cut_short), (0, None));
-            prop_assert!(answer.records.len() <= records_max && answer.next >= request.after);
+            prop_assert!(answer.records.len() <= records_max && answer.next.after >= request.after.after);
             found.extend(answer.records);
             request.after = answer.next;
             if !answer.has_more {
@@ -52,7 +56,7 @@ proptest! {
     fn what_is_too_much_is_counted_and_the_newest_are_given(
         dataset in dataset(), filter in generate::filter(), backlog_max in 1..6usize, records_max in 1..6usize,
     ) {
-        let mut request = TailRequest { filter: filter.clone(), after: None, records_max, backlog_max };
+        let mut request = TailRequest { filter: filter.clone(), after: cursor(None), records_max, backlog_max };
         let want = arrived_since(&dataset, &filter, None);
         let first = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
         let left_out = want.len().saturating_sub(backlog_max);
@@ -76,7 +80,7 @@ fn what_there_is_no_memory_for_is_missed_and_nothing_else() {
     let mut records = vec![record("small"), record(&"long ".repeat(100_000)), record("last")];
     records.push(record("very last"));
     let snapshot = snapshot_of(&records);
-    let mut request = TailRequest { filter: Filter::All, after: None, records_max: 10, backlog_max: 10 };
+    let mut request = TailRequest { filter: Filter::All, after: cursor(None), records_max: 10, backlog_max: 10 };
     let (mut found, mut missed) = (Vec::new(), 0);
     for _ in 0..10 {
         let answer = tail(&snapshot, &request, &guard_of(1 << 30, 400_000)).unwrap();
@@ -91,9 +95,9 @@ fn what_there_is_no_memory_for_is_missed_and_nothing_else() {
 #[test]
 fn without_time_the_stream_goes_on_behind_what_was_not_looked_through() {
     let snapshot = snapshot_of(&[record("a")]);
-    let request = TailRequest { filter: Filter::All, after: None, records_max: 10, backlog_max: 10 };
+    let request = TailRequest { filter: Filter::All, after: cursor(None), records_max: 10, backlog_max: 10 };
     let answer = tail(&snapshot, &request, &guard_of(0, 1 << 30)).unwrap();
-    assert_eq!((answer.cut_short, answer.next), (Some(CutShort::Deadline), Some(1 << 20)));
+    assert_eq!((answer.cut_short, answer.next), (Some(CutShort::Deadline), cursor(Some(1 << 20))));
 }
 
 #[test]
@@ -113,17 +117,17 @@ fn a_damaged_part_is_told_once_and_what_arrived_beside_it_is_given() {
         disk.flip(&file, offset, 3);
         let Ok(store) = RecordStore::open(Signal::Logs, Arc::new(disk), dir) else { continue };
         store.append(vec![new_logs(2, &[record("in memory")], None)]);
-        let mut request = TailRequest { filter: Filter::All, after: None, records_max: 10, backlog_max: 10 };
+        let mut request = TailRequest { filter: Filter::All, after: cursor(None), records_max: 10, backlog_max: 10 };
         let answer = tail(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
         let bodies: Vec<String> = answer.records.iter().map(|record| record.body.to_string()).collect();
         let (in_part, in_memory) = bodies.split_at(bodies.len() - 1);
         assert_eq!(in_memory, ["\"in memory\""], "at {offset}");
         let whole = ["\"in the part\"", "\"in the part too\""];
-        assert_eq!(in_part, if answer.has_damage { &whole[..0] } else { &whole[..] }, "at {offset}");
-        told += u32::from(answer.has_damage);
+        assert_eq!(in_part, if answer.flaw.is_some() { &whole[..0] } else { &whole[..] }, "at {offset}");
+        told += u32::from(answer.flaw.is_some());
         request.after = answer.next;
         let later = tail(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
-        assert_eq!((later.records.len(), later.has_damage), (0, false), "at {offset}");
+        assert_eq!((later.records.len(), later.flaw), (0, None), "at {offset}");
     }
     assert!(told > 20, "{told} answers told of damage");
 }

@@ -27,7 +27,8 @@ fn dataset_and_request() -> impl Strategy<Value = (Dataset, SearchRequest)> {
     let after = proptest::option::weighted(0.3, (any::<Index>(), 0..3u64));
     (dataset(), filter, range(), 1..9usize, before, after).prop_map(|(dataset, filter, range, limit, before, after)| {
         let before = before.map(|near| position_near(&dataset, near));
-        let after_sequence = after.map(|near| position_near(&dataset, near).sequence);
+        let after_sequence = after
+            .map(|near| crate::ArrivalCursor::after(model::CollectorId(0), position_near(&dataset, near).sequence));
         (dataset, SearchRequest { filter, range, limit, before, after_sequence })
     })
 }
@@ -191,7 +192,10 @@ fn following_finds_exactly_what_arrived_later_whatever_its_time() {
     let snapshot = snapshot_of(&records);
     let first = 1 << 20;
     for (after, want) in [(first - 1, 3), (first, 2), (first + 1, 1), (first + 2, 0)] {
-        let request = SearchRequest { after_sequence: Some(after), ..request_of(Filter::All) };
+        let request = SearchRequest {
+            after_sequence: Some(crate::ArrivalCursor::after(model::CollectorId(0), after)),
+            ..request_of(Filter::All)
+        };
         let answer = search(&snapshot, &request, &patient_guard()).unwrap();
         assert_eq!((answer.records.len(), answer.scanned, answer.next), (want, want as u64, None), "after {after}");
     }

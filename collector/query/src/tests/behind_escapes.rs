@@ -102,7 +102,7 @@ fn coloured_messages_are_read_only_where_an_escape_hides_the_word() {
     let snapshot = sealed_snapshot_of(&records);
     for (question, groups) in [("timeout", 0), ("refused", 1)] {
         let (filter, window) = (search_lang::parse(question, NOW).unwrap(), Window::of(TimeRange::ALL));
-        let scan = Scan::new(&snapshot, &filter, window).unwrap();
+        let scan = Scan::new(&snapshot, &filter, window, &super::fixture::patient_guard()).unwrap();
         let (answer, _) = matches_of(&scan, None, &patient_guard()).unwrap();
         assert_eq!((answer.matched, scan.sources.work().groups_with_texts), (1, groups), "{question}");
     }

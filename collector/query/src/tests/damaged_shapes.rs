@@ -36,7 +36,7 @@ fn damaged_shapes_are_tried_once_for_a_part_and_nothing_is_missed() {
         let filter = search_lang::parse(question, NOW).unwrap();
         let store = open();
         let snapshot = store.snapshot(TENANT);
-        let scan = Scan::new(&snapshot, &filter, Window::of(TimeRange::ALL)).unwrap();
+        let scan = Scan::new(&snapshot, &filter, Window::of(TimeRange::ALL), &super::fixture::patient_guard()).unwrap();
         let (answer, _) = matches_of(&scan, None, &patient_guard()).unwrap();
         assert_eq!(answer.matched, want, "{question}");
         let read = scan.sources.work().index_bytes_read;

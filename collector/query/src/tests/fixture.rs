@@ -230,7 +230,9 @@ impl Dataset {
         let is_asked = |record: &&Record| {
             request.range.contains(record.position.time)
                 && request.before.is_none_or(|before| record.position < before)
-                && request.after_sequence.is_none_or(|after| record.position.sequence > after)
+                && (request.after_sequence.as_ref())
+                    .and_then(|cursor| cursor.after.get(&record.position.collector))
+                    .is_none_or(|after| record.position.sequence > *after)
                 && testkit::naive::matches(&request.filter, record)
         };
         let mut found: Vec<Record> = self.records.iter().filter(is_asked).cloned().collect();

@@ -34,7 +34,7 @@ pub(super) fn newest(
     before: Option<RecordPosition>,
     guard: &QueryGuard,
 ) -> Result<ChosenTraces, QueryError> {
-    let scan = Scan::new(snapshot, &request.filter, Window { before, ..Window::overlapping(request.range) })?;
+    let scan = Scan::new(snapshot, &request.filter, Window { before, ..Window::overlapping(request.range) }, guard)?;
     let mut newest = Newest { limit: request.limit, found: HashMap::new(), floor: None };
     let progress = scan.newest_first(&mut newest, guard);
     newest.keep_newest();

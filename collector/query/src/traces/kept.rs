@@ -26,8 +26,8 @@ struct SpanRank {
 enum Identity {
     /// The id and kind of a span.
     Span(SpanId, u8),
-    /// The sequence of a log record, or of a span without an id.
-    Sequence(u64),
+    /// The position of a log record, or of a span without an id.
+    Position(RecordPosition),
 }
 
 /// A log record has no rank.
@@ -83,7 +83,7 @@ impl Accumulator for Kept {
             let found = matches.found(row);
             let of_span =
                 spans.and_then(|spans| Some(Identity::Span(matches.columns().span_id(row)?, spans.kinds()[row])));
-            let candidate = (rank, found.position.time, of_span.unwrap_or(Identity::Sequence(found.position.sequence)));
+            let candidate = (rank, found.position.time, of_span.unwrap_or(Identity::Position(found.position)));
             if let Some(copy) = self.found.get_mut(&candidate) {
                 *copy = found.max(*copy);
                 continue;

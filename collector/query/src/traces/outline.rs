@@ -4,7 +4,7 @@
 //!
 //! Start at [`repair_ids`].
 
-use model::{Record, SpanId, SpanKind, SpanStatus, Stream};
+use model::{CollectorId, Record, SpanId, SpanKind, SpanStatus, Stream};
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,7 +16,8 @@ pub(super) struct Outline {
     pub(super) parent: Option<SpanId>,
     pub(super) start: i64,
     pub(super) duration: i64,
-    pub(super) sequence: u64,
+    /// Its sequence and collector, which identify it.
+    pub(super) arrival: (u64, CollectorId),
     pub(super) kind: SpanKind,
     pub(super) is_error: bool,
     /// It matches the filter of a search.
@@ -36,12 +37,17 @@ impl Outline {
             parent: span.parent_span_id,
             start: record.position.time.0,
             duration: span.duration_nanos,
-            sequence: record.position.sequence,
+            arrival: (record.position.sequence, record.position.collector),
             kind: span.kind,
             is_error: span.status == SpanStatus::Error,
             is_match: false,
             stream: record.stream.clone(),
         })
+    }
+
+    /// True when it is the outline of this record.
+    pub(super) fn is_of(&self, record: &Record) -> bool {
+        self.arrival == (record.position.sequence, record.position.collector)
     }
 
     pub(super) fn end(&self) -> i64 {
@@ -67,7 +73,7 @@ pub(super) fn processes_of(spans: &[Outline]) -> Vec<usize> {
 /// Copies have the same id, start and kind; the last one to arrive is kept. Where different spans share an id, a call
 /// keeps it, else the earliest. As in Zipkin, a request with the id of a call is the child of that call.
 pub(super) fn repair_ids(spans: &mut Vec<Outline>) {
-    spans.sort_unstable_by_key(|span| (span.id, span.start, span.kind.number(), Reverse(span.sequence)));
+    spans.sort_unstable_by_key(|span| (span.id, span.start, span.kind.number(), Reverse(span.arrival)));
     spans.dedup_by(|copy, kept| {
         let is_copy = kept.id.is_some() && (copy.id, copy.start, copy.kind) == (kept.id, kept.start, kept.kind);
         kept.is_match |= is_copy && copy.is_match;
@@ -76,7 +82,7 @@ pub(super) fn repair_ids(spans: &mut Vec<Outline>) {
     if spans.windows(2).any(|pair| pair[0].id.is_some() && pair[0].id == pair[1].id) {
         separate(spans);
     }
-    spans.sort_unstable_by_key(|span| (span.start, span.sequence));
+    spans.sort_unstable_by_key(|span| (span.start, span.arrival));
 }
 
 /// The spans that came with one id.

@@ -94,24 +94,25 @@ impl SpansetsAnswer {
         guard: &QueryGuard,
     ) -> Result<SpansetsAnswer, QueryError> {
         let matches = &trace.matches[..trace.matches.len().min(spans_max)];
-        let values = matches.iter().map(|span| span.sequence.to_string().into()).collect();
+        let values = matches.iter().map(|span| span.arrival.0.to_string().into()).collect();
         let wanted = Filter::OneOf { field: Field::Record(RecordField::Sequence), values };
         let (start, last) =
             matches.first().zip(matches.last()).map_or((0, -1), |(first, last)| (first.start, last.start));
         let request = SearchRequest {
             filter: Filter::And(vec![of_id(trace.summary.trace_id), wanted]),
             range: TimeRange { start: Timestamp(start), end: Timestamp(last.saturating_add(1)) },
-            limit: matches.len(),
+            // Each collector may have a span of this trace with one of the sequences.
+            limit: matches.len() * snapshot.collectors().len(),
             before: None,
             after_sequence: None,
         };
         let mut found = search(snapshot, &request, &guard.later(PIPES_GRACE))?;
         self.memory.extend(found.take_memory());
         found.records.reverse();
-        for record in &mut found.records {
-            record.span_id =
-                matches.iter().find(|span| span.sequence == record.position.sequence).and_then(|span| span.id);
-        }
+        found.records.retain_mut(|record| {
+            let outline = matches.iter().find(|span| span.is_of(record));
+            outline.map(|span| record.span_id = span.id).is_some()
+        });
         self.traces.push((trace.summary, found.records));
         Ok(self.cut(found.cut_short))
     }

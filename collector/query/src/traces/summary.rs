@@ -321,7 +321,7 @@ impl Accumulator for Summaries {
                 parent: spans.parent_span_id(row),
                 start,
                 duration: spans.durations()[row],
-                sequence: batch.sequences()[row],
+                arrival: (batch.sequences()[row], batch.collector()),
                 kind: spans.kind(row),
                 is_error: spans.status(row) == SpanStatus::Error,
                 is_match: asked.has(place),

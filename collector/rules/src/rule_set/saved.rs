@@ -5,17 +5,17 @@ use crate::alert::{Alert, AlertState, millis};
 use crate::group::{Group, History};
 use crate::limits::STATE_BYTES_MAX;
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind};
-use crate::search::Arrivals;
+use crate::search::{Arrivals, Sequences};
 use crate::template::Template;
 use basics::{ByteReader, StateFormat, StateLayout};
-use model::LabelSet;
+use model::{CollectorId, LabelSet};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The file of alerts. Its spare bytes let the alert about a full disk be saved.
 pub const ALERT_STATE_FORMAT: StateFormat = StateFormat {
     magic: *b"OTRALERT",
-    version: 2,
+    version: 3,
     bytes_max: STATE_BYTES_MAX,
     layout: StateLayout::Mirrored { spare_bytes: 16 << 10 },
 };
@@ -41,8 +41,13 @@ impl RuleSet {
                 out.extend(millis(group.interval).to_le_bytes());
                 put_pairs(&mut out, state.rule.labels.iter().map(|(name, template)| (&**name, template.text())));
                 put_count(&mut out, state.history.arrivals.0.len());
-                for (time_ms, sequence) in &state.history.arrivals.0 {
-                    out.extend([time_ms.to_le_bytes(), sequence.to_le_bytes()].as_flattened());
+                for (time_ms, sequences) in &state.history.arrivals.0 {
+                    out.extend(time_ms.to_le_bytes());
+                    put_count(&mut out, sequences.len());
+                    for (collector, sequence) in sequences {
+                        out.extend(collector.0.to_le_bytes());
+                        out.extend(sequence.to_le_bytes());
+                    }
                 }
                 put_count(&mut out, state.history.alerts.len());
                 state.history.alerts.values().for_each(|alert| put_alert(&mut out, alert));
@@ -98,6 +103,10 @@ fn pairs(reader: &mut ByteReader<'_>) -> Option<Vec<(String, String)>> {
     (0..reader.u32()?).map(|_| Some((text(reader)?, text(reader)?))).collect()
 }
 
+fn sequences(reader: &mut ByteReader<'_>) -> Option<Sequences> {
+    (0..reader.u32()?).map(|_| reader.u32().map(CollectorId).zip(reader.u64())).collect()
+}
+
 /// One saved rule, in a group of its own.
 fn group(reader: &mut ByteReader<'_>) -> Option<Group> {
     let (file, group, name, query) = (text(reader)?, text(reader)?, text(reader)?, text(reader)?);
@@ -118,7 +127,7 @@ fn group(reader: &mut ByteReader<'_>) -> Option<Group> {
         labels: pairs(reader)?.into_iter().map(|(name, text)| (name, Template::literal(&text))).collect(),
         kind,
     };
-    let arrivals = Arrivals((0..reader.u32()?).map(|_| reader.i64().zip(reader.u64())).collect::<Option<_>>()?);
+    let arrivals = Arrivals((0..reader.u32()?).map(|_| reader.i64().zip(sequences(reader))).collect::<Option<_>>()?);
     let alerts = (0..reader.u32()?).map(|_| alert(reader).map(|alert| (alert.labels.clone(), alert)));
     let mut group = Group::new(group, file, interval, vec![rule]);
     group.rules[0].history = History::restored(alerts.collect::<Option<_>>()?, arrivals);

@@ -25,9 +25,11 @@ struct Store {
     is_receiver_behind: Cell<bool>,
 }
 
+const OWN: model::CollectorId = model::CollectorId(7);
+
 impl Records for Store {
-    fn newest_sequence(&self, signal: Signal) -> Option<u64> {
-        Some(if signal == Signal::Logs { self.times_ms.borrow().len() as u64 } else { 0 })
+    fn newest_sequences(&self, signal: Signal) -> Option<Sequences> {
+        Some([(OWN, if signal == Signal::Logs { self.times_ms.borrow().len() as u64 } else { 0 })].into())
     }
 
     fn search(&self, request: &SearchRequest) -> Result<Table, String> {
@@ -35,8 +37,9 @@ impl Records for Store {
         self.clock.set(self.clock.get() + self.takes.get());
         let times = self.times_ms.borrow();
         let times = (1..).zip(times.iter().map(|time_ms| Timestamp::from_millis(*time_ms)));
-        let is_late =
-            |sequence, time| time < request.range.start && request.late_after.is_some_and(|after| sequence > after);
+        let is_late = |sequence, time| {
+            time < request.range.start && request.late_after.as_ref().is_some_and(|after| sequence > after[&OWN])
+        };
         let counted = times.filter(|(sequence, time)| request.range.contains(*time) || is_late(*sequence, *time));
         let counted = counted.map(|(_, time)| time);
         self.answer.borrow().clone().unwrap_or_else(|| match request.pipes.last() {
@@ -186,9 +189,9 @@ fn what_arrives_while_a_rule_is_invalid_is_not_counted_as_one_window() {
 #[test]
 fn the_notes_of_arrivals_stay_few() {
     let (mut arrivals, day) = (Arrivals::default(), Duration::from_secs(86_400));
-    let afters =
-        (0..200_000).map(|second: u32| arrivals.note(i64::from(second) * 1_000, second.into(), day, day / 86_400));
-    let counted = 199_999 - afters.last().flatten().unwrap();
+    let afters = (0..200_000)
+        .map(|second: u32| arrivals.note(i64::from(second) * 1_000, [(OWN, second.into())].into(), day, day / 86_400));
+    let counted = 199_999 - afters.last().flatten().unwrap()[&OWN];
     assert!((85_000..=86_400).contains(&counted) && arrivals.0.len() < 70, "{counted} {}", arrivals.0.len());
 }
 
@@ -293,7 +296,7 @@ fn mistakes_in_a_search_rule_say_what_to_do() {
 /// Written by the version in its name, and never changed: it must open in every later one.
 #[test]
 fn the_sample_of_the_saved_state_opens() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/formats/alerts-2/state");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/formats/alerts-3/state");
     let mut collector =
         Collector::with("search: error, for: 1m, labels: { team: cart }, annotations: { summary: late }");
     collector.told(100);

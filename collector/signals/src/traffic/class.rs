@@ -2,7 +2,7 @@
 
 use super::weight::Weight;
 use crate::assemble::NewRecords;
-use crate::store::{RecordStore, Snapshot};
+use crate::{RecordStore, Snapshot};
 use basics::{TenantId, TextHash, Timestamp};
 use model::{
     DecodedRecords, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts, ProxyRole, ServiceId, Signal,

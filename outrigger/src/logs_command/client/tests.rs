@@ -100,7 +100,7 @@ fn an_answer_becomes_a_page() {
         "cut_short": null,
         "newest_sequence": "18446744073709551615",
     }));
-    assert_eq!((page.records.len(), page.newest_sequence), (2, Some(u64::MAX)));
+    assert_eq!((page.records.len(), page.newest_sequence), (2, Some(u64::MAX.to_string())));
     assert_eq!((page.next.as_deref(), page.cut_short), (Some("1_2"), None));
     let page = page_of(json!({ "records": [], "next": null, "cut_short": "replaying", "newest_sequence": null }));
     assert_eq!((page.newest_sequence, page.cut_short.as_deref()), (None, Some("replaying")));

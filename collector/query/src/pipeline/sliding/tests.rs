@@ -61,14 +61,19 @@ fn a_scan_that_is_cut_short_answers_no_window() {
 fn records_before_the_range_count_if_they_arrived_after_a_sequence() {
     let range = TimeRange { start: second(130), end: second(140) };
     for snapshot in [snapshot_of(&records()), sealed_snapshot_of(&records())] {
-        let count = |late_after| {
-            let answer =
-                pipeline_with_late(&snapshot, &request("| stats count()", range), late_after, &patient_guard());
+        let count = |late_after: Option<u64>| {
+            let late_after = late_after.map(|after| crate::ArrivalCursor::after(model::CollectorId(0), after));
+            let answer = pipeline_with_late(
+                &snapshot,
+                &request("| stats count()", range),
+                late_after.as_ref(),
+                &patient_guard(),
+            );
             let PipelineRows::Table { mut rows, .. } = answer.unwrap().rows else { panic!("a table is expected") };
             rows.remove(0).remove(0)
         };
         // The records have consecutive sequences. Those after the range never count.
-        let newest = crate::newest_sequence(&snapshot).unwrap();
+        let newest = crate::ArrivalCursor::at_end(&snapshot, None).unwrap().after[&model::CollectorId(0)];
         let counts = [None, Some(newest), Some(newest - 20), Some(newest - 21), Some(newest - 35)].map(count);
         assert_eq!(counts, [10, 10, 10, 11, 25].map(|count| Cell::Value(Value::Int(count))));
     }

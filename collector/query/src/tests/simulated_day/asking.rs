@@ -115,7 +115,7 @@ impl<'a> Asking<'a> {
             range: TimeRange::ALL,
             limit: 100_000,
             before: None,
-            after_sequence: Some(after),
+            after_sequence: Some(crate::ArrivalCursor::after(model::CollectorId(0), after)),
         };
         let answer = search(&self.store.snapshot(self.tenant.id), &request, &patient_guard()).unwrap();
         let want = self.tenant.matching(|record| record.position.sequence > after);

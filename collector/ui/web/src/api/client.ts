@@ -1,5 +1,6 @@
 // Talks only to the collector. The types are generated from the collector's own description of its API (`npm run api`), so removing a field
 // there breaks the build here.
+import { noteMissing } from './missing';
 import { signal } from '@preact/signals';
 import type { components, paths } from './schema';
 
@@ -58,7 +59,9 @@ export function address(path: string, params: Params = {}): string {
 /** Sends a request and reads JSON. Throws an {@link ApiError} for a refusal or when there is no response. */
 export async function ask(path: string, params: Params = {}, signal?: AbortSignal): Promise<unknown> {
   const response = await open(address(path, params), signal ? { signal } : {});
-  return response.json();
+  const answer: unknown = await response.json();
+  noteMissing(answer);
+  return answer;
 }
 
 /** `fetch` with the session's cookie, for the tenant of this tab. */

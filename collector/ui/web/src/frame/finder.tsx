@@ -21,6 +21,7 @@ const text = texts({
     missing: {
       indexing: 'Older data is still being indexed.', replaying: 'The server has just started; some names are still missing.',
       damaged: 'Part of the store is damaged; its names are missing.', memory: 'There is not enough memory to index all names.',
+      unreachable: 'Some data could not be fetched from the bucket; its names are missing.',
       limit: 'There are more names than the index holds; the oldest are left out.', bridge: 'No response from',
     },
   },
@@ -34,6 +35,7 @@ const text = texts({
     missing: {
       indexing: '이전 데이터를 색인하는 중입니다.', replaying: '서버가 방금 시작되어 일부 이름이 아직 없습니다.',
       damaged: '저장소 일부가 손상되어 그 안의 이름이 빠져 있습니다.', memory: '메모리가 부족해 모든 이름을 색인하지 못했습니다.',
+      unreachable: '버킷에서 일부 데이터를 가져오지 못해 그 안의 이름이 빠져 있습니다.',
       limit: '색인 한도를 넘어 오래된 이름이 빠져 있습니다.', bridge: '응답 없음:',
     },
   },

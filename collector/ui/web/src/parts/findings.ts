@@ -1,4 +1,5 @@
 // What the server found wrong in a range before anybody asked: faults in spans, new messages in logs, and deployments.
+import { isCut } from '../api/missing';
 import { signal as stated } from '@preact/signals';
 import { get, type Schemas } from '../api/client';
 import { present } from '../frame/file';
@@ -17,7 +18,7 @@ export const goingOn = stated<{ faults: number; time: number } | null>(null);
 
 export async function findings(range: Range, signal: AbortSignal): Promise<Findings> {
   const found = await get('/api/v1/findings', { ...asked(range), tz: zone() }, signal);
-  if (Math.abs(present() - range.end) < 60_000 && !found.cut_short) goingOn.value = { faults: found.faults.filter(({ until }) => until === null).length, time: present() };
+  if (Math.abs(present() - range.end) < 60_000 && !isCut(found.cut_short)) goingOn.value = { faults: found.faults.filter(({ until }) => until === null).length, time: present() };
   return found;
 }
 

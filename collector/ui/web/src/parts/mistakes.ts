@@ -9,6 +9,7 @@ const KOREAN: [english: string, korean: string][] = [
   ['log records have no duration; select them with a query such as took>500', '로그 레코드에는 소요 시간이 없습니다. took>500 같은 검색식으로 선택하세요'],
   ['slowest excludes other ways to select; put conditions into q', '가장 느린 스팬은 다른 선택 조건과 함께 쓸 수 없습니다. 조건은 검색식에 넣으세요'],
   // An incident file
+  ['this process is read-only; send changes and telemetry to a collector', '이 프로세스는 읽기 전용입니다. 변경과 텔레메트리는 컬렉터로 보내세요'],
   ['an incident file is read-only', '장애 파일은 읽기 전용입니다'],
   ['the incident cannot be saved: it takes too long; choose a shorter range, or raise collector.query.timeout', '시간이 너무 오래 걸려 저장하지 못했습니다. 구간을 줄이거나 collector.query.timeout을 늘리세요'],
   ['the incident cannot be saved: it needs too much memory; choose a shorter range, or raise collector.query.memory', '메모리가 부족해 저장하지 못했습니다. 구간을 줄이거나 collector.query.memory를 늘리세요'],
@@ -125,5 +126,11 @@ export function korean(message: string): string | null {
 
 /** What the server said, as the reader of this page understands it best. */
 export function said(message: string): string {
+  // The server adds this to "not found" while another collector is away.
+  const [, before, whose] = /^(.*?); (data of (?:collector|other collectors).*) may be missing$/.exec(message) ?? [];
+  if (language.value === 'ko' && before && whose) {
+    const names = [...whose.matchAll(/data of collector (\S+)/g)].map(([, name]) => name).join(', ');
+    return `${said(before)}. ${names ? `컬렉터 ${names}` : '다른 컬렉터'}의 데이터가 빠져 있을 수 있습니다`;
+  }
   return (language.value === 'ko' && korean(message)) || message;
 }

@@ -6,6 +6,7 @@ export interface Span {
   time: string;
   time_unix_nano: string;
   duration_nano: number;
+  id?: string;
   sequence: string;
   service?: string;
   name: string;

@@ -33,7 +33,7 @@ export function treeOf(spans: Span[]): Tree {
   const byId = new Map<string, Node>();
   for (const sent of spans) {
     // One that came without an id, or with one that means nothing, is told apart by its place in the store.
-    const span = sent.span_id ? sent : { ...sent, span_id: `#${sent.sequence}` };
+    const span = sent.span_id ? sent : { ...sent, span_id: `#${sent.id ?? sent.sequence}` };
     const start = Number(BigInt(span.time_unix_nano) - begun);
     byId.set(span.span_id, { span, start, end: start + Math.max(0, span.duration_nano), depth: 0, parent: null, children: [], below: 0, failure: null });
   }
