@@ -67,12 +67,8 @@ impl RulesReport {
     }
 }
 
-/// Reads a rule file. `interval` is for groups that set none.
-pub(crate) fn load(path: &Path, interval: Duration) -> RuleFile {
-    parse(path, read(path), interval)
-}
-
-fn parse(path: &Path, text: Result<String, String>, interval: Duration) -> RuleFile {
+/// Parses what [`read`] returned. `interval` is for groups that set none.
+pub(crate) fn parse(path: &Path, text: Result<String, String>, interval: Duration) -> RuleFile {
     let name = path.display().to_string();
     match text {
         Ok(text) => {
@@ -87,7 +83,7 @@ pub(crate) fn open(path: &Path) -> Result<std::fs::File, String> {
     std::fs::File::open(path).map_err(|error| cannot_read(path, &error))
 }
 
-fn read(path: &Path) -> Result<String, String> {
+pub(crate) fn read(path: &Path) -> Result<String, String> {
     if path.is_dir() {
         return Err(format!("this is a folder; name its files, such as {}", path.join("*.yml").display()));
     }

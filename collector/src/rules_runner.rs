@@ -2,17 +2,24 @@
 //!
 //! Always true: a change in the state of alerts is synced before its notification leaves. If the disk fails, the
 //! notification leaves anyway, because it may be the one about that disk.
+//!
+//! With a bucket, a [`Duty`] says which collector evaluates. It publishes the state before a notification leaves. The others
+//! show that state and save it, and the next one continues from it as after a restart.
 
+mod duty;
+mod published;
 mod saved;
 
 use crate::maintenance::StopFlag;
 use crate::rules_file;
 use api::{AlertNews, AlertReceivers, AlertSender, Chat, RuleBook, StoredRecords};
 use basics::{Clock, Disk, MemoryBudget, StateFile, TenantId, TenantName, error_chain};
+use duty::HandOver;
 use fleet_metrics::FleetMetrics;
 use ingest::{Ingest, TenantDirectory};
 use metric_store::MetricStore;
 use promql::{Answer, Engine, PromqlError, Query, Settings};
+use published::{FileText, Published};
 use query::QueryGuard;
 use rules::{ALERT_STATE_FORMAT, Alert, Asker, External, Records, RuleFile, RuleSet};
 use signals::RecordStore;
@@ -22,6 +29,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use tokio::sync::mpsc;
 
+pub(crate) use duty::{Duty, DutyResources};
 pub(crate) use saved::SavedRulesRunner;
 
 /// The file of alerts in the data directory.
@@ -36,6 +44,8 @@ const RULE_TIMEOUT: Duration = Duration::from_secs(30);
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Rule files share this part of the memory budget, which queries cannot take. Saved rules have half as much.
 const MEMORY_SHARE_OF_BUDGET: u64 = 8;
+/// How long an alert of the quickest group stays valid at a receiver.
+const PATIENCE_MIN: Duration = Duration::from_secs(240);
 /// Notifications waiting to be sent. Further ones are dropped and repeated a minute later.
 const NEWS_MAX: usize = 256;
 
@@ -94,6 +104,9 @@ pub(crate) struct RulesRunner {
     /// The last check found a change, which has not been read.
     is_changing: bool,
     check_files_at: Duration,
+    pub(crate) duty: Duty,
+    /// The texts of the files in effect, which may be another collector's, and their rules. Empty without a bucket.
+    texts: (Vec<FileText>, Vec<RuleFile>),
 }
 
 /// The stores and services that rules use.
@@ -182,6 +195,8 @@ impl RulesRunner {
             read: None,
             is_changing: false,
             check_files_at: Duration::ZERO,
+            duty: Duty::default(),
+            texts: Default::default(),
         };
         (runner, sender, saved)
     }
@@ -190,16 +205,48 @@ impl RulesRunner {
         self.rules = self.alert_file.restore(RuleSet::decode).unwrap_or_default();
         while !stop.wait(POLL_INTERVAL) {
             let now = self.evaluator.clock.monotonic();
-            if now >= self.check_files_at {
+            // During the replay, missing data would raise false alerts and resolve true ones.
+            let is_ready = !self.evaluator.ingest.is_replaying();
+            let has_work = !self.settings.files.is_empty() || (self.rules.has_state() && !self.duty.is_following());
+            if let Some(hand_over) = self.duty.poll(is_ready.then_some(has_work)) {
+                self.follow(&hand_over);
+            }
+            if now >= self.check_files_at && !self.duty.is_following() {
                 self.check_files_at = now + FILES_INTERVAL;
                 self.read_files(now);
                 self.register_tenant();
             }
-            // During the replay, missing data would raise false alerts and resolve true ones.
-            if !self.evaluator.ingest.is_replaying() {
+            if is_ready && self.duty.is_evaluating() {
                 self.evaluate(now, stop);
             }
+            if self.duty.is_publishing_due() && !stop.is_set() {
+                self.publish();
+            }
         }
+    }
+
+    /// Shows and saves the state of the collector that evaluates. The own files are read again when this one takes over.
+    fn follow(&mut self, hand_over: &HandOver) {
+        (self.read, self.check_files_at, self.first_sequence) = (None, Duration::ZERO, None);
+        let Some(Published { interval, files, mut tenants }) = Published::decode(&hand_over.bytes) else { return };
+        let none = || (self.settings.tenant.clone(), RuleSet::default(), Default::default());
+        let (tenant, mut rules, health) = tenants.pop().unwrap_or_else(none);
+        if files != self.texts.0 {
+            let parsed = parse_all(&files, interval);
+            self.texts = (files, parsed);
+        }
+        rules.replace(self.texts.1.clone(), &self.settings.external);
+        self.evaluator.send_ends(&self.settings.tenant, hand_over, &self.rules, &rules);
+        self.evaluator.book.set(&tenant, health.views_of(&rules));
+        let state = rules.encode();
+        if state != std::mem::replace(&mut self.rules, rules).encode() || self.alert_file.is_unsaved {
+            self.alert_file.save(&state);
+        }
+    }
+
+    fn publish(&mut self) {
+        let tenants = [(&self.settings.tenant, &self.rules)];
+        self.duty.publish(published::encode(self.settings.interval, &self.texts.0, &tenants));
     }
 
     /// Reloads the files when one has changed, appeared or disappeared.
@@ -223,7 +270,12 @@ impl RulesRunner {
         for folder in unlisted {
             tracing::error!(folder = %folder.display(), "a folder of rules cannot be listed; its rules stay in effect");
         }
-        let files: Vec<RuleFile> = paths.iter().map(|path| rules_file::load(path, self.settings.interval)).collect();
+        let texts: Vec<FileText> =
+            paths.iter().map(|path| (path.display().to_string(), rules_file::read(path))).collect();
+        let files = parse_all(&texts, self.settings.interval);
+        if self.duty.is_shared() {
+            self.texts = (texts, files.clone());
+        }
         for problem in files.iter().flat_map(|file| &file.problems) {
             let (at, message) = (&*problem.location, &*problem.message);
             if problem.is_warning {
@@ -239,10 +291,11 @@ impl RulesRunner {
         self.alert_file.is_unsaved |= self.rules.has_state();
         self.rules.replace(files, &self.settings.external);
         if let Some(first) = self.first_sequence.take() {
-            self.rules.count_arrivals_after(first.saturating_sub(1));
+            self.rules.count_arrivals_after(self.evaluator.logs.collector(), first.saturating_sub(1));
         }
+        self.duty.touch(&mut self.rules);
         self.due = vec![now; self.rules.groups().len()];
-        self.evaluator.book.set(self.rules.views());
+        self.evaluator.book.set(&self.settings.tenant, self.rules.views());
     }
 
     /// Rules also run for a tenant that has sent nothing: `absent` must fire, and saved alerts must end.
@@ -267,18 +320,29 @@ impl RulesRunner {
             while self.due[place] <= now {
                 self.due[place] += self.rules.groups()[place].interval;
             }
+            self.duty.touch(&mut self.rules);
             let evaluated = self.evaluator.evaluate(&mut self.rules, place, (&self.settings.tenant, tenant), stop);
             let Some((news, is_changed)) = evaluated else { break };
             if is_changed || self.alert_file.is_unsaved {
                 self.alert_file.save(&self.rules.encode());
             }
+            if !news.alerts.is_empty() && self.duty.is_shared() {
+                self.publish();
+                if !self.duty.confirm() {
+                    return;
+                }
+            }
             self.evaluator.send(news);
             has_run = true;
         }
         if has_run {
-            self.evaluator.book.set(self.rules.views());
+            self.evaluator.book.set(&self.settings.tenant, self.rules.views());
         }
     }
+}
+
+fn parse_all(texts: &[FileText], interval: Duration) -> Vec<RuleFile> {
+    texts.iter().map(|(path, text)| rules_file::parse(Path::new(path), text.clone(), interval)).collect()
 }
 
 impl Evaluator {
@@ -319,6 +383,13 @@ impl Evaluator {
         };
         let (alerts, external_url) = (evaluated.told.into_iter().map(labelled).collect(), self.external.url.clone());
         Some((AlertNews { alerts, patience: group.patience(), external_url }, evaluated.is_changed))
+    }
+
+    /// Ends the alerts of `own` that the collector with the rules `other` will never end.
+    fn send_ends(&self, tenant: &TenantName, hand_over: &HandOver, own: &RuleSet, other: &RuleSet) {
+        let mut alerts = hand_over.ends(own, other, self.clock.now().0.div_euclid(1_000_000));
+        alerts.iter_mut().for_each(|alert| alert.labels = self.book.sent_labels(tenant, &alert.labels));
+        self.send(AlertNews { alerts, patience: PATIENCE_MIN, external_url: self.external.url.clone() });
     }
 
     fn send(&self, news: AlertNews) {

@@ -5,12 +5,13 @@
 
 use crate::saved_rules::SavedRules;
 use crate::silences::{Silence, Silences};
-use crate::tenant_file::{self, Entry, tenant_named};
+use crate::tenant_file::{self, Entry, TenantEntries, tenant_named};
 use basics::{Clock, Disk, TenantName};
 use model::LabelSet;
 use rules::GroupView;
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Tells the alerts of tenants apart at their receivers.
@@ -22,10 +23,9 @@ type Groups = Vec<Arc<GroupView>>;
 
 /// The rules of all groups as they were after the last evaluation.
 pub struct RuleBook {
-    /// The tenant whose data the rule files cover: alerts reveal its labels and values.
-    tenant: TenantName,
     external_labels: LabelSet,
-    of_files: Mutex<Groups>,
+    /// With the tenant whose data the rule files cover: alerts reveal its labels and values.
+    of_files: Mutex<(TenantName, Groups)>,
     of_saved: Mutex<BTreeMap<TenantName, Groups>>,
     /// The silences of all tenants.
     pub silences: Arc<Silences>,
@@ -44,7 +44,22 @@ impl RuleBook {
     ) -> RuleBook {
         let (silences, saved) =
             (Arc::new(Silences::open(disk.clone(), dir, clock)), SavedRules::open(disk.clone(), dir));
-        RuleBook { tenant, external_labels, of_files: Mutex::default(), of_saved: Mutex::default(), silences, saved }
+        let of_files = Mutex::new((tenant, Groups::new()));
+        RuleBook { external_labels, of_files, of_saved: Mutex::default(), silences, saved }
+    }
+
+    /// The silences and the saved rules, for sharing them with other collectors.
+    pub fn entries(&self) -> [Arc<dyn TenantEntries>; 2] {
+        [self.silences.file.clone(), self.saved.0.clone()]
+    }
+
+    /// Says whether other collectors evaluate all rules. This one then copies no silences to Alertmanagers.
+    pub fn set_standby(&self, is_standby: bool) {
+        self.silences.is_copied_elsewhere.store(is_standby, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_standby(&self) -> bool {
+        self.silences.is_copied_elsewhere.load(Ordering::Relaxed)
     }
 
     /// Verifies those files without changing them. Gives the name of each, and its number of entries or its damage.
@@ -55,9 +70,10 @@ impl RuleBook {
         [of::<Silence>(disk, dir), of::<crate::saved_rules::SavedRule>(disk, dir)]
     }
 
-    /// Replaces the state of the rule files with the latest evaluation.
-    pub fn set(&self, groups: Vec<GroupView>) {
-        *self.of_files.lock().unwrap_or_else(PoisonError::into_inner) = groups.into_iter().map(Arc::new).collect();
+    /// Replaces the state of the rule files with the latest evaluation, which covered this tenant.
+    pub fn set(&self, tenant: &TenantName, groups: Vec<GroupView>) {
+        let new = (tenant.clone(), groups.into_iter().map(Arc::new).collect());
+        *self.of_files.lock().unwrap_or_else(PoisonError::into_inner) = new;
     }
 
     /// Like [`RuleBook::set`], for the saved rules of a tenant.
@@ -68,13 +84,13 @@ impl RuleBook {
 
     /// Whether the rule files are this tenant's.
     pub(crate) fn has_files(&self, tenant: &TenantName) -> bool {
-        *tenant == self.tenant
+        *tenant == self.of_files.lock().unwrap_or_else(PoisonError::into_inner).0
     }
 
     /// The groups of the rule files, if they are this tenant's.
     pub(crate) fn file_groups(&self, tenant: &TenantName) -> Groups {
-        let groups = || self.of_files.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        if self.has_files(tenant) { groups() } else { Groups::new() }
+        let (owner, groups) = &*self.of_files.lock().unwrap_or_else(PoisonError::into_inner);
+        if owner == tenant { groups.clone() } else { Groups::new() }
     }
 
     pub(crate) fn saved_groups(&self, tenant: &TenantName) -> Groups {

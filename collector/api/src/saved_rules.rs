@@ -83,6 +83,10 @@ impl Entry for SavedRule {
     const FORMAT: StateFormat =
         StateFormat { magic: *b"OTRRULES", version: 1, bytes_max: SAVED_RULES_BYTES_MAX, layout: StateLayout::Single };
 
+    fn name(&self) -> &str {
+        &self.name
+    }
+
     fn write(&self, out: &mut Vec<u8>) {
         let texts = [&self.name, self.signal.name(), &self.q, &self.service, &self.by];
         texts.into_iter().for_each(|text| put_text(out, text));
@@ -109,11 +113,11 @@ pub(crate) fn signal_named(name: &str) -> Option<Signal> {
 }
 
 /// The saved rules of all tenants.
-pub struct SavedRules(TenantFile<SavedRule>);
+pub struct SavedRules(pub(crate) Arc<TenantFile<SavedRule>>);
 
 impl SavedRules {
     pub(crate) fn open(disk: Arc<dyn Disk>, dir: &Path) -> SavedRules {
-        SavedRules(TenantFile::open(disk, dir))
+        SavedRules(Arc::new(TenantFile::open(disk, dir)))
     }
 
     /// The rules of each tenant that has some; `None` if the file is damaged.
@@ -135,7 +139,7 @@ impl SavedRules {
                 let message = format!("a tenant may save {SAVED_RULES_PER_TENANT_MAX} rules; remove one first");
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
-            own.push(rule);
+            own.push(rule.clone());
             Ok(())
         })
     }

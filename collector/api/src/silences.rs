@@ -26,6 +26,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -137,6 +138,10 @@ impl Entry for Silence {
     const FORMAT: StateFormat =
         StateFormat { magic: *b"OTRSILEN", version: 1, bytes_max: SILENCES_BYTES_MAX, layout: StateLayout::Single };
 
+    fn name(&self) -> &str {
+        &self.id
+    }
+
     fn write(&self, out: &mut Vec<u8>) {
         [&self.id, &self.by, &self.reason].into_iter().for_each(|text| put_text(out, text));
         out.extend([self.starts_ms.to_le_bytes(), self.ends_ms.to_le_bytes()].as_flattened());
@@ -170,21 +175,22 @@ impl Entry for Silence {
 
 /// The silences of all tenants, and those that were made in the Alertmanagers.
 pub struct Silences {
-    file: TenantFile<Silence>,
+    pub(crate) file: Arc<TenantFile<Silence>>,
     /// By the name of the Alertmanager that was asked. They stay while it does not answer, unless another one ends them.
     foreign: Mutex<BTreeMap<String, Arc<Vec<Silence>>>>,
     clock: Arc<dyn Clock>,
-    changed: watch::Sender<()>,
+    /// Another collector sends the alerts, and copies the silences to Alertmanagers.
+    pub(crate) is_copied_elsewhere: AtomicBool,
 }
 
 impl Silences {
     /// Reads the file in a data directory. If it is damaged, nothing is silenced.
     pub fn open(disk: Arc<dyn Disk>, dir: &Path, clock: Arc<dyn Clock>) -> Silences {
         Silences {
-            file: TenantFile::open(disk, dir),
+            file: Arc::new(TenantFile::open(disk, dir)),
             foreign: Mutex::default(),
             clock,
-            changed: watch::Sender::new(()),
+            is_copied_elsewhere: AtomicBool::new(false),
         }
     }
 
@@ -195,9 +201,9 @@ impl Silences {
     /// Saves a silence. Blocks for the disk.
     pub(crate) fn add(&self, tenant: &TenantName, silence: Silence) -> Result<(), ApiError> {
         let now_ms = self.now_ms();
-        self.change(tenant, |own| {
-            own.retain(|old| old.ends_ms > now_ms - millis(SILENCE_KEPT));
-            own.push(silence);
+        self.file.change(tenant, |own| {
+            own.retain(|old| old.ends_ms > now_ms - millis(SILENCE_KEPT) && old.id != silence.id);
+            own.push(silence.clone());
             let bytes: usize = own.iter().map(Silence::bytes).sum();
             let message = if own.iter().filter(|one| one.ends_ms > now_ms).count() > SILENCES_ACTIVE_MAX {
                 "this tenant has as many silences as it may have; end one first"
@@ -213,7 +219,7 @@ impl Silences {
     /// Ends a silence now, unless it has ended. Blocks for the disk.
     pub(crate) fn end(&self, tenant: &TenantName, id: &str) -> Result<(), ApiError> {
         let now_ms = self.now_ms();
-        self.change(tenant, |own| {
+        self.file.change(tenant, |own| {
             let silence = own.iter_mut().find(|silence| silence.id == id).ok_or_else(|| {
                 let message = "there is no such silence here; one that was made in an Alertmanager is ended there";
                 ApiError::new(ErrorClass::NotFound, message)
@@ -223,17 +229,9 @@ impl Silences {
         })
     }
 
-    fn change(
-        &self,
-        tenant: &TenantName,
-        alter: impl FnOnce(&mut Vec<Silence>) -> Result<(), ApiError>,
-    ) -> Result<(), ApiError> {
-        self.file.change(tenant, alter).map(|()| self.changed.send_replace(()))
-    }
-
     /// Signals each change of the tenants' silences.
     pub(crate) fn changes(&self) -> watch::Receiver<()> {
-        self.changed.subscribe()
+        self.file.changes()
     }
 
     pub(crate) fn set_foreign(&self, alertmanager: &str, silences: Vec<Silence>) {

@@ -2,7 +2,8 @@
 //!
 //! Always true:
 //! - a change is durable before it is acknowledged or visible, and the file is never half replaced;
-//! - a damaged file disables its entries but not start-up: it is left unchanged, and every call says what to do.
+//! - a damaged file disables its entries but not start-up: it is left unchanged, and every call says what to do;
+//! - with a bucket, a change is made there ([`SharedEntries`]), and the file is a copy for a start without the bucket.
 //!
 //! Start at [`TenantFile::change`].
 
@@ -16,16 +17,47 @@ use serde::de::DeserializeOwned;
 use service::Scope;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use tokio::sync::watch;
+
+/// The views, silences or saved rules of all tenants, as the bytes of their file.
+pub trait TenantEntries: Send + Sync {
+    /// The name of the file.
+    fn name(&self) -> &'static str;
+
+    /// Sends all further changes to `shared`.
+    fn share(&self, shared: Arc<dyn SharedEntries>);
+
+    /// The entries in `bytes`, and those of this collector that they lack. `None` when `bytes` are malformed.
+    fn merged_into(&self, bytes: Option<&[u8]>) -> Option<Vec<u8>>;
+
+    /// Replaces all entries. `None` when `bytes` are malformed.
+    fn follow(&self, bytes: &[u8]) -> Option<()>;
+}
+
+/// Computes new bytes from the newest ones; `None` changes nothing.
+pub type AlterEntries<'a> = dyn FnMut(&[u8]) -> Option<Vec<u8>> + 'a;
+
+/// Where several collectors keep one kind of [`TenantEntries`].
+pub trait SharedEntries: Send + Sync {
+    /// Saves what `alter` makes of the newest bytes, and lets `local` follow. Blocks. The error is for the caller of the API.
+    fn change(&self, local: &dyn TenantEntries, alter: &mut AlterEntries<'_>)
+    -> Result<(), (ErrorClass, &'static str)>;
+}
 
 /// What a file holds.
-pub(crate) trait Entry: Clone {
+pub(crate) trait Entry: Clone + Send + Sync {
     /// The name of the file in the data directory.
     const FILE: &str;
     /// Its `bytes_max` also limits the memory of all entries.
     const FORMAT: StateFormat;
     /// Whether the file begins with the number of its entries.
     const IS_COUNTED: bool = false;
+    /// Whether a tenant's entries are sorted by name.
+    const IS_SORTED: bool = false;
+
+    /// Tells it from the other entries of its tenant.
+    fn name(&self) -> &str;
 
     fn write(&self, out: &mut Vec<u8>);
 
@@ -45,6 +77,8 @@ pub(crate) struct TenantFile<T> {
     entries: Mutex<Result<Arc<Entries<T>>, String>>,
     /// Held during a write to serialize changes. Reads never wait for it.
     writing: Mutex<()>,
+    shared: OnceLock<Arc<dyn SharedEntries>>,
+    changed: watch::Sender<()>,
 }
 
 impl<T: Entry> TenantFile<T> {
@@ -54,7 +88,8 @@ impl<T: Entry> TenantFile<T> {
         if let Err(error) = &entries {
             tracing::error!(file = %path.display(), error, "a file cannot be read; its entries are not in effect");
         }
-        TenantFile { disk, path, entries: Mutex::new(entries), writing: Mutex::new(()) }
+        let (shared, changed) = (OnceLock::new(), watch::Sender::new(()));
+        TenantFile { disk, path, entries: Mutex::new(entries), writing: Mutex::new(()), shared, changed }
     }
 
     pub(crate) fn all(&self) -> Result<Arc<Entries<T>>, ApiError> {
@@ -69,36 +104,115 @@ impl<T: Entry> TenantFile<T> {
         Ok(self.all()?.get(tenant).cloned().unwrap_or_default())
     }
 
-    /// Changes the entries of a tenant, on disk first. Blocks for the disk.
+    /// Changes the entries of a tenant, durably first. Blocks for the disk or the bucket. `alter` runs again when another
+    /// collector has changed the entries meanwhile.
     pub(crate) fn change(
         &self,
         tenant: &TenantName,
-        alter: impl FnOnce(&mut Vec<T>) -> Result<(), ApiError>,
+        alter: impl Fn(&mut Vec<T>) -> Result<(), ApiError>,
     ) -> Result<(), ApiError> {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut all = (*self.all()?).clone();
-        let mut own = all.remove(tenant).map(Arc::unwrap_or_clone).unwrap_or_default();
-        let bytes_of = |entries: &[T]| entries.iter().map(T::bytes).sum::<usize>();
-        let bytes_before = bytes_of(&own);
-        alter(&mut own)?;
-        let has_grown = bytes_of(&own) > bytes_before;
-        all.extend((!own.is_empty()).then(|| (tenant.clone(), Arc::new(own))));
-        if has_grown && all.values().map(|entries| bytes_of(entries)).sum::<usize>() as u64 > T::FORMAT.bytes_max {
-            let message = format!("the file `{}`, which all tenants share, is full; remove some entries", T::FILE);
-            return Err(ApiError::new(ErrorClass::TooLarge, message));
+        if let Some(shared) = self.shared.get() {
+            let mut outcome = Ok(());
+            let saved = shared.change(self, &mut |bytes| {
+                let unreadable = || ApiError::new(ErrorClass::Corrupt, format!("the bucket has malformed {}", T::FILE));
+                let all = parse(bytes).ok_or_else(unreadable).and_then(|all| altered(all, tenant, &alter));
+                all.map(|all| render(&all)).map_err(|error| outcome = Err(error)).ok()
+            });
+            return saved.map_err(|(class, message)| ApiError::new(class, message)).and(outcome);
         }
+        let all = altered((*self.all()?).clone(), tenant, &alter)?;
         T::FORMAT.write(&*self.disk, &self.path, &[&render(&all)]).map_err(|error| {
             tracing::warn!(error = error_chain(&error), "a change could not be saved");
             let message = "the disk refused to save it; the log of the process says why. Try again";
             ApiError::new(ErrorClass::Unavailable, message)
         })?;
-        *self.lock() = Ok(Arc::new(all));
+        self.set(all);
         Ok(())
+    }
+
+    /// Signals each change.
+    pub(crate) fn changes(&self) -> watch::Receiver<()> {
+        self.changed.subscribe()
+    }
+
+    fn set(&self, all: Entries<T>) {
+        *self.lock() = Ok(Arc::new(all));
+        self.changed.send_replace(());
     }
 
     fn lock(&self) -> MutexGuard<'_, Result<Arc<Entries<T>>, String>> {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+impl<T: Entry> TenantEntries for TenantFile<T> {
+    fn name(&self) -> &'static str {
+        T::FILE
+    }
+
+    fn share(&self, shared: Arc<dyn SharedEntries>) {
+        self.shared.get_or_init(|| shared);
+    }
+
+    fn merged_into(&self, bytes: Option<&[u8]>) -> Option<Vec<u8>> {
+        let mut all = bytes.map_or(Some(Entries::<T>::new()), parse)?;
+        for (tenant, own) in self.all().unwrap_or_default().iter() {
+            let shared = Arc::make_mut(all.entry(tenant.clone()).or_default());
+            for entry in own.iter() {
+                match shared.iter().find(|other| other.name() == entry.name()) {
+                    None => shared.push(entry.clone()),
+                    Some(other) if bytes_of(other) == bytes_of(entry) => {}
+                    Some(_) => tracing::warn!(
+                        file = T::FILE,
+                        %tenant,
+                        name = entry.name(),
+                        "the bucket has another entry of this name, which replaces that of this collector"
+                    ),
+                }
+            }
+            if T::IS_SORTED {
+                shared.sort_by(|one, other| one.name().cmp(other.name()));
+            }
+        }
+        Some(render(&all))
+    }
+
+    fn follow(&self, bytes: &[u8]) -> Option<()> {
+        if self.all().is_ok_and(|all| render(&all) == bytes) {
+            return Some(());
+        }
+        self.set(parse(bytes)?);
+        if let Err(error) = T::FORMAT.write(&*self.disk, &self.path, &[bytes]) {
+            tracing::warn!(error = error_chain(&error), "cannot save the local copy of a change; the bucket has it");
+        }
+        Some(())
+    }
+}
+
+fn bytes_of<T: Entry>(entry: &T) -> Vec<u8> {
+    let mut out = Vec::new();
+    entry.write(&mut out);
+    out
+}
+
+/// All entries after a change of one tenant's.
+fn altered<T: Entry>(
+    mut all: Entries<T>,
+    tenant: &TenantName,
+    alter: &dyn Fn(&mut Vec<T>) -> Result<(), ApiError>,
+) -> Result<Entries<T>, ApiError> {
+    let mut own = all.remove(tenant).map(Arc::unwrap_or_clone).unwrap_or_default();
+    let size_of = |entries: &[T]| entries.iter().map(T::bytes).sum::<usize>();
+    let bytes_before = size_of(&own);
+    alter(&mut own)?;
+    let has_grown = size_of(&own) > bytes_before;
+    all.extend((!own.is_empty()).then(|| (tenant.clone(), Arc::new(own))));
+    if has_grown && all.values().map(|entries| size_of(entries)).sum::<usize>() as u64 > T::FORMAT.bytes_max {
+        let message = format!("the file `{}`, which all tenants share, is full; remove some entries", T::FILE);
+        return Err(ApiError::new(ErrorClass::TooLarge, message));
+    }
+    Ok(all)
 }
 
 /// Reads the file in a data directory. The error leaves the path out, since callers of the API see it.

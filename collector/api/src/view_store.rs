@@ -7,7 +7,7 @@
 
 use crate::error::ApiError;
 use crate::limits::{VIEW_NAME_CHARS_MAX, VIEW_PATH_BYTES_MAX, VIEWS_BYTES_MAX, VIEWS_PER_TENANT_MAX};
-use crate::tenant_file::{Entry, TenantFile, put_text};
+use crate::tenant_file::{Entry, TenantEntries, TenantFile, put_text};
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName};
 use std::path::Path;
 use std::sync::Arc;
@@ -64,6 +64,11 @@ impl Entry for View {
     const FORMAT: StateFormat =
         StateFormat { magic: *b"OTRVIEWS", version: 2, bytes_max: VIEWS_BYTES_MAX as u64, layout: StateLayout::Single };
     const IS_COUNTED: bool = true;
+    const IS_SORTED: bool = true;
+
+    fn name(&self) -> &str {
+        self.0.as_str()
+    }
 
     fn write(&self, out: &mut Vec<u8>) {
         put_text(out, self.0.as_str());
@@ -93,12 +98,17 @@ pub(crate) enum ViewError {
 }
 
 /// The saved views of a data directory.
-pub struct ViewStore(TenantFile<View>);
+pub struct ViewStore(Arc<TenantFile<View>>);
 
 impl ViewStore {
     /// Reads `dir/views`. A missing file means that nothing was saved.
     pub fn open(disk: Arc<dyn Disk>, dir: &Path) -> ViewStore {
-        ViewStore(TenantFile::open(disk, dir))
+        ViewStore(Arc::new(TenantFile::open(disk, dir)))
+    }
+
+    /// The views, for sharing them with other collectors.
+    pub fn entries(&self) -> Arc<dyn TenantEntries> {
+        self.0.clone()
     }
 
     /// The views of a tenant, sorted by name.
@@ -121,7 +131,7 @@ impl ViewStore {
                     format!("{VIEWS_PER_TENANT_MAX} views are saved, the most a tenant can have; delete one first");
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
-            views.insert(place, view);
+            views.insert(place, view.clone());
             Ok(())
         })
     }

@@ -94,13 +94,20 @@ impl RuleSet {
         self.groups.iter().flat_map(Group::alerts).count()
     }
 
-    /// Lets search rules without a saved state count the late records after this sequence, which arrive before their
+    /// Lets search rules without a saved state count the late records after this sequence of a collector, which arrive before their
     /// first evaluation.
-    pub fn count_arrivals_after(&mut self, sequence: u64) {
+    pub fn count_arrivals_after(&mut self, collector: model::CollectorId, sequence: u64) {
         for state in self.groups.iter_mut().flat_map(|group| &mut group.rules) {
             if state.rule.search().is_some() && state.history.arrivals.0.is_empty() {
-                state.history.arrivals.0.push_back((0, sequence));
+                state.history.arrivals.0.push_back((0, [(collector, sequence)].into()));
             }
+        }
+    }
+
+    /// Keeps alerts whose series are missing until this time, because data is known to be missing.
+    pub fn keep_alerts_until(&mut self, time_ms: i64) {
+        for group in self.groups.iter_mut().filter(|group| !group.is_removed) {
+            group.rules.iter_mut().for_each(|state| state.history.extend_grace(time_ms));
         }
     }
 

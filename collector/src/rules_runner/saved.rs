@@ -5,7 +5,9 @@
 //!   into the search, into reading its changed rules or into saving its alerts;
 //! - a change in the state of alerts is synced before its notification leaves, as for the rule files.
 
-use super::{AlertFile, Evaluator, POLL_INTERVAL};
+use super::duty::HandOver;
+use super::published::{self, Health, Published};
+use super::{AlertFile, Duty, Evaluator, POLL_INTERVAL};
 use crate::maintenance::StopFlag;
 use api::{SAVED_RULES_FILE, SavedRule, put_text, tenant_named};
 use basics::{ByteReader, StateFormat, TenantName};
@@ -36,13 +38,18 @@ pub(crate) struct SavedRulesRunner {
     interval: Duration,
     tenants: BTreeMap<TenantName, TenantRules>,
     save_at: Duration,
+    pub(crate) duty: Duty,
 }
 
 #[derive(Default)]
 struct TenantRules {
     /// What `rules` were made from; `None` while they are as the previous run left them.
     source: Option<Arc<Vec<SavedRule>>>,
+    /// `source`, parsed. It is kept only with a bucket, where each new state of another collector needs it.
+    parsed: Option<RuleFile>,
     rules: RuleSet,
+    /// What another collector said about `rules`.
+    health: Health,
     /// When each group is evaluated next.
     due: Vec<Duration>,
 }
@@ -77,7 +84,8 @@ impl Rests {
 
 impl SavedRulesRunner {
     pub(super) fn new(evaluator: Evaluator, file: AlertFile, interval: Duration) -> SavedRulesRunner {
-        SavedRulesRunner { evaluator, file, interval, tenants: BTreeMap::new(), save_at: Duration::ZERO }
+        let (tenants, duty) = (BTreeMap::new(), Duty::default());
+        SavedRulesRunner { evaluator, file, interval, tenants, save_at: Duration::ZERO, duty }
     }
 
     pub(crate) fn run(mut self, stop: &StopFlag) {
@@ -86,6 +94,10 @@ impl SavedRulesRunner {
         while !stop.wait(pause) {
             // While the file of saved rules is damaged, nothing is evaluated and their saved alerts stay as they are.
             let Some(all) = self.evaluator.book.saved.all() else { continue };
+            let has_work = !all.is_empty() || self.tenants.values().any(|tenant| tenant.rules.has_state());
+            if let Some(hand_over) = self.duty.poll((!self.evaluator.ingest.is_replaying()).then_some(has_work)) {
+                self.follow(&hand_over);
+            }
             for name in all.keys() {
                 self.tenants.entry(name.clone()).or_default();
             }
@@ -101,7 +113,35 @@ impl SavedRulesRunner {
             if self.file.is_unsaved && clock.monotonic() >= self.save_at && !stop.is_set() {
                 self.save();
             }
+            if self.duty.is_publishing_due() && !stop.is_set() {
+                self.publish();
+            }
         }
+    }
+
+    /// Shows and saves the state of the collector that evaluates.
+    fn follow(&mut self, hand_over: &HandOver) {
+        let Some(published) = Published::decode(&hand_over.bytes) else { return };
+        let mut states: BTreeMap<_, _> =
+            published.tenants.into_iter().map(|(name, rules, health)| (name, (rules, health))).collect();
+        states.keys().for_each(|name| _ = self.tenants.entry(name.clone()).or_default());
+        let Evaluator { book, external, clock, .. } = &self.evaluator;
+        for (name, tenant) in &mut self.tenants {
+            let (mut rules, health) = states.remove(name).unwrap_or_default();
+            if let Some(file) = &tenant.parsed {
+                rules.replace(vec![file.clone()], external);
+                tenant.due = vec![clock.monotonic(); rules.groups().len()];
+                book.set_saved(name, health.views_of(&rules));
+            }
+            self.evaluator.send_ends(name, hand_over, &tenant.rules, &rules);
+            self.file.is_unsaved |= rules.encode() != tenant.rules.encode();
+            (tenant.rules, tenant.health) = (rules, health);
+        }
+    }
+
+    fn publish(&mut self) {
+        let tenants: Vec<_> = self.tenants.iter().map(|(name, tenant)| (name, &tenant.rules)).collect();
+        self.duty.publish(published::encode(self.interval, &[], &tenants));
     }
 
     /// Puts a tenant's rules in effect if they have changed.
@@ -114,15 +154,17 @@ impl SavedRulesRunner {
         }
         let file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file_of(&source), self.interval);
         self.file.is_unsaved |= tenant.rules.has_state();
+        tenant.parsed = self.duty.is_shared().then(|| file.clone());
         tenant.rules.replace(vec![file], external);
+        self.duty.touch(&mut tenant.rules);
         (tenant.source, tenant.due) = (Some(source), vec![clock.monotonic(); tenant.rules.groups().len()]);
-        book.set_saved(name, tenant.rules.views());
+        book.set_saved(name, std::mem::take(&mut tenant.health).views_of(&tenant.rules));
     }
 
     /// Evaluates a tenant's most overdue rule, if one is due. Returns when its next one is due.
     fn evaluate(&mut self, name: &TenantName, stop: &StopFlag) -> Option<Duration> {
         let (evaluator, now) = (&self.evaluator, self.evaluator.clock.monotonic());
-        if evaluator.ingest.is_replaying() || stop.is_set() {
+        if evaluator.ingest.is_replaying() || stop.is_set() || !self.duty.is_evaluating() {
             return None;
         }
         // A tenant that has never sent anything has no matches.
@@ -132,12 +174,19 @@ impl SavedRulesRunner {
             return Some(due);
         }
         tenant.due[place] = now + tenant.rules.groups()[place].interval;
+        self.duty.touch(&mut tenant.rules);
         let (news, is_changed) = evaluator.evaluate(&mut tenant.rules, place, (name, id), stop)?;
         evaluator.book.set_saved(name, tenant.rules.views());
         let next = tenant.due.iter().copied().min();
         self.file.is_unsaved |= is_changed;
         if self.file.is_unsaved && !news.alerts.is_empty() {
             self.save();
+        }
+        if !news.alerts.is_empty() && self.duty.is_shared() {
+            self.publish();
+            if !self.duty.confirm() {
+                return next;
+            }
         }
         self.evaluator.send(news);
         next

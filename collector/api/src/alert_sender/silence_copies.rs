@@ -18,6 +18,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// From one round to the next, unless a silence changes.
@@ -163,6 +164,9 @@ impl Receiver {
     /// The inner error is the first refusal of a single copy.
     async fn copy_once(&self, silences: &Arc<Silences>, wait: Duration) -> Result<Result<(), String>, String> {
         let mut plan = self.compare(silences).await?;
+        if silences.is_copied_elsewhere.load(Ordering::Relaxed) {
+            return Ok(Ok(()));
+        }
         if !plan.create.is_empty() && !wait.is_zero() {
             tokio::time::sleep(wait).await;
             plan = self.compare(silences).await?;

@@ -11,7 +11,7 @@ fn book() -> RuleBook {
 #[test]
 fn rules_about_one_tenant_are_shown_to_no_other() {
     let (book, group) = (book(), Group::new("all".to_owned(), "f".to_owned(), Duration::from_secs(60), Vec::new()));
-    book.set(vec![group.view()]);
+    book.set(&"shop".parse().unwrap(), vec![group.view()]);
     book.set_saved(&"bank".parse().unwrap(), vec![group.view(), group.view()]);
     assert_eq!(["shop", "bank", "stranger"].map(|name| book.groups(&name.parse().unwrap()).len()), [1, 2, 0]);
 }

@@ -1,0 +1,198 @@
+//! A small document that every collector may read and change: `shared/DOCUMENT/N`, of which the highest N counts.
+//!
+//! Always true:
+//! - a change creates the next number, so of two concurrent changes one fails and is made again on the other's result;
+//! - a version is deleted only when one that is [`VERSIONS_KEPT`] higher has existed for minutes. A process that slept
+//!   may find its next number free again. Therefore the folder is listed now and then and after a change, and a version
+//!   that far below the highest does not count. A list may lack the objects of the last minutes without harm.
+//!
+//! Start at [`Document::refresh`] and [`Document::try_write`]. A [`Lease`] is such a document.
+
+mod lease;
+
+pub use lease::{Lease, LeaseKeeper, Need, Role};
+
+use crate::format::{FormatError, frame};
+use crate::keys::number_of;
+use crate::limits::OBJECT_BYTES_MAX;
+use basics::{Clock, Timestamp, carry_on};
+use bucket::{Bucket, BucketError, Created, Key};
+use bytes::Bytes;
+use std::sync::Arc;
+use std::time::Duration;
+
+const MAGIC: [u8; 8] = *b"ORBUCDOC";
+/// The random bytes before the content, by which a writer recognises its own object.
+const NONCE_BYTES: usize = 16;
+/// So many of the newest versions are never deleted.
+const VERSIONS_KEPT: u64 = 16;
+/// The folder is listed at this interval.
+const LIST_INTERVAL: Duration = Duration::from_secs(30);
+/// The age of a version at which those far below it are deleted.
+const DELETE_AFTER: Duration = Duration::from_secs(300);
+/// Numbers stay below this, so that adding to them cannot overflow.
+const NUMBER_END: u64 = 1 << 62;
+
+const _: () = assert!(LIST_INTERVAL.as_secs() * 10 <= DELETE_AFTER.as_secs());
+
+/// Why a document cannot be read or changed.
+#[derive(Debug, thiserror::Error)]
+pub enum SharedError {
+    /// A request failed.
+    #[error(transparent)]
+    Bucket(#[from] BucketError),
+    /// A newer program wrote the document.
+    #[error("cannot read {0}: {1}")]
+    Format(Key, FormatError),
+}
+
+/// One process's view of a document.
+pub struct Document {
+    bucket: Bucket,
+    folder: Key,
+    clock: Arc<dyn Clock>,
+    number: u64,
+    content: Option<Bytes>,
+    /// When the last list was requested, by both clocks: the monotonic one stands still while a machine is suspended.
+    listed_at: Option<(Duration, Timestamp)>,
+    listed: Vec<u64>,
+    /// A number, and a time at which it existed.
+    aged: Option<(u64, Duration)>,
+}
+
+/// How a write makes sure that its number was not used and deleted before.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Proof {
+    /// By a list.
+    List,
+    /// By a list only if a clock shows that this process slept. For writes that are repeated anyway.
+    Clocks,
+}
+
+impl Document {
+    /// A document of which nothing is known yet.
+    pub fn new(bucket: Bucket, name: &str, clock: Arc<dyn Clock>) -> Document {
+        let folder = Key::join(&["shared", name]).expect("the names of documents are ours");
+        Document { bucket, folder, clock, number: 0, content: None, listed_at: None, listed: Vec::new(), aged: None }
+    }
+
+    /// The newest version that is known; 0 for none.
+    pub fn number(&self) -> u64 {
+        self.number
+    }
+
+    /// Its content. That of a damaged version is the content of the one before.
+    pub fn content(&self) -> Option<&Bytes> {
+        self.content.as_ref()
+    }
+
+    /// Reads the versions that others have written. Usually this is one request.
+    pub async fn refresh(&mut self) -> Result<(), SharedError> {
+        if self.is_list_due() {
+            self.list().await?;
+        }
+        if self.listed.last().is_some_and(|newest| *newest > self.number) {
+            self.jump().await?;
+        }
+        for _ in 0..4 * VERSIONS_KEPT {
+            let Some(object) = self.bucket.get(&self.key(self.number + 1), OBJECT_BYTES_MAX).await? else { break };
+            self.accept(self.number + 1, &object)?;
+        }
+        Ok(())
+    }
+
+    /// Makes `content` the successor of the known version. False when another was first: refresh, and try again.
+    ///
+    /// # Errors
+    /// The change may have been made all the same.
+    pub async fn try_write(&mut self, content: Bytes, proof: Proof) -> Result<bool, SharedError> {
+        let (number, mut nonce) = (self.number + 1, [0; NONCE_BYTES]);
+        service::fill_random(&mut nonce);
+        let object = frame::wrap(MAGIC, &[&nonce[..], &content].concat());
+        if self.bucket.create(&self.key(number), object).await? != Created::Yes {
+            return Ok(false);
+        }
+        if self.is_list_due() {
+            self.list().await?;
+        } else if proof == Proof::List {
+            carry_on(self.list().await, "both clocks say that this process has not slept");
+        }
+        if self.listed.last().is_some_and(|newest| *newest >= number + VERSIONS_KEPT) {
+            return Ok(false);
+        }
+        (self.number, self.content) = (number, Some(content));
+        self.delete_old().await;
+        Ok(true)
+    }
+
+    fn key(&self, number: u64) -> Key {
+        self.folder.child(&format!("{number:016x}")).expect("digits are a valid piece")
+    }
+
+    fn is_list_due(&self) -> bool {
+        self.listed_at.is_none_or(|(monotonic, time)| {
+            self.clock.monotonic() >= monotonic + LIST_INTERVAL
+                || self.clock.now().saturating_sub(LIST_INTERVAL) >= time
+        })
+    }
+
+    async fn list(&mut self) -> Result<(), SharedError> {
+        let begun = (self.clock.monotonic(), self.clock.now());
+        let found = self.bucket.list(&self.folder).await?;
+        let numbers = found.iter().filter_map(|object| number_of(&object.name));
+        let listed: Vec<u64> = numbers.filter(|number| *number < NUMBER_END).collect();
+        let is_ahead = listed.last().copied().unwrap_or(0) < self.number;
+        if is_ahead && self.bucket.get(&self.key(self.number), OBJECT_BYTES_MAX).await?.is_none() {
+            tracing::warn!(document = %self.folder, "a shared document has vanished from the bucket; it starts over");
+            (self.number, self.content, self.aged) = (0, None, None);
+        }
+        self.aged = self.aged.or(listed.last().map(|newest| (*newest, self.clock.monotonic())));
+        (self.listed, self.listed_at) = (listed, Some(begun));
+        Ok(())
+    }
+
+    /// Reads the newest intact version among those that were listed.
+    async fn jump(&mut self) -> Result<(), SharedError> {
+        let newer: Vec<u64> = self.listed.iter().rev().copied().take_while(|number| *number > self.number).collect();
+        let mut newest = None;
+        for number in newer {
+            let Some(object) = self.bucket.get(&self.key(number), OBJECT_BYTES_MAX).await? else { continue };
+            newest = newest.or(Some(number));
+            if let Some(content) = self.open(number, &object)? {
+                self.content = Some(content);
+                break;
+            }
+        }
+        self.number = newest.unwrap_or(self.number);
+        Ok(())
+    }
+
+    fn accept(&mut self, number: u64, object: &[u8]) -> Result<(), SharedError> {
+        self.content = self.open(number, object)?.or(self.content.take());
+        self.number = number;
+        Ok(())
+    }
+
+    /// `None` for a damaged version.
+    fn open(&self, number: u64, object: &[u8]) -> Result<Option<Bytes>, SharedError> {
+        match frame::open(MAGIC, object) {
+            Ok(plain) => Ok((plain.len() >= NONCE_BYTES).then(|| plain.slice(NONCE_BYTES..))),
+            Err(error @ FormatError::OtherVersion(_)) => Err(SharedError::Format(self.key(number), error)),
+            Err(error) => {
+                tracing::error!(key = %self.key(number), %error, "a shared document is damaged; its last change is lost");
+                Ok(None)
+            }
+        }
+    }
+
+    async fn delete_old(&mut self) {
+        let now = self.clock.monotonic();
+        let Some((aged, _)) = self.aged.take_if(|(_, at)| now >= *at + DELETE_AFTER) else { return };
+        let old = self.listed.iter().filter(|number| **number + VERSIONS_KEPT <= aged);
+        let keys: Vec<Key> = old.map(|number| self.key(*number)).collect();
+        carry_on(self.bucket.delete(&keys).await, "they are listed and deleted later");
+    }
+}
+
+#[cfg(test)]
+mod tests;

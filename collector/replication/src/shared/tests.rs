@@ -1,0 +1,157 @@
+use super::lease::EXPIRY;
+use super::*;
+use bucket::BucketSettings;
+use model::CollectorId;
+use std::sync::atomic::{AtomicU64, Ordering};
+use testkit::s3::{Lie, LyingBucket, Requests};
+
+#[derive(Default)]
+struct Seconds(AtomicU64);
+
+impl Clock for Seconds {
+    fn now(&self) -> Timestamp {
+        Timestamp(i64::try_from(self.monotonic().as_nanos()).unwrap())
+    }
+
+    fn monotonic(&self) -> Duration {
+        Duration::from_secs(self.0.load(Ordering::Relaxed))
+    }
+}
+
+impl Seconds {
+    fn pass(&self, time: Duration) {
+        self.0.fetch_add(time.as_secs(), Ordering::Relaxed);
+    }
+}
+
+fn document(store: &LyingBucket, client: &str, clock: &Arc<Seconds>) -> Document {
+    let settings = BucketSettings::at(&store.url(), &store.endpoint()).unwrap();
+    Document::new(Bucket::open(&settings, &store.variables(client)).unwrap(), "d", clock.clone())
+}
+
+fn read(document: &mut Document) -> Bytes {
+    document.bucket.clone().wait(document.refresh()).unwrap();
+    document.content().cloned().unwrap_or_default()
+}
+
+fn try_write(document: &mut Document, content: Bytes) -> bool {
+    document.bucket.clone().wait(document.try_write(content, Proof::List)).unwrap()
+}
+
+fn append(document: &mut Document, byte: u8) {
+    loop {
+        let content = [&read(document)[..], &[byte]].concat();
+        if try_write(document, content.into()) {
+            break;
+        }
+    }
+}
+
+#[test]
+fn concurrent_changes_are_each_made_once_while_the_bucket_lies() {
+    let (store, clock) = (LyingBucket::start(), Arc::default());
+    store.lie(Lie::StaleLists);
+    store.lie_to(Requests::of("a").method("PUT"), Lie::LoseReply);
+    store.lie_to(Requests::of("b").method("PUT"), Lie::Twice);
+    std::thread::scope(|threads| {
+        for (client, first) in [("a", 0), ("b", 10), ("c", 20)] {
+            let mut document = document(&store, client, &clock);
+            threads.spawn(move || (first..first + 10).for_each(|byte| append(&mut document, byte)));
+        }
+    });
+    let mut found = read(&mut document(&store, "reader", &clock)).to_vec();
+    found.sort_unstable();
+    assert_eq!(found, (0..30).collect::<Vec<u8>>());
+}
+
+#[test]
+fn a_writer_that_slept_does_not_trust_a_number_that_was_deleted() {
+    let (store, clock, stopped) = (LyingBucket::start(), Arc::<Seconds>::default(), Arc::default());
+    let (mut busy, mut sleeper) = (document(&store, "a", &clock), document(&store, "b", &stopped));
+    let mut reader = document(&store, "c", &clock);
+    append(&mut sleeper, 0);
+    read(&mut reader);
+    for byte in 1..=40 {
+        clock.pass(DELETE_AFTER / 4);
+        append(&mut busy, byte);
+    }
+    assert!(store.keys("").len() < 30 && store.object("shared/d/0000000000000002").is_none());
+    assert!(!try_write(&mut sleeper, Bytes::from_static(&[0, 41])));
+    append(&mut sleeper, 41);
+    assert_eq!(read(&mut reader), (0..=41).collect::<Vec<u8>>());
+}
+
+#[test]
+fn a_damaged_version_costs_its_change_and_an_emptied_bucket_starts_over() {
+    let (store, clock) = (LyingBucket::start(), Arc::<Seconds>::default());
+    let mut writer = document(&store, "a", &clock);
+    [1, 2].into_iter().for_each(|byte| append(&mut writer, byte));
+    store.put("shared/d/0000000000000002", b"rot");
+    append(&mut document(&store, "b", &clock), 3);
+    assert_eq!(read(&mut writer), [1, 3][..]);
+    store.keys("").iter().for_each(|key| assert!(store.remove(key)));
+    clock.pass(LIST_INTERVAL);
+    assert_eq!((read(&mut writer).len(), writer.number()), (0, 0));
+}
+
+struct Contender(Lease, LeaseKeeper, Bucket);
+
+impl Contender {
+    fn new(store: &LyingBucket, id: u32, rank: u8, clock: &Arc<Seconds>) -> Contender {
+        let document = document(store, &id.to_string(), clock);
+        let bucket = document.bucket.clone();
+        let (lease, keeper) = Lease::new(document, CollectorId(id));
+        lease.set_need(Need::Rank(rank));
+        Contender(lease, keeper, bucket)
+    }
+
+    fn step(&mut self) -> (Role, Option<Bytes>) {
+        self.2.wait(self.1.step());
+        self.0.poll()
+    }
+}
+
+#[test]
+fn a_lease_stays_while_it_is_renewed_and_passes_on_with_its_state_when_it_is_not() {
+    let (store, clock) = (LyingBucket::start(), Arc::<Seconds>::default());
+    let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
+    assert_eq!(a.step(), (Role::Holder, None));
+    a.0.publish("of a".into());
+    for _ in 0..4 {
+        clock.pass(EXPIRY / 2);
+        assert_eq!([a.step(), b.step()], [(Role::Holder, None), (Role::Follower, Some("of a".into()))]);
+    }
+    clock.pass(EXPIRY);
+    assert_eq!(b.step(), (Role::Holder, None));
+    a.0.publish("stale".into());
+    assert_eq!(a.step(), (Role::Follower, Some("of a".into())));
+    assert!(!a.0.confirm());
+}
+
+#[test]
+fn a_stop_a_restart_and_a_higher_rank_do_not_wait_for_the_expiry() {
+    let (store, clock) = (LyingBucket::start(), Arc::<Seconds>::default());
+    let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
+    a.step();
+    a.0.publish("last".into());
+    let Contender(lease, keeper, bucket) = a;
+    drop(lease);
+    bucket.wait(keeper.run());
+    assert_eq!(b.step(), (Role::Holder, Some("last".into())));
+    assert_eq!(Contender::new(&store, 2, 0, &clock).step(), (Role::Holder, None));
+    assert_eq!(Contender::new(&store, 3, 0, &clock).step().0, Role::Follower);
+    assert_eq!(Contender::new(&store, 4, 1, &clock).step().0, Role::Holder);
+}
+
+#[test]
+fn all_do_the_job_while_the_bucket_is_away_and_the_holder_alone_afterwards() {
+    let (store, clock) = (LyingBucket::start(), Arc::<Seconds>::default());
+    let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
+    assert_eq!([a.step().0, b.step().0], [Role::Holder, Role::Follower]);
+    store.lie(Lie::Refuse(403, "AccessDenied"));
+    assert_eq!([a.step().0, b.step().0], [Role::CutOff, Role::Follower]);
+    clock.pass(EXPIRY);
+    assert_eq!([a.step().0, b.step().0], [Role::CutOff, Role::CutOff]);
+    store.stop_lying();
+    assert_eq!([b.step().0, a.step().0, b.step().0], [Role::CutOff, Role::Holder, Role::Follower]);
+}
