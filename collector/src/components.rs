@@ -105,6 +105,10 @@ pub(crate) struct Components {
     /// The forwarding routes, one per destination and signal.
     pub(crate) forwarded: Vec<Arc<ForwardRoute>>,
     pub(crate) alert_receivers: AlertReceivers,
+    pub(crate) book: Arc<RuleBook>,
+    pub(crate) views: Arc<ViewStore>,
+    /// What answers lack of other collectors.
+    pub(crate) missing: Arc<parts::MissingData>,
 }
 
 impl Components {
@@ -143,6 +147,8 @@ pub(crate) struct Workers {
     /// The threads that evaluate rules, and the task that sends alerts.
     pub(crate) rules: (RulesRunner, AlertSender, SavedRulesRunner),
     pub(crate) forwarders: Vec<Forwarder>,
+    /// Only with a bucket.
+    pub(crate) sharing: Option<crate::bucket::share::Sharing>,
 }
 
 /// Reads and verifies all stores of a data directory without changing anything. The directory must not be in use. A
@@ -263,15 +269,17 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let external_url = settings.rules.external.url.clone();
     let rules = RulesRunner::new(settings.rules, places, book.clone());
     let alert_receivers = rules.1.receivers();
+    let missing = Arc::new(parts::MissingData::default());
     let state = ApiState::new(logs.for_api(), spans.for_api(), clock, &budget, query_settings);
     let api = Api::new(
         state
             .with_backup(backup)
-            .with_views(views)
+            .with_views(views.clone())
+            .with_missing(missing.clone())
             .with_external_url(&external_url)
             .with_metrics(metrics.fleet.clone())
             .with_series(metrics.history.clone(), metrics.ingest.clone())
-            .with_rules(book, alert_receivers.clone()),
+            .with_rules(book.clone(), alert_receivers.clone()),
         crate::openapi_document,
     );
     let workers = Workers {
@@ -283,8 +291,9 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         merger,
         rules,
         forwarders,
+        sharing: None,
     };
-    Ok((Components { log, logs, spans, metrics, otlp, api, forwarded, alert_receivers }, workers))
+    Ok((Components { log, logs, spans, metrics, otlp, api, forwarded, alert_receivers, book, views, missing }, workers))
 }
 
 /// Fails if the data directory has a write-ahead log for each signal. A new log beside those would leave out what they hold.

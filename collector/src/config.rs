@@ -1,6 +1,7 @@
 //! The section `collector` of the configuration file.
 
 mod bridges;
+mod bucket;
 mod chats;
 mod forward;
 mod mask;
@@ -8,6 +9,7 @@ mod quotas;
 mod retention;
 mod rules;
 
+pub use self::bucket::BucketConfig;
 pub use bridges::{BridgeConfig, BridgesConfig, LocalBridges};
 pub use chats::ChatConfig;
 pub(crate) use forward::ForwardSettings;
@@ -46,6 +48,8 @@ const SEGMENT_STEP_BYTES: u64 = 4 * KIB;
 pub struct CollectorConfig {
     /// The cache-proxies and queue-bridges that the pages Caches and Queues show. Those that run in this process need no entry.
     pub bridges: BridgesConfig,
+    /// An object store that keeps a copy of all data, and through which several collectors answer as one.
+    pub bucket: Option<BucketConfig>,
     /// Other OTLP endpoints that get a copy of incoming telemetry: a central Outrigger, a Collector, or a distributed
     /// store.
     pub forward: Vec<ForwardConfig>,
@@ -278,6 +282,7 @@ impl CollectorConfig {
             check.refuse(&[&format!("collector.metrics.resource_labels[{index}]")], message, allowed);
         }
         self.bridges.check(check);
+        self.bucket.iter().for_each(|bucket| bucket.check(check));
         self.sign_in.check(check);
         self.quotas.check(check);
         self.mask.check(check);

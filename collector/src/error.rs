@@ -61,6 +61,30 @@ pub enum CollectorError {
     /// The token or TLS files of a destination in `collector.forward` cannot be read.
     #[error(transparent)]
     Forward(#[from] forwarder::DestinationError),
+    /// The bucket cannot be used.
+    #[error(transparent)]
+    Bucket(#[from] bucket::BucketError),
+    /// A read-only process was started without a bucket.
+    #[error("--read-only shows the data in a bucket; name it with --bucket s3://BUCKET/PREFIX or collector.bucket.url")]
+    NoBucket,
+    /// A read-only process was given the data directory of a collector.
+    #[error(
+        "{} holds the data of a collector, which --read-only would not show; give --data-dir another directory, \
+         which it uses only as a cache",
+        data_dir.display()
+    )]
+    NotACache {
+        /// The directory.
+        data_dir: std::path::PathBuf,
+    },
+    /// A read-only process cannot write to its data directory.
+    #[error("cannot prepare the directory {}", dir.display())]
+    Cache {
+        /// The directory.
+        dir: std::path::PathBuf,
+        /// The error of the disk.
+        source: std::io::Error,
+    },
     /// A rule of `collector.mask` cannot be compiled.
     #[error(transparent)]
     Mask(#[from] crate::config::InvalidMaskRule),
@@ -97,6 +121,9 @@ impl CollectorError {
             | CollectorError::LogBehindStore { .. }
             | CollectorError::NewestMetrics(_) => ErrorClass::Corrupt,
             CollectorError::Forward(_) | CollectorError::Mask(_) => ErrorClass::Invalid,
+            CollectorError::Bucket(error) => error.class(),
+            CollectorError::NoBucket | CollectorError::NotACache { .. } => ErrorClass::Invalid,
+            CollectorError::Cache { .. } => ErrorClass::Unavailable,
             CollectorError::SignIn(error) => error.class(),
             CollectorError::Listen(error) => error.class(),
             CollectorError::Thread { .. } => ErrorClass::Unavailable,

@@ -7,28 +7,19 @@
 use crate::access;
 use crate::apps::WebApp;
 use crate::components::{self, Components, Resources};
-use crate::config::{CollectorConfig, LocalBridges, WEB_KEY};
+use crate::config::{CollectorConfig, WEB_KEY};
 use crate::error::CollectorError;
-use crate::readiness::Readiness;
-use api::{Bridges, IncidentData, IncidentFile, read_incident};
-use basics::{Clock, ErrorClass, TenantId, Timestamp};
-use forwarder::ForwardApi;
-use http::header::CACHE_CONTROL;
-use http::{HeaderValue, Method, Request, Response, StatusCode};
+use crate::read_only::ReadOnly;
+use api::{IncidentData, IncidentFile, read_incident};
+use basics::{Clock, TenantId, Timestamp};
+use http::HeaderValue;
 use service::config::{ConfigDuration, ListenAddress};
-use service::{
-    Access, AccessControl, BindRequest, Body, Environment, ListenerGroup, RequestMetrics, ResponseBody, Scope, bind,
-};
-use sign_in::SignIn;
+use service::{AccessControl, BindRequest, Environment, ListenerGroup, bind};
 use signals::NewRecords;
-use std::convert::Infallible;
 use std::io::Read;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
-use std::task::{Context, Poll};
 use std::time::Duration;
-use tower_service::Service;
-use ui::Endpoints;
 
 /// Longer than the range of any file.
 const RETENTION: Duration = Duration::from_secs(250 * 365 * 86_400);
@@ -56,44 +47,24 @@ impl OpenIncident {
         let retention = ConfigDuration(RETENTION);
         (config.logs.retention, config.traces.retention, config.metrics.retention) = (retention, retention, retention);
         let clock = Arc::new(StoppedClock { end: OnceLock::new(), running: environment.clock.clone() });
-        let Environment { disk, budget, salt_seed, registry, .. } = environment;
+        let Environment { disk, budget, salt_seed, .. } = environment;
         let resources =
             Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
-        let (components, _) = components::open(config.component_settings(environment.data_dir.clone())?, resources)?;
+        let (mut components, _) =
+            components::open(config.component_settings(environment.data_dir.clone())?, resources)?;
         let file = Arc::new(fill(&components, input, environment.clock.now())?);
         clock.end.get_or_init(|| file.end);
 
         let address = listener.address();
-        let [caches, queues] = config.bridges.settings(LocalBridges::default());
-        let web = WebApp {
-            api: components.api.showing(file.clone()),
-            bridges: Bridges::new(caches, queues, budget.clone()),
-            forward: ForwardApi::new([]),
-            sign_in: SignIn::open(&config.sign_in, environment)?,
-            receiver: components.otlp.clone(),
-            endpoints: Endpoints {
-                otlp_grpc: address,
-                otlp_http: address,
-                web: address,
-                has_tls: false,
-                has_credentials: false,
-            },
-            health: environment.health.clone(),
-            readiness: Readiness::new(environment, components.log.clone()),
-            registry: registry.clone(),
-            metrics: RequestMetrics::new(registry, "web"),
-        };
+        components.api = components.api.showing(file.clone());
+        let web = WebApp::without_intake(&components, &config, address, environment)?;
+        let timing = HeaderValue::try_from(format!("incident;desc={}", file.end.0 / 1_000_000)).ok();
+        let app = ReadOnly { web, refusal: "an incident file is read-only", timing };
         let guard = environment.guard.clone().with_names_in(access::routes_with_names());
         let front = AccessControl::new(guard, environment.auth.clone(), Arc::new(access::web));
         let front = Arc::new(front.refusing_with(Arc::new(access::refuse_on_web)));
         let listeners = ListenerGroup::new();
-        listeners.serve(
-            "API listener",
-            listener,
-            environment.server.for_page(),
-            front,
-            ReadOnly { web, end: file.end },
-        );
+        listeners.serve("API listener", listener, environment.server.for_page(), front, app);
         Ok(OpenIncident { file, address, components, listeners })
     }
 
@@ -140,45 +111,5 @@ impl Clock for StoppedClock {
 
     fn monotonic(&self) -> Duration {
         self.running.monotonic()
-    }
-}
-
-/// Refuses every request that would change something, and tells the page that it shows a file.
-#[derive(Clone)]
-struct ReadOnly {
-    web: WebApp,
-    end: Timestamp,
-}
-
-impl Service<Request<Body>> for ReadOnly {
-    type Response = Response<ResponseBody>;
-    type Error = Infallible;
-    type Future = crate::apps::Answer<ResponseBody>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let (method, path) = (request.method(), request.uri().path());
-        // Saving a view is the only change that the scope `query` allows.
-        let is_query = matches!(access::web(method, path), Access::Needs(Scope::Query)) && path != "/api/v1/views";
-        if !is_query && !matches!(*method, Method::GET | Method::HEAD) {
-            let refusal =
-                access::error_page(StatusCode::FORBIDDEN, ErrorClass::Forbidden, "an incident file is read-only");
-            return Box::pin(std::future::ready(Ok(refusal)));
-        }
-        // The page can read this header of its own HTML before it draws anything, without another request.
-        let timing = HeaderValue::try_from(format!("incident;desc={}", self.end.0 / 1_000_000));
-        let answer = self.web.call(request);
-        Box::pin(async move {
-            let mut response = answer.await?;
-            response
-                .headers_mut()
-                .extend(timing.map(|timing| (http::HeaderName::from_static("server-timing"), timing)));
-            // Another server may have this port tomorrow.
-            response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-            Ok(response)
-        })
     }
 }

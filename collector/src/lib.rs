@@ -10,6 +10,7 @@
 
 mod access;
 mod apps;
+mod bucket;
 mod components;
 mod config;
 mod error;
@@ -21,6 +22,7 @@ mod maintenance;
 mod metrics;
 mod openapi;
 mod own_metrics;
+mod read_only;
 mod readiness;
 mod rules_file;
 mod rules_runner;
@@ -29,7 +31,7 @@ mod threads;
 pub use api::{IncidentSummary, read_incident};
 pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build};
 pub use config::{
-    BridgeConfig, BridgesConfig, ChatConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig, ForwardSignal,
+    BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig, ForwardSignal,
     HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig, MaskPreset, MaskRuleConfig, MetricsConfig, OtlpConfig,
     OtlpGrpcConfig, OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel, RetentionRuleConfig,
     RulesConfig, StorageConfig, TenantRetentionConfig, WalConfig,
@@ -41,6 +43,7 @@ pub use lifecycle::{Collector, Prepared};
 pub use listeners::Addresses;
 pub use metrics::Metric;
 pub use openapi::openapi_document;
+pub use read_only::{BucketReader, PreparedReader};
 pub use rules_file::{RulesReport, check_rules};
 pub use sign_in::{OidcConfig, ProviderError, ProviderReport, RoleConfig, SignInConfig, probe as probe_provider};
 pub use signals::{PartId, RebuildReport, StoreCheck};

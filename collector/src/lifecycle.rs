@@ -4,6 +4,7 @@
 //! accepted, while the entries of the previous run are replayed. Stop: readiness, listeners, admission, log, store.
 
 use crate::apps::WebApp;
+use crate::bucket::{BucketUse, OpenBucket};
 use crate::components::{self, Components, RecordComponents, Resources};
 use crate::config::{BridgesConfig, CollectorConfig, LocalBridges};
 use crate::error::CollectorError;
@@ -30,6 +31,7 @@ pub struct Prepared {
     bridges: BridgesConfig,
     beside: LocalBridges,
     sign_in: SignIn,
+    bucket: Option<OpenBucket>,
 }
 
 /// A running collector. End it with [`Collector::stop`]; if it is dropped instead, its threads run until the process
@@ -74,7 +76,7 @@ impl Prepared {
 
     /// Starts serving requests; this cannot fail. Must be called inside a runtime.
     pub fn serve(self) -> Collector {
-        let Prepared { components, threads, bound, environment, bridges, beside, sign_in } = self;
+        let Prepared { components, threads, bound, environment, bridges, beside, sign_in, bucket } = self;
         let Environment { budget, health, registry, .. } = &environment;
         let signals: Vec<RecordComponents> = components.signals().into_iter().cloned().collect();
         metrics::show(
@@ -84,6 +86,7 @@ impl Prepared {
                 metrics: components.metrics.clone(),
                 forwarded: components.forwarded.clone(),
                 alert_receivers: components.alert_receivers.clone(),
+                bucket: bucket.clone(),
                 clock: environment.clock.clone(),
             },
         );
@@ -111,6 +114,9 @@ impl Prepared {
         let listeners = bound.serve(Handlers { otlp: components.otlp.clone(), web }, &environment);
         let (watch, watch_shutdown) = (Tasks::new(), Shutdown::new());
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
+        if let Some(bucket) = bucket {
+            watch.spawn("bucket probe", bucket.probe_later(watch_shutdown.clone()));
+        }
         let own = OwnMetrics {
             registry: registry.clone(),
             fleet: components.metrics.fleet.clone(),
@@ -133,12 +139,17 @@ impl Collector {
     pub async fn prepare(config: &CollectorConfig, environment: Environment) -> Result<Prepared, CollectorError> {
         let bound = Bound::bind(config, &environment)?;
         let sign_in = SignIn::open(&config.sign_in, &environment)?;
+        let bucket = match &config.bucket {
+            Some(bucket) => Some(OpenBucket::open(bucket, BucketUse::ReadWrite, &environment).await?),
+            None => None,
+        };
         let Environment { disk, clock, budget, salt_seed, .. } = &environment;
         let resources =
             Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
-        let (components, workers) =
+        let (components, mut workers) =
             components::open(config.component_settings(environment.data_dir.clone())?, resources)?;
         log_recovery(&workers.recovery);
+        crate::bucket::share::connect(bucket.as_ref(), &components, &mut workers, &environment);
         let threads = Threads::start(&components, workers).await?;
         Ok(Prepared {
             components,
@@ -148,6 +159,7 @@ impl Collector {
             bridges: config.bridges.clone(),
             beside: LocalBridges::default(),
             sign_in,
+            bucket,
         })
     }
 

@@ -50,10 +50,7 @@ pub(crate) struct Handlers {
 impl Bound {
     pub(crate) fn bind(config: &CollectorConfig, environment: &Environment) -> Result<Bound, BindError> {
         let tls = &environment.tls;
-        let one = |key, address| {
-            let has_credentials = environment.auth.is_configured() || config.requires_sign_in(key);
-            bind(BindRequest { key, address, has_credentials, tls: tls.clone() })
-        };
+        let one = |key, address| bind_one(key, address, config, environment);
         let otlp_grpc = one(OTLP_GRPC_KEY, &config.otlp.grpc.listen)?;
         let otlp_http = one(OTLP_HTTP_KEY, &config.otlp.http.listen)?;
         let web = one(WEB_KEY, &config.http.listen)?;
@@ -87,13 +84,7 @@ impl Bound {
         let otlp_receiver = handlers.otlp.clone();
         let refuse = Arc::new(move |refusal: &_, request: &_| otlp_receiver.refuse(refusal, request));
         let otlp_front = Arc::new(front(Arc::new(access::otlp)).refusing_with(refuse));
-        let otlp_receiver = handlers.otlp.clone();
-        let refuse =
-            Arc::new(move |refusal: &_, request: &_| access::refuse_and_note(&otlp_receiver, refusal, request));
-        let sign_in = handlers.web.sign_in.clone();
-        let web_guard = guard.clone().with_host(sign_in.public_host().as_deref());
-        let web_front = AccessControl::new(web_guard, environment.auth.clone(), Arc::new(access::web));
-        let web_front = Arc::new(web_front.with_sessions(Arc::new(sign_in)).refusing_with(refuse));
+        let web_front = web_front(&handlers.web, environment);
         let otlp = |listener, name, task| {
             let app =
                 OtlpApp { receiver: handlers.otlp.clone(), metrics: RequestMetrics::new(&environment.registry, name) };
@@ -119,4 +110,25 @@ impl Listeners {
     pub(crate) async fn stop_web(&self, within: Duration) -> Vec<&'static str> {
         self.web.stop(within).await
     }
+}
+
+/// Binds the port that `key` configures.
+pub(crate) fn bind_one(
+    key: &'static str,
+    address: &ListenAddress,
+    config: &CollectorConfig,
+    environment: &Environment,
+) -> Result<Listener, BindError> {
+    let has_credentials = environment.auth.is_configured() || config.requires_sign_in(key);
+    bind(BindRequest { key, address, has_credentials, tls: environment.tls.clone() })
+}
+
+/// The access control of the page and the API.
+pub(crate) fn web_front(web: &WebApp, environment: &Environment) -> Arc<AccessControl> {
+    let (receiver, sign_in) = (web.receiver.clone(), web.sign_in.clone());
+    let refuse = Arc::new(move |refusal: &_, request: &_| access::refuse_and_note(&receiver, refusal, request));
+    let guard = environment.guard.clone().with_names_in(access::routes_with_names());
+    let guard = guard.with_host(sign_in.public_host().as_deref());
+    let front = AccessControl::new(guard, environment.auth.clone(), Arc::new(access::web));
+    Arc::new(front.with_sessions(Arc::new(sign_in)).refusing_with(refuse))
 }

@@ -3,11 +3,14 @@
 //! Ledger, log, head and parts keep their own counters, which are read at each scrape. Metrics of requests, connections
 //! and memory come from `service::request_metrics`.
 
+use crate::bucket::OpenBucket;
 use crate::components::{MetricComponents, RecordComponents};
 use api::AlertReceivers;
 use basics::Clock;
+use bucket::Operation;
 use forwarder::ForwardRoute;
 use ingest::{AccountView, Ingest, Telemetry, TelemetryLog};
+use replication::{Follower, PeerState};
 use service::metrics::Samples;
 use service::{MetricDef, Registry};
 use signals::RecordStore;
@@ -101,11 +104,33 @@ pub enum Metric {
     WaitingAlerts,
     /// Refused alerts that are kept.
     KeptAlerts,
+    /// Bucket: requests.
+    BucketRequests,
+    /// Bucket: requests that failed.
+    BucketFailures,
+    /// Bucket: bytes read and written.
+    BucketBytes,
+    /// Bucket: disk space of the cache.
+    BucketCacheBytes,
+    /// Bucket: blocks that were asked of the cache.
+    BucketCacheRequests,
+    /// Following: the other collectors, by state.
+    OtherCollectors,
+    /// Following: the lag of the replica that is furthest behind.
+    FollowLagSeconds,
+    /// Following: records decoded into replicas.
+    FollowedRecords,
+    /// Following: failed attempts and skipped objects.
+    FollowFailures,
+    /// Following: memory of the heads of replicas.
+    ReplicaMemoryBytes,
+    /// Following: own requests that were hidden as second copies.
+    SecondCopyRequests,
 }
 
 impl Metric {
     /// All metrics, in the order of the documentation page.
-    pub const ALL: [Metric; 42] = [
+    pub const ALL: [Metric; 53] = [
         Metric::ReceivedRecords,
         Metric::StoredRecords,
         Metric::RejectedRecords,
@@ -148,6 +173,17 @@ impl Metric {
         Metric::NotifiedAlerts,
         Metric::WaitingAlerts,
         Metric::KeptAlerts,
+        Metric::BucketRequests,
+        Metric::BucketFailures,
+        Metric::BucketBytes,
+        Metric::BucketCacheBytes,
+        Metric::BucketCacheRequests,
+        Metric::OtherCollectors,
+        Metric::FollowLagSeconds,
+        Metric::FollowedRecords,
+        Metric::FollowFailures,
+        Metric::ReplicaMemoryBytes,
+        Metric::SecondCopyRequests,
     ];
 
     /// Name, meaning, kind and labels.
@@ -345,6 +381,59 @@ impl Metric {
                 "Alerts that a receiver has not received yet.",
                 &["receiver"],
             ),
+            Metric::BucketRequests => MetricDef::counter(
+                "outrigger_bucket_requests_total",
+                "Requests to the bucket, with retries: `read`, `write`, `list` or `delete`. Stores bill by these.",
+                &["operation"],
+            ),
+            Metric::BucketFailures => MetricDef::counter(
+                "outrigger_bucket_failures_total",
+                "Requests to the bucket that were refused or got no complete answer.",
+                &["operation"],
+            ),
+            Metric::BucketBytes => MetricDef::counter(
+                "outrigger_bucket_bytes_total",
+                "Bytes of objects that were read from the bucket or written to it.",
+                &["operation"],
+            ),
+            Metric::BucketCacheBytes => {
+                MetricDef::gauge("outrigger_bucket_cache_bytes", "Disk space of files fetched from the bucket.", &[])
+            }
+            Metric::BucketCacheRequests => MetricDef::counter(
+                "outrigger_bucket_cache_requests_total",
+                "Blocks of files in the bucket that searches read: a `hit` in the cache, or a `miss` that they waited for.",
+                &["outcome"],
+            ),
+            Metric::OtherCollectors => MetricDef::gauge(
+                "outrigger_other_collectors",
+                "Other collectors in the bucket: `live`, `stopped`, `silent`, `behind` or `incomplete`.",
+                &["state"],
+            ),
+            Metric::FollowLagSeconds => MetricDef::gauge(
+                "outrigger_follow_lag_seconds",
+                "Time since the replica that is furthest behind was last at the end of its collector's log.",
+                &[],
+            ),
+            Metric::FollowedRecords => MetricDef::counter(
+                "outrigger_followed_records_total",
+                "Log records and spans of other collectors that were read before they were in parts.",
+                &[],
+            ),
+            Metric::FollowFailures => MetricDef::counter(
+                "outrigger_follow_failures_total",
+                "Failed attempts to follow another collector, and objects of its log that were skipped.",
+                &[],
+            ),
+            Metric::ReplicaMemoryBytes => MetricDef::gauge(
+                "outrigger_replica_memory_bytes",
+                "Memory for the recent data of other collectors; following pauses at a quarter of the budget.",
+                &[],
+            ),
+            Metric::SecondCopyRequests => MetricDef::counter(
+                "outrigger_second_copy_requests_total",
+                "Requests whose records were hidden here, because another collector had stored them first.",
+                &[],
+            ),
             Metric::KeptAlerts => MetricDef::gauge(
                 "outrigger_kept_alerts",
                 "Alerts that a receiver refused permanently; /api/v1/alerts/receivers names them.",
@@ -360,6 +449,7 @@ pub(crate) struct MetricSources {
     pub(crate) metrics: MetricComponents,
     pub(crate) forwarded: Vec<Arc<ForwardRoute>>,
     pub(crate) alert_receivers: AlertReceivers,
+    pub(crate) bucket: Option<OpenBucket>,
     pub(crate) clock: Arc<dyn Clock>,
 }
 
@@ -378,7 +468,30 @@ pub(crate) fn show(registry: &Registry, sources: MetricSources) {
         read_fleet(samples, &sources.metrics);
         read_forwarded(samples, &sources.forwarded);
         read_alerts(samples, &sources.alert_receivers);
+        sources.bucket.iter().for_each(|open| read_bucket(samples, open));
         read_storage_left(samples, &sources);
+    });
+}
+
+/// Registers the metrics of the bucket, for a process that has none of the others.
+pub(crate) fn show_bucket(registry: &Registry, open: OpenBucket) {
+    registry.source(move |samples| read_bucket(samples, &open));
+}
+
+/// Registers the metrics of following other collectors.
+pub(crate) fn show_follower(registry: &Registry, follower: Arc<Follower>) {
+    registry.source(move |samples| {
+        let (peers, stats) = (follower.peers(), follower.stats());
+        for state in PeerState::ALL {
+            let count = peers.iter().filter(|peer| peer.state == state).count();
+            set(samples, Metric::OtherCollectors, &[state.name()], count as u64);
+        }
+        let lag = peers.iter().map(|peer| peer.lag).max().unwrap_or_default();
+        samples.set(&Metric::FollowLagSeconds.def(), &[], lag.as_secs_f64());
+        set(samples, Metric::FollowedRecords, &[], stats.records);
+        set(samples, Metric::FollowFailures, &[], stats.failures);
+        set(samples, Metric::ReplicaMemoryBytes, &[], stats.memory_bytes);
+        set(samples, Metric::SecondCopyRequests, &[], stats.second_copies);
     });
 }
 
@@ -512,6 +625,21 @@ fn read_alerts(samples: &mut Samples, receivers: &AlertReceivers) {
         set(samples, Metric::WaitingAlerts, &[receiver], counts.waiting);
         set(samples, Metric::KeptAlerts, &[receiver], counts.kept);
     }
+}
+
+fn read_bucket(samples: &mut Samples, open: &OpenBucket) {
+    for operation in Operation::ALL {
+        let (labels, stats) = ([operation.name()], open.bucket.stats(operation));
+        set(samples, Metric::BucketRequests, &labels, stats.requests);
+        set(samples, Metric::BucketFailures, &labels, stats.failures);
+        if matches!(operation, Operation::Read | Operation::Write) {
+            set(samples, Metric::BucketBytes, &labels, stats.bytes);
+        }
+    }
+    let cache = open.cache.stats();
+    set(samples, Metric::BucketCacheBytes, &[], cache.disk_bytes);
+    set(samples, Metric::BucketCacheRequests, &["hit"], cache.hits);
+    set(samples, Metric::BucketCacheRequests, &["miss"], cache.misses);
 }
 
 fn read_storage_left(samples: &mut Samples, MetricSources { signals, clock, .. }: &MetricSources) {

@@ -4,6 +4,7 @@
 //! start. A replay that cannot read the log also ends the process, cleanly, through [`Threads::failed`]: otherwise
 //! requests acknowledged in the meantime would wait behind it for ever.
 
+use crate::bucket::share::Sharing;
 use crate::components::{Components, Workers};
 use crate::error::CollectorError;
 use crate::maintenance::{Maintenance, Merger, StopFlag};
@@ -58,7 +59,8 @@ impl Threads {
             spawned.map_err(|source| CollectorError::Thread { name, source })?;
             let name = "saved-rules";
             let spawned = threads.parts.thread(name, ThreadKind::Worker, move || saved_rules.run(&stop_saved));
-            spawned.map_err(|source| CollectorError::Thread { name, source })
+            spawned.map_err(|source| CollectorError::Thread { name, source })?;
+            workers.sharing.map_or(Ok(()), |sharing| threads.start_sharing(sharing))
         });
         if started.is_err() {
             components.log.close();
@@ -69,6 +71,13 @@ impl Threads {
             threads.parts.join(UNDO_DEADLINE).await;
         }
         started.map(|()| threads)
+    }
+
+    fn start_sharing(&self, Sharing { entries, leases }: Sharing) -> Result<(), CollectorError> {
+        let stop = self.alerts_stop.clone();
+        // Without its keeper, a collector would believe for ever that it has a lease, or that another has.
+        writer(&self.parts, "leases", move || leases.run())?;
+        writer(&self.parts, "shared entries", move || entries.run(&stop))
     }
 
     fn start_maintenance(&self, maintenance: Maintenance, merger: Merger) -> Result<(), CollectorError> {

@@ -43,6 +43,12 @@ pub(crate) struct StartArgs {
     /// The data directory; overrides the configuration
     #[arg(long, visible_alias = "data", value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
+    /// Keep the data in this bucket too, and answer for all collectors that use it: s3://BUCKET/PREFIX
+    #[arg(long, value_name = "URL")]
+    pub(crate) bucket: Option<String>,
+    /// Only show what is in the bucket: take no telemetry, change nothing, and use the data directory as a cache
+    #[arg(long)]
+    pub(crate) read_only: bool,
 }
 
 /// The option that selects a configuration.

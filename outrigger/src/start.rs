@@ -5,7 +5,7 @@ use crate::config::{self, Loaded, OutriggerConfig};
 use crate::credentials::Credentials;
 use crate::failure::Failure;
 use crate::services::{PreparedServices, ServiceSelection, Services};
-use crate::start_text::{CollectorFacts, StartFacts, program_name};
+use crate::start_text::{CollectorFacts, ReaderFacts, StartFacts, program_name};
 use basics::{ErrorClass, MemoryBudget, OsDisk};
 use service::clock::random_u64;
 use service::descriptors::{ConnectionPlan, raise_open_files_limit};
@@ -32,15 +32,23 @@ const RUNTIME_DEADLINE: Duration = Duration::from_millis(200);
 
 /// Runs until the process is told to stop.
 pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Failure> {
+    let chosen = match (args.read_only, chosen.collector) {
+        (false, _) => chosen,
+        (true, true) => ServiceSelection { reader: true, ..ServiceSelection::NONE },
+        (true, false) => return Err(Failure::usage("--read-only is for the collector, and not for this service".to_owned())),
+    };
     let mut loaded = config::load(&args.config)?;
     if let Some(data_dir) = &args.data_dir {
         loaded.config.data_dir.clone_from(data_dir);
+    }
+    if let Some(url) = &args.bucket {
+        loaded.config.collector.bucket.get_or_insert_with(|| collector::BucketConfig::new(url)).url.clone_from(url);
     }
     // Before any service opens its files.
     collector::refuse_earlier_build(&OsDisk, &loaded.config.data_dir)
         .map_err(|error| Failure::of(error.class(), &error))?;
     let credentials = Credentials::open(&loaded.config)?;
-    if credentials.has_secrets() || loaded.config.collector.sign_in.oidc.is_some() {
+    if credentials.has_secrets() || loaded.config.collector.sign_in.oidc.is_some() || loaded.config.collector.bucket.is_some() {
         forbid_core_dumps();
     }
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("outrigger").build();
@@ -220,8 +228,15 @@ fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedServices
         oidc: config.collector.sign_in.oidc.clone(),
     });
     let keys_bytes_max = config.cache.keys_bytes_max(memory_budget_bytes(config));
+    let bucket = config.collector.bucket.as_ref();
+    let reader = prepared.reader.as_ref().zip(bucket).map(|(reader, bucket)| ReaderFacts {
+        web: reader.address(),
+        bucket_url: bucket.url.clone(),
+        cache_bytes: bucket.cache_size.0,
+    });
     StartFacts {
         collector,
+        reader,
         embedded_cache: config.cache.backend.url.is_none().then_some((keys_bytes_max, config.cache.when_full)),
         cache_proxy: prepared.cache_proxy.as_ref().map(cache_proxy::Prepared::addresses),
         queue_bridge: prepared.queue_bridge.as_ref().map(queue_bridge::Prepared::addresses),
@@ -248,11 +263,12 @@ fn print_start(facts: &StartFacts) {
     let written = stdout.write_all(facts.text().as_bytes()).and_then(|()| stdout.flush());
     basics::carry_on(written, "standard output is closed; the process runs anyway");
     let collector = facts.collector.as_ref().map(|collector| collector.addresses);
+    let web = collector.map(|addresses| addresses.web).or(facts.reader.as_ref().map(|reader| reader.web));
     tracing::info!(
         version = env!("CARGO_PKG_VERSION"),
         otlp_grpc = collector.map(|addresses| tracing::field::display(addresses.otlp_grpc)),
         otlp_http = collector.map(|addresses| tracing::field::display(addresses.otlp_http)),
-        web = collector.map(|addresses| tracing::field::display(addresses.web)),
+        web = web.map(tracing::field::display),
         cache = facts.cache_proxy.map(|addresses| tracing::field::display(addresses.resp)),
         cache_http = facts.cache_proxy.map(|addresses| tracing::field::display(addresses.http)),
         queue = facts.queue_bridge.map(|addresses| tracing::field::display(addresses.http)),

@@ -17,6 +17,8 @@ pub(crate) struct StartFacts {
     /// The memory limit for keys, and what happens when it is reached; `None` with a backend.
     pub(crate) embedded_cache: Option<(u64, cache_proxy::WhenFull)>,
     pub(crate) queue_bridge: Option<queue_bridge::Addresses>,
+    /// Set in a read-only process, which runs none of them.
+    pub(crate) reader: Option<ReaderFacts>,
     /// As an absolute path.
     pub(crate) data_dir: String,
     /// Where the configuration is from.
@@ -45,6 +47,14 @@ pub(crate) struct CollectorFacts {
     pub(crate) oidc: Option<OidcConfig>,
 }
 
+/// Facts about a read-only process for the start text.
+#[derive(Debug, Clone)]
+pub(crate) struct ReaderFacts {
+    pub(crate) web: SocketAddr,
+    pub(crate) bucket_url: String,
+    pub(crate) cache_bytes: u64,
+}
+
 /// A line of the table: name, value, and the key that sets it.
 type Row = (&'static str, String, &'static str);
 
@@ -53,6 +63,13 @@ const FIRST_RECORD: &str = r#"{"resourceLogs":[{"resource":{"attributes":[{"key"
 
 const LAST_LINE: &str = "
 Ctrl-C stops it. Acknowledged data is kept for the next start.
+
+";
+
+const READ_ONLY: &str = "\
+This process takes no telemetry, evaluates no rules and changes nothing. Its data directory is only a cache.
+
+Ctrl-C stops it.
 
 ";
 
@@ -70,12 +87,17 @@ impl StartFacts {
     /// The text, with a final newline.
     pub(crate) fn text(&self) -> String {
         let version = env!("CARGO_PKG_VERSION");
-        let mut text = format!("Outrigger {version} is running.\n\n");
+        let mode = if self.reader.is_some() { ", read-only" } else { "" };
+        let mut text = format!("Outrigger {version} is running{mode}.\n\n");
         for (name, value, key) in self.rows() {
             text.push_str(&format!("  {name:<16} {value:<36} {key}\n"));
         }
         let configuration = &self.configuration;
         text.push_str(&format!("  configuration    {configuration} (outrigger config default prints all)\n"));
+        if let Some(reader) = &self.reader {
+            let page = self.local_url(reader.web);
+            return format!("{text}\nOpen {page} in a browser. It shows all collectors of the bucket.\n{READ_ONLY}");
+        }
         if let Some(collector) = &self.collector {
             let addresses = &collector.addresses;
             match &collector.oidc {
@@ -112,6 +134,11 @@ impl StartFacts {
             rows.push(("OTLP gRPC", self.url(otlp_grpc), "collector.otlp.grpc.listen"));
             rows.push(("OTLP HTTP", self.url(otlp_http), "collector.otlp.http.listen"));
             rows.push(("page, API", self.url(web), "collector.http.listen"));
+        }
+        if let Some(ReaderFacts { web, bucket_url, cache_bytes }) = &self.reader {
+            rows.push(("page, API", self.url(*web), "collector.http.listen"));
+            rows.push(("bucket", bucket_url.clone(), "collector.bucket.url"));
+            rows.push(("fetched files", format!("at most {}", rounded(*cache_bytes)), "collector.bucket.cache_size"));
         }
         if let Some(cache) = &self.cache_proxy {
             let scheme = if self.has_tls { "rediss" } else { "redis" };

@@ -11,6 +11,7 @@ use crate::limits::{
 };
 use crate::log_consumer::LogConsumer;
 use crate::mask::{Applied, SurveyedRequest};
+use crate::outbox::BLANK_REQUEST;
 use crate::pace::{Pacer, StoreState};
 use crate::quota::{Cost, Quotas};
 use crate::retries::{Done, KnownRequest, RequestKey, RetryStatus, Waiter};
@@ -268,9 +269,9 @@ impl Ingest {
     fn first(&self, tenant: TenantId, bytes: u64, status: RetryStatus) -> Option<(Done, bool)> {
         match status {
             RetryStatus::First { done, is_doubtful } => return Some((done, is_doubtful)),
-            RetryStatus::Answered { done, receipt } => {
+            RetryStatus::Answered { done, receipt, position } => {
                 self.ledger.retry(tenant, self.signal);
-                done(Ok(receipt));
+                self.log.when_safe(tenant, position, move |is_safe| done(answer_of(&receipt, is_safe)));
             }
             RetryStatus::Waits => {}
             RetryStatus::Crowded { done } => {
@@ -278,6 +279,18 @@ impl Ingest {
             }
         }
         None
+    }
+
+    /// Appends a request of metrics that holds none, so that the next seal of metrics has a new position.
+    pub fn append_blank(&self) {
+        let (Some(reservation), Telemetry::Metrics) = (self.budget.try_reserve(0), self.signal) else { return };
+        let (tenant, plain) = (TenantId::SELF, Bytes::from_static(BLANK_REQUEST));
+        let (format, coding, raw) = (Format::Protobuf, Coding::Identity, vec![plain.clone()]);
+        let request = IngestRequest { tenant, format, coding, raw, plain, reservation };
+        if let Ok(mut prepared) = self.prepare(request, self.log.clock.now()) {
+            prepared.entry.has_untimed = true;
+            self.append(prepared, None, Box::new(drop));
+        }
     }
 
     /// The largest request body that can be admitted, in bytes.
@@ -308,6 +321,9 @@ impl Ingest {
     fn prepare(&self, request: IngestRequest, received_at: Timestamp) -> Result<PreparedRequest, IngestError> {
         if self.log.is_stopping() {
             return Err(IngestError::Stopping);
+        }
+        if self.log.outbox.get().is_some_and(|outbox| outbox.refuses(request.tenant)) {
+            return Err(IngestError::Unpublished);
         }
         self.log.check_share(self.signal)?;
         let IngestRequest { tenant, format, coding, raw, plain, mut reservation } = request;
@@ -435,10 +451,15 @@ impl Ingest {
         // the entry (it then drops its callback without calling it).
         let answer = Arc::new(std::sync::Mutex::new(Some((in_flight, done))));
         let later = answer.clone();
+        let new_entry = NewEntry { kind: entry_kind(self.signal), slices };
+        let for_bucket = self.log.outbox.get().map(|outbox| (outbox.clone(), new_entry.clone()));
         let on_durable = move |result: Result<wal::Position, wal::WalError>| {
             let Some((in_flight, done)) = take(&later) else { return };
             match result {
                 Ok(position) => {
+                    if let Some((outbox, entry)) = for_bucket {
+                        outbox.note_durable(position.0, tenant, entry);
+                    }
                     match &booking {
                         Some(sums) => in_flight.ledger.acknowledge(tenant, in_flight.signal, receipt.received, sums),
                         None => in_flight.ledger.doubt(tenant, in_flight.signal, receipt.received),
@@ -448,8 +469,10 @@ impl Ingest {
                     let waiters = in_flight.end(position.0, received_at, &receipt);
                     let log = in_flight.log.clone();
                     let answer = move || {
-                        done(Ok(receipt.clone()));
-                        in_flight.answer(waiters, &receipt);
+                        in_flight.log.clone().when_safe(tenant, position.0, move |is_safe| {
+                            done(answer_of(&receipt, is_safe));
+                            in_flight.answer(waiters, &receipt, is_safe);
+                        });
                     };
                     let pending = Pending { position: position.0, ..pending };
                     if is_fed && log.queue.stores_at_once(&pending) {
@@ -465,7 +488,7 @@ impl Ingest {
                 }
             }
         };
-        let taken = self.log.wal.append(NewEntry { kind: entry_kind(self.signal), slices }, Box::new(on_durable));
+        let taken = self.log.wal.append(new_entry, Box::new(on_durable));
         if let Err(error) = taken
             && let Some((in_flight, done)) = take(&answer)
         {
@@ -541,10 +564,10 @@ impl InFlightRequest {
         self.log.retries.end(key, Some(KnownRequest { position, received_at, receipt: receipt.clone(), masked_key }))
     }
 
-    fn answer(&self, waiters: Vec<Waiter>, receipt: &Receipt) {
+    fn answer(&self, waiters: Vec<Waiter>, receipt: &Receipt, is_safe: bool) {
         for waiter in waiters {
             self.ledger.retry(self.tenant, self.signal);
-            (waiter.done)(Ok(receipt.clone()));
+            (waiter.done)(answer_of(receipt, is_safe));
         }
     }
 
@@ -557,6 +580,11 @@ impl InFlightRequest {
             done(Err(refused(&self.ledger, (self.tenant, self.signal), bytes, IngestError::FirstRefused(reason))));
         }
     }
+}
+
+/// The answer to a request that is durable on this disk. See [`TelemetryLog::when_safe`].
+fn answer_of(receipt: &Receipt, is_safe: bool) -> Result<Receipt, IngestError> {
+    if is_safe { Ok(receipt.clone()) } else { Err(IngestError::Unpublished) }
 }
 
 fn take<T>(shared: &std::sync::Mutex<Option<T>>) -> Option<T> {

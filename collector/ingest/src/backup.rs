@@ -28,6 +28,8 @@ use wal::{Position, WalError};
 pub const BACKUPS_DIR: &str = "backups";
 /// The directory of the write-ahead log, relative to the data directory.
 pub const WAL_DIR: &str = "wal";
+/// The file that says that the data directory has published to a bucket, which may hold evicted parts.
+pub const PUBLISHED_FILE: &str = "published";
 const TENANTS_FILE: &str = "tenants";
 /// What people have saved through the API, which owns these files.
 const API_FILES: [&str; 3] = ["views", "silences", "saved-rules"];
@@ -209,7 +211,7 @@ impl DataBackup {
             file_bytes: copies.iter().map(|copy| copy.file_bytes).sum(),
         };
         // Copied after the parts, so that the tenants of all parts are included.
-        for name in [TENANTS_FILE, COLLECTOR_ID_FILE].into_iter().chain(API_FILES) {
+        for name in [TENANTS_FILE, PUBLISHED_FILE, COLLECTOR_ID_FILE].into_iter().chain(API_FILES) {
             copy_when_there(&**disk, &data_dir.join(name), &dir.join(name))?;
         }
         disk.sync_dir(dir).map_err(BackupError::disk("sync", dir))?;

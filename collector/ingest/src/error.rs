@@ -6,7 +6,7 @@ use basics::ErrorClass;
 use wal::WalError;
 use wire::WireError;
 
-/// Why a whole request was refused. Nothing of it is stored.
+/// Why a whole request was refused. Nothing of it is stored, unless the variant says so.
 #[derive(Debug, thiserror::Error)]
 pub enum IngestError {
     /// The body is invalid or over a limit.
@@ -49,6 +49,9 @@ pub enum IngestError {
     /// An identical request is being written, and too many retries are waiting for it.
     #[error("the same request is being written, and too many retries of it are waiting; try again")]
     RetriesWait,
+    /// The answer waits for the bucket, and the request did not get there in time. It may be stored all the same.
+    #[error("the request could not be written to the bucket in time; try again")]
+    Unpublished,
     /// The process is stopping.
     #[error("the collector is stopping; try again")]
     Stopping,
@@ -63,6 +66,7 @@ impl IngestError {
             IngestError::Memory { .. }
             | IngestError::StoreBusy
             | IngestError::RetriesWait
+            | IngestError::Unpublished
             | IngestError::FirstRefused(_)
             | IngestError::Stopping => ErrorClass::Overloaded,
             IngestError::Quota(_) => ErrorClass::Quota,
@@ -100,7 +104,7 @@ impl IngestError {
             IngestError::StoreBusy => RefuseReason::StoreBusy,
             IngestError::Log(error) => refuse_reason_of(error),
             IngestError::FirstRefused(reason) => *reason,
-            IngestError::RetriesWait => RefuseReason::LogBusy,
+            IngestError::RetriesWait | IngestError::Unpublished => RefuseReason::LogBusy,
             IngestError::Stopping => RefuseReason::Stopping,
         }
     }

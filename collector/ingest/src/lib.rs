@@ -33,6 +33,7 @@ mod log_consumer;
 mod log_reader;
 mod log_view;
 mod mask;
+mod outbox;
 mod pace;
 mod quota;
 mod refused_requests;
@@ -46,9 +47,9 @@ mod written_series;
 pub use admission::{Format, Ingest, IngestRequest, Receipt};
 pub use backup::{
     BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, MetricBackupSource, RecordBackupSource, WAL_DIR,
-    seal_metrics,
+    PUBLISHED_FILE, seal_metrics,
 };
-pub use collector_id::open_collector_id;
+pub use collector_id::{open_collector_id, read_collector_id, write_collector_id};
 pub use entry::{EntryError, IngestEntry, LeftOut, entry_kind};
 pub use error::IngestError;
 pub use ledger::{AccountView, DropReason, Ledger, RefuseReason, Refused, RuleCounts};
@@ -58,11 +59,12 @@ pub use log_reader::{LogReader, ReadRequests, SentRequest};
 pub use log_view::LogView;
 pub use mask::{DropRule, DropRuleError, MaskSettings, NamedRule};
 pub use model::{Signal, Telemetry};
+pub use outbox::{Outbox, OutboxEntries, blank_entry};
 pub use quota::{Allowance, OverQuota, Quota, QuotaSettings};
 pub use refused_requests::{RefusedLine, RefusedRequest, RefusedRequests};
 pub use telemetry_log::{ReplayProgress, TelemetryLog};
 pub use tenant_directory::{TenantDirectory, TenantDirectoryError};
-pub use writer::{ReplayReport, StoreWriter};
+pub use writer::{PeerEntry, PeerEntryError, PeerWriter, ReplayReport, StoreWriter};
 
 #[doc(hidden)]
 pub mod fuzz {

@@ -82,6 +82,15 @@ pub const READERS_EIGHTHS_OF_LOG: u64 = 3;
 /// This last part of the log's budget is refused to the signal whose store prevents the trim, so that the others still get in.
 pub const LAST_SHARE_OF_LOG: u64 = 8;
 
+/// New entries are kept in memory for the bucket up to this size. Beyond it they are read from the log.
+pub const OUTBOX_BYTES_MAX: u64 = 64 * MIB;
+/// With a small memory budget the limit is this part of it.
+pub const OUTBOX_SHARE_OF_BUDGET: u64 = 32;
+/// A sender waits this long for the bucket, and is then refused with a retry hint. OTLP exporters give up after ten seconds.
+pub const BUCKET_WAIT: Duration = Duration::from_secs(5);
+/// Most senders that wait for the bucket; further ones are refused with a retry hint.
+pub const BUCKET_WAITERS_MAX: usize = 65_536;
+
 /// A request with the same bytes as one received within this time is a retry of it. Senders give up well before that.
 pub const RETRY_WINDOW: Duration = Duration::from_secs(600);
 /// Most requests remembered for recognising retries, over all tenants and signals: about 200 a second for the whole
@@ -93,6 +102,8 @@ pub const RETRY_MESSAGE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Most retries that wait for the answer to a request that is still being written; further ones are refused with a
 /// retry hint.
 pub const RETRY_WAITERS_MAX: usize = 64;
+/// Most own requests that wait to be hidden because another collector has stored them too. Further ones are shown twice.
+pub const SECOND_COPIES_MAX: usize = 16_384;
 
 const _: () = assert!(READERS_EIGHTHS_OF_LOG + 8 / SEAL_SHARE_OF_LOG < 8 - 8 / LAST_SHARE_OF_LOG);
 const _: () = assert!(RECORDS_MAX <= 1 << 20);

@@ -13,20 +13,24 @@
 //! answered, and the store writer, which reaches them after the replay, asks [`Retries::is_repeat`] whether they are
 //! retries. The entry is marked as doubtful, so the next replay asks too.
 //!
+//! With a bucket, the requests of the other collectors are known too ([`peers`]).
+//!
 //! Start at [`Retries::begin`].
 
 mod file;
+mod peers;
 
 pub(crate) use file::RetriesFile;
 pub use file::fuzz_retries;
+pub(crate) use peers::PeerOrder;
 
 use crate::admission::Receipt;
-use crate::entry::entry_kind;
+use crate::entry::{IngestEntry, entry_kind};
 use crate::error::IngestError;
 use crate::limits::{RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX, RETRY_WAITERS_MAX, RETRY_WINDOW};
 use basics::{TenantId, Timestamp};
 use model::Telemetry;
-use std::collections::btree_map::Entry;
+use peers::PeerRequests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -58,6 +62,14 @@ impl RequestKey {
         RequestKey { hash: hasher.digest128(), tenant }
     }
 
+    /// The key of an entry's request, which is given decompressed.
+    pub(crate) fn of_entry(header: &IngestEntry, signal: Telemetry, plain: &[u8]) -> RequestKey {
+        match header.left_out {
+            Some(_) => RequestKey::of_masked(header.tenant, signal, plain),
+            None => RequestKey::of(header.tenant, signal, plain),
+        }
+    }
+
     pub(crate) fn hash(self) -> u128 {
         self.hash
     }
@@ -75,6 +87,11 @@ pub(crate) struct KnownRequest {
 }
 
 impl KnownRequest {
+    /// The request of an entry.
+    pub(crate) fn of_entry(header: &IngestEntry, position: u64) -> KnownRequest {
+        KnownRequest { position, received_at: header.received_at, receipt: header.receipt(), masked_key: None }
+    }
+
     fn is_within_reach(&self, time: Timestamp) -> bool {
         self.received_at.0.abs_diff(time.0) <= u64::try_from(RETRY_WINDOW.as_nanos()).unwrap_or(u64::MAX)
     }
@@ -90,8 +107,8 @@ pub(crate) struct Waiter {
 pub(crate) enum RetryStatus {
     /// It is new. If `is_doubtful` is set, the replay may still find an earlier copy.
     First { done: Done, is_doubtful: bool },
-    /// It is a retry, and this was the original answer.
-    Answered { done: Done, receipt: Receipt },
+    /// It is a retry, and this was the original answer. `position` is that of the original, or 0 if a peer has published it.
+    Answered { done: Done, receipt: Receipt, position: u64 },
     /// The original is being written; `done` will be called with its answer.
     Waits,
     /// The original is being written, and too many retries are already waiting.
@@ -102,14 +119,23 @@ pub(crate) enum RetryStatus {
 struct RetryState {
     /// Requests that are being written, with the retries that wait for them.
     begun: BTreeMap<RequestKey, Vec<Waiter>>,
-    known: BTreeMap<RequestKey, KnownRequest>,
-    /// The acknowledged requests, ordered by age.
-    by_time: BTreeSet<(Timestamp, RequestKey)>,
-    message_bytes: usize,
+    own: RecentRequests,
+    peers: PeerRequests,
     /// Positions of entries that repeat another one. The next replay skips them.
     repeats: BTreeSet<u64>,
     /// The entries of the previous run are not all replayed yet.
     is_replaying: bool,
+}
+
+/// The requests that one collector has acknowledged.
+#[derive(Default)]
+struct RecentRequests {
+    known: BTreeMap<RequestKey, KnownRequest>,
+    /// The same, ordered by age.
+    by_time: BTreeSet<(Timestamp, RequestKey)>,
+    /// The keys of the requests that this process has masked, by the keys of their masked forms.
+    by_masked_key: BTreeMap<RequestKey, RequestKey>,
+    message_bytes: usize,
 }
 
 /// The requests of the last minutes.
@@ -158,15 +184,16 @@ impl Retries {
     /// Tells whether a doubtful request repeats one before it in the log, and remembers that.
     pub(crate) fn is_repeat(&self, key: RequestKey, position: u64, received_at: Timestamp) -> bool {
         let mut state = self.lock();
-        let is_repeat = state.repeats.contains(&position)
-            || state
-                .known
-                .get(&key)
-                .is_some_and(|first| first.position < position && first.is_within_reach(received_at));
+        let is_repeat = state.repeats.contains(&position) || state.own.has_earlier(key, position, received_at);
         if is_repeat && state.repeats.len() < RETRIES_MAX {
             state.repeats.insert(position);
         }
         is_repeat
+    }
+
+    /// The positions in this range whose entries repeat an earlier one, ascending.
+    pub(crate) fn repeats_within(&self, positions: &std::ops::Range<u64>) -> Vec<u64> {
+        self.lock().repeats.range(positions.clone()).copied().collect()
     }
 
     /// Sets whether entries of the previous run remain to be remembered.
@@ -189,8 +216,8 @@ impl Retries {
             // In steps, since every sender needs the lock.
             let state = self.lock();
             let from = last.map_or(Bound::Unbounded, Bound::Excluded);
-            let step: Vec<_> = state.by_time.range((from, Bound::Unbounded)).take(STEP).copied().collect();
-            let known = step.iter().filter_map(|(_, key)| state.known.get(key).map(|known| (*key, known.clone())));
+            let step: Vec<_> = state.own.by_time.range((from, Bound::Unbounded)).take(STEP).copied().collect();
+            let known = step.iter().filter_map(|(_, key)| state.own.known.get(key).map(|known| (*key, known.clone())));
             requests.extend(known.filter(|(_, known)| known.position < trimmed && known.is_within_reach(now)));
             drop(state);
             match step.last() {
@@ -223,10 +250,36 @@ impl RetryState {
             waiters.push(waiter);
             return RetryStatus::Waits;
         }
-        match self.known.get(&key).filter(|known| known.is_within_reach(now)) {
-            Some(known) => RetryStatus::Answered { done: waiter.done, receipt: known.receipt.clone() },
+        let position = self.own.known.get(&key).map_or(0, |known| known.position);
+        match self.own.receipt(key, now).or_else(|| self.peers.receipt(key, now)) {
+            Some(receipt) => RetryStatus::Answered { done: waiter.done, receipt: receipt.clone(), position },
             None => RetryStatus::First { done: waiter.done, is_doubtful: self.is_replaying },
         }
+    }
+
+    fn remember(&mut self, key: RequestKey, new: KnownRequest) {
+        // A peer's entry may have arrived while this one was written or replayed.
+        self.peers.compare(new.masked_key.as_deref().copied().unwrap_or(key), &new);
+        self.own.remember(key, new);
+    }
+
+    fn forget(&mut self, now: Timestamp) {
+        self.own.forget(Some(now).filter(|_| !self.is_replaying), RETRIES_MAX);
+    }
+}
+
+impl RecentRequests {
+    fn receipt(&self, key: RequestKey, now: Timestamp) -> Option<&Receipt> {
+        self.known.get(&key).filter(|known| known.is_within_reach(now)).map(|known| &known.receipt)
+    }
+
+    /// Finds a request by the key of its entry, which is that of its masked form if it has one.
+    fn by_logged_key(&self, key: RequestKey) -> Option<&KnownRequest> {
+        self.known.get(self.by_masked_key.get(&key).unwrap_or(&key))
+    }
+
+    fn has_earlier(&self, key: RequestKey, position: u64, received_at: Timestamp) -> bool {
+        self.known.get(&key).is_some_and(|first| first.position < position && first.is_within_reach(received_at))
     }
 
     /// Of two identical requests within the retry window the first is kept, otherwise the later one. A request whose
@@ -236,42 +289,41 @@ impl RetryState {
         if message_bytes > 0 && self.message_bytes + message_bytes > RETRY_MESSAGE_BYTES_MAX {
             return;
         }
-        match self.known.entry(key) {
-            Entry::Vacant(place) => {
-                self.by_time.insert((new.received_at, key));
-                self.message_bytes += new.receipt.message.len();
-                place.insert(new);
+        if let Some(old) = self.known.get(&key) {
+            let is_better = if old.is_within_reach(new.received_at) {
+                new.position < old.position
+            } else {
+                new.received_at > old.received_at
+            };
+            if !is_better {
+                return;
             }
-            Entry::Occupied(mut place) => {
-                let old = place.get();
-                let is_better = if old.is_within_reach(new.received_at) {
-                    new.position < old.position
-                } else {
-                    new.received_at > old.received_at
-                };
-                if is_better {
-                    self.by_time.remove(&(old.received_at, key));
-                    self.by_time.insert((new.received_at, key));
-                    self.message_bytes = self.message_bytes - old.receipt.message.len() + new.receipt.message.len();
-                    place.insert(new);
-                }
+            self.remove(key);
+        }
+        self.by_time.insert((new.received_at, key));
+        self.by_masked_key.extend(new.masked_key.as_deref().map(|masked_key| (*masked_key, key)));
+        self.message_bytes += message_bytes;
+        self.known.insert(key, new);
+    }
+
+    /// Forgets a few of the oldest requests that are over the limit, or outside the retry window at `now`.
+    fn forget(&mut self, now: Option<Timestamp>, count_max: usize) {
+        for _ in 0..FORGOTTEN_AT_ONCE {
+            let Some((received_at, key)) = self.by_time.first().copied() else { return };
+            let is_old = now.is_some_and(|now| received_at.saturating_add(RETRY_WINDOW) < now);
+            if self.known.len() <= count_max && !is_old {
+                return;
             }
+            self.remove(key);
         }
     }
 
-    /// Forgets a few of the oldest requests that are outside the retry window or over the limit.
-    fn forget(&mut self, now: Timestamp) {
-        for _ in 0..FORGOTTEN_AT_ONCE {
-            let Some((received_at, key)) = self.by_time.first().copied() else { return };
-            let is_full = self.known.len() > RETRIES_MAX;
-            let is_old = received_at.saturating_add(RETRY_WINDOW) < now && !self.is_replaying;
-            if !is_full && !is_old {
-                return;
-            }
-            self.by_time.remove(&(received_at, key));
-            if let Some(known) = self.known.remove(&key) {
-                self.message_bytes -= known.receipt.message.len();
-            }
+    fn remove(&mut self, key: RequestKey) {
+        let Some(known) = self.known.remove(&key) else { return };
+        self.by_time.remove(&(known.received_at, key));
+        self.message_bytes -= known.receipt.message.len();
+        if let Some(masked_key) = known.masked_key {
+            self.by_masked_key.remove(&masked_key);
         }
     }
 }

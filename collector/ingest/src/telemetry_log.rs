@@ -7,6 +7,7 @@
 //! - no entry is trimmed before the store writer has handled it and its store has sealed it. Spans and log records are
 //!   counted as series, so their entries also wait for the store of metrics;
 //! - a store with nothing to seal holds no part of the log, however long ago its last seal was;
+//! - with a bucket, no entry is trimmed before it is published ([`Outbox`](crate::Outbox));
 //! - the retries file is written before the entries that it describes are trimmed.
 //!
 //! docs/decisions/0012-one-write-ahead-log.md has the alternatives. Start at [`TelemetryLog::trim`].
@@ -14,6 +15,7 @@
 use crate::entry_map::{EntryMap, index_of};
 use crate::limits::{LAST_SHARE_OF_LOG, READERS_EIGHTHS_OF_LOG};
 use crate::log_view::LogView;
+use crate::outbox::OutboxState;
 use crate::retries::{Retries, RetriesFile};
 use crate::store_queue::StoreQueue;
 use basics::{Clock, Disk, error_chain};
@@ -21,7 +23,7 @@ use model::Telemetry;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 use wal::limits::PAGE_BYTES;
 use wal::{Position, Wal, WalError};
@@ -34,6 +36,7 @@ pub struct TelemetryLog {
     pub(crate) retries: Retries,
     /// The entries that the log held when it was opened.
     pub(crate) replay: Range<u64>,
+    pub(crate) outbox: OnceLock<Arc<OutboxState>>,
     retries_file: Option<RetriesFile>,
     positions: Mutex<Positions>,
     /// The position that the retries file was last written for. Its lock also serialises trims.
@@ -113,7 +116,7 @@ impl SignalPositions {
 
 impl Positions {
     /// The stores need nothing before this position.
-    fn released(&self) -> u64 {
+    pub(crate) fn released(&self) -> u64 {
         // Only a seal frees entries, so one that this program cannot read stays until newer ones are in parts.
         let newest_seal = self.signals.iter().map(|signal| signal.sealed).max().unwrap_or(0);
         let unsealed = self.signals.iter().filter_map(SignalPositions::oldest_unsealed);
@@ -136,6 +139,7 @@ impl TelemetryLog {
             positions: Mutex::new(Positions { stored: replay.start, ..Positions::default() }),
             retries_saved: Mutex::new(replay.start),
             replay,
+            outbox: OnceLock::new(),
             retries_file: None,
             is_stopping: AtomicBool::new(false),
         }
@@ -213,6 +217,8 @@ impl TelemetryLog {
             }
         }
         positions.stored = positions.stored.max(next);
+        drop(positions);
+        self.outbox.get().into_iter().for_each(|outbox| outbox.note_stored());
     }
 
     /// Keeps the last part of a nearly full log for the other signals: refuses the signal whose store prevents the trim.
@@ -233,6 +239,7 @@ impl TelemetryLog {
             let positions = self.positions();
             (positions.released(), positions.readers.iter().copied().min())
         };
+        let released = self.outbox.get().map_or(released, |outbox| released.min(outbox.published()));
         if released > *retries_saved {
             *retries_saved = released;
             self.save_retries(released);

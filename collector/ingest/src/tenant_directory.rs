@@ -91,6 +91,22 @@ impl TenantDirectory {
         Ok(TenantDirectory { disk, path, names: Mutex::new(Arc::new(Names::new(names))), writing: Mutex::new(()) })
     }
 
+    /// Writes `dir/tenants` with these tenants, in place of any that it had.
+    pub fn restore(disk: &dyn Disk, dir: &Path, tenants: &[(TenantName, TenantId)]) -> Result<(), StateError> {
+        FORMAT.write(disk, &dir.join("tenants"), &[&render(&tenants.iter().cloned().collect())])
+    }
+
+    /// All tenants, by name.
+    pub fn all(&self) -> Vec<(TenantName, TenantId)> {
+        let names = self.lock().clone();
+        names.by_name.iter().map(|(name, id)| (name.clone(), *id)).collect()
+    }
+
+    /// The number of tenants, which never decreases.
+    pub fn count(&self) -> usize {
+        self.lock().by_name.len()
+    }
+
     /// The id of a name, if it has one.
     pub fn find(&self, name: &TenantName) -> Option<TenantId> {
         self.lock().by_name.get(name).copied()

@@ -2,13 +2,17 @@
 //! requests.
 
 mod counter;
+mod peer;
+mod unpack;
 
-use crate::admission::{Format, Ingest, json_growth_bytes};
+pub use peer::{PeerEntry, PeerEntryError, PeerWriter};
+
+use crate::admission::Ingest;
 use crate::entry::{IngestEntry, signal_of};
 use crate::ledger::{DropReason, Ledger};
 use crate::limits::{
     ATTRIBUTES_MAX, DEPTH_MAX, OVERDRAFT_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, REPLAY_READ_PATIENCE,
-    REQUEST_BYTES_MAX, WRITER_STEP_BYTES,
+    WRITER_STEP_BYTES,
 };
 use crate::retries::{KnownRequest, RequestKey};
 use crate::store_queue::Pending;
@@ -22,10 +26,9 @@ use model::{DecodedRecords, Telemetry};
 use signals::{NewRecords, RecordStore};
 use std::sync::Arc;
 use std::time::Duration;
+use unpack::{message_of, pending_of, plain_of};
 use wal::{Position, ReadEntry, WalError};
-use wire::inflate::{Coding, Inflater, snappy_bytes, unsnap};
 use wire::otlp::records::RecordLimits;
-use wire::remote_write::v2;
 
 /// How often a replay that waits for memory tries again. Only searches wait for the replay, and their answers say so.
 const MEMORY_PAUSE: Duration = Duration::from_millis(100);
@@ -33,8 +36,6 @@ const MEMORY_PAUSE: Duration = Duration::from_millis(100);
 const READ_PAUSE: Duration = Duration::from_millis(100);
 /// How often a replay that waits for a seal checks again.
 const SEAL_PAUSE: Duration = Duration::from_millis(5);
-/// Bodies are inflated in steps of this size.
-const INFLATE_STEP_BYTES: usize = 64 * 1024;
 
 /// The thread that feeds all stores.
 pub struct StoreWriter {
@@ -420,7 +421,7 @@ impl Replay<'_> {
         }
         let mut memory = ReplayMemory { ingest: &route.ingest, reservation: None, bytes: 0 };
         self.reserve(&mut memory, entry.body.len() as u64 + if is_done { 0 } else { header.head_bytes })?;
-        let plain = self.plain_of(&header, request, &mut memory)?;
+        let plain = plain_of(&header, request, &mut |more| self.reserve(&mut memory, more))?;
         if self.is_repeat(&header, (signal, position), plain.as_deref()) || is_done {
             return Ok(None);
         }
@@ -430,7 +431,7 @@ impl Replay<'_> {
         }
         let records = header.records();
         let message = match plain {
-            Ok(plain) => self.message_of(&header, plain, &mut memory)?,
+            Ok(plain) => message_of(&header, signal, plain, &mut |more| self.reserve(&mut memory, more))?,
             Err(error) => Err(error),
         };
         let message = match message {
@@ -443,19 +444,9 @@ impl Replay<'_> {
             }
         };
         Ok(Some(Pending {
-            signal,
-            position,
             entry_bytes: entry.body.len() as u64,
-            tenant: header.tenant,
-            received_at: header.received_at,
-            is_remote_write: header.format.is_remote_write(),
-            message: message.into(),
-            rejected: header.rejections.iter().map(|rejection| rejection.ordinal).collect(),
-            records,
-            head_bytes: header.head_bytes,
             reservation: memory.reservation,
-            doubt: None,
-            answer: None,
+            ..pending_of(&header, (signal, position), message.into_owned().into())
         }))
     }
 
@@ -478,92 +469,24 @@ impl Replay<'_> {
     ) -> bool {
         let Some(plain) = plain.ok().filter(|_| !header.has_untimed) else { return false };
         let retries = &self.writer.log.retries;
-        let key = match header.left_out {
-            Some(_) => RequestKey::of_masked(header.tenant, signal, plain),
-            None => RequestKey::of(header.tenant, signal, plain),
-        };
+        let key = RequestKey::of_entry(header, signal, plain);
         if header.is_doubtful && retries.is_repeat(key, position, header.received_at) {
             return true;
         }
-        let (received_at, receipt) = (header.received_at, header.receipt());
-        retries.remember(key, KnownRequest { position, received_at, receipt, masked_key: None });
+        retries.remember(key, KnownRequest::of_entry(header, position));
         false
     }
 
-    /// Decompresses the request of an entry. Memory is reserved as it grows, since an entry may expand a thousandfold.
-    fn plain_of(
-        &mut self,
-        header: &IngestEntry,
-        request: &[u8],
-        memory: &mut ReplayMemory<'_>,
-    ) -> Result<Result<Vec<u8>, DecodeError>, Closed> {
-        if header.coding == Coding::Snappy {
-            let bytes = match snappy_bytes(request, REQUEST_BYTES_MAX) {
-                Ok(bytes) => bytes,
-                Err(error) => return Ok(Err(error.into())),
-            };
-            self.reserve(memory, memory.bytes + bytes as u64)?;
-            return Ok(unsnap(request, REQUEST_BYTES_MAX).map_err(DecodeError::from));
-        }
-        let mut plain = Vec::new();
-        let mut inflater = Inflater::new(header.coding, REQUEST_BYTES_MAX);
-        for piece in request.chunks(INFLATE_STEP_BYTES) {
-            let mut input = piece;
-            loop {
-                let before = plain.capacity();
-                match inflater.step(&mut input, &mut plain) {
-                    Ok(wire::inflate::InflateStep::NeedsInput) => break,
-                    Ok(wire::inflate::InflateStep::More) => {}
-                    Err(error) => return Ok(Err(error.into())),
-                }
-                // Memory for the request itself is reserved, and an uncompressed body is no longer than that.
-                if plain.capacity() > before && plain.len() > request.len() {
-                    let wanted = memory.bytes + (plain.capacity() - before) as u64;
-                    self.reserve(memory, wanted)?;
-                }
-            }
-        }
-        Ok(inflater.finish(&mut plain).map(|()| plain).map_err(DecodeError::from))
-    }
-
-    /// The request as a protobuf message of OTLP or of remote write 1.0.
-    fn message_of(
-        &mut self,
-        header: &IngestEntry,
-        plain: Vec<u8>,
-        memory: &mut ReplayMemory<'_>,
-    ) -> Result<Result<Vec<u8>, DecodeError>, Closed> {
-        match header.format {
-            Format::Protobuf | Format::RemoteWrite => Ok(Ok(plain)),
-            Format::RemoteWrite2 => {
-                let growth = match v2::expanded_bytes(&plain) {
-                    Ok(growth) => growth,
-                    Err(error) => return Ok(Err(error.into())),
-                };
-                self.reserve(memory, memory.bytes + growth)?;
-                let mut message = Vec::with_capacity(usize::try_from(growth).unwrap_or(0));
-                Ok(v2::expand(&plain, &mut message).map(|()| message).map_err(DecodeError::from))
-            }
-            Format::Json => {
-                let growth = json_growth_bytes(memory.ingest.signal(), &plain);
-                self.reserve(memory, memory.bytes + growth)?;
-                let mut message = Vec::with_capacity(usize::try_from(growth).unwrap_or(0) / 2);
-                let read = wire::otlp_json::to_protobuf(&plain, &replay_limits(memory.ingest.signal()), &mut message);
-                Ok(read.map(|_| message).map_err(DecodeError::from))
-            }
-        }
-    }
-
-    /// Reserves `to_bytes` in total. When the budget is full, the pending step is stored first, which frees the memory
+    /// Reserves `more_bytes` too. When the budget is full, the pending step is stored first, which frees the memory
     /// of its bodies; then other users of the budget get some time to finish.
     ///
     /// Acknowledged data is never refused: the memory may be held by requests that wait for this replay, or the records
     /// may have fitted before the restart only because their estimate was too low. So after one wait has timed out the
     /// replay continues, and its memory beyond the budget shows as uncharged. It does so up to a share of the budget;
     /// beyond that it waits, because a process that is killed for memory would only repeat the replay.
-    fn reserve(&mut self, memory: &mut ReplayMemory<'_>, to_bytes: u64) -> Result<(), Closed> {
+    fn reserve(&mut self, memory: &mut ReplayMemory<'_>, more_bytes: u64) -> Result<(), Closed> {
         let budget: &MemoryBudget = memory.ingest.budget();
-        memory.bytes = to_bytes;
+        memory.bytes += more_bytes;
         let mut waited = Duration::ZERO;
         loop {
             if memory.try_cover(budget) {
@@ -581,7 +504,7 @@ impl Replay<'_> {
             }
             if waited.is_zero() {
                 tracing::warn!(
-                    wanted_bytes = to_bytes,
+                    wanted_bytes = memory.bytes,
                     limit_bytes = budget.limit_bytes(),
                     "replay waits for memory; raise memory.budget if this persists"
                 );

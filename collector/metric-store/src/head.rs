@@ -196,6 +196,11 @@ impl Head {
         Head { table: RwLock::new(next) }
     }
 
+    /// True when a tenant had a sample recently.
+    pub(crate) fn has_tenant(&self, tenant: TenantId) -> bool {
+        self.read().tenants.contains_key(&tenant)
+    }
+
     /// Marks what a snapshot taken now contains.
     pub(crate) fn moment(&self) -> Moment {
         let table = self.read();

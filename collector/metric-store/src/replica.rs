@@ -92,6 +92,18 @@ impl MetricReplica {
         lock(&self.unsealed).gap_end <= self.store.sealed()
     }
 
+    /// See [`Store::refetch_damaged`].
+    pub fn refetch_damaged(&self) -> Vec<(parts::PartId, String)> {
+        self.store.refetch_damaged()
+    }
+
+    /// False when a tenant, by the owner's number, has no series here.
+    pub fn has_samples(&self, tenant: TenantId) -> bool {
+        let mut snapshot = SeriesSnapshot::default();
+        self.add_to(&mut snapshot, tenant);
+        snapshot.has_samples()
+    }
+
     /// What its parts hold.
     pub fn part_stats(&self) -> parts::PartStats {
         self.store.part_stats()

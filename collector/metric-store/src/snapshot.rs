@@ -80,6 +80,11 @@ fn hold(watch: &dyn QuestionWatch, series: usize) -> Result<(), SeriesError> {
 }
 
 impl SeriesSnapshot {
+    /// False when the tenant has no series at all.
+    pub fn has_samples(&self) -> bool {
+        !self.parts.is_empty() || self.heads.iter().any(|(head, tenant, _)| head.has_tenant(*tenant))
+    }
+
     /// Adds the data of one collector, which has this number for the tenant.
     pub(crate) fn add<H>(
         &mut self,

@@ -343,6 +343,11 @@ impl Batch {
         Some(stored.group.key_place(key))
     }
 
+    /// The collector that took its records in. Sequences are unique within one collector only.
+    pub fn collector(&self) -> CollectorId {
+        self.collector
+    }
+
     /// A number that is unique among all batches ever built or opened; `None` for a row group that is being written.
     pub fn opened_number(&self) -> Option<u64> {
         match &self.columns {

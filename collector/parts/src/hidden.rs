@@ -30,6 +30,12 @@ impl HiddenSequences {
         HiddenSequences::new(sequences, TombstoneId(self.newest.max(tombstone.0)))
     }
 
+    /// The union of these sequences and some that no tombstone lists yet.
+    #[must_use]
+    pub fn with(&self, others: &[u64]) -> HiddenSequences {
+        self.and(others, TombstoneId(0))
+    }
+
     /// True when nothing is hidden.
     pub fn is_empty(&self) -> bool {
         self.sequences.is_empty()

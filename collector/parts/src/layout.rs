@@ -139,7 +139,8 @@ impl Layout {
         Overhang::of(times, self.duration.map_or(&[], |column| own(column).as_primitive::<Int64Type>().values()))
     }
 
-    pub(crate) fn collector(&self) -> CollectorId {
+    /// The collector that took the records in.
+    pub fn collector(&self) -> CollectorId {
         self.collector
     }
 

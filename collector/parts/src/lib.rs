@@ -47,6 +47,7 @@ pub use part::{
     TableWriter, WrittenPart, write_part,
 };
 pub use peer::{Missing, MissingData, Peer, ReplicaList, Replicas};
+pub use store::{HeldPart, HeldStore, evicted_files};
 pub use store::{
     DeletedRecords, DeletedSeries, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport,
     MergedPart, PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts, SealReport, SealWriter,

@@ -45,6 +45,16 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
     for (batch, records) in batches.iter().enumerate() {
         sources.extend((0..records.len()).map(|row| SourceRow { batch, row }));
     }
+    batch_of(layout, batches, sources)
+}
+
+/// The records of a batch from this sequence on. There must be one.
+pub(crate) fn from_sequence(layout: &Layout, batch: &Batch, first: u64) -> Batch {
+    let rows = batch.sequences().iter().enumerate().filter(|(_, sequence)| **sequence >= first);
+    batch_of(layout, &[batch], rows.map(|(row, _)| SourceRow { batch: 0, row }).collect())
+}
+
+fn batch_of(layout: &Layout, batches: &[&Batch], mut sources: Vec<SourceRow>) -> Batch {
     let common: Vec<_> =
         batches.iter().map(|batch| (batch.times(), batch.sequences(), batch.stream_indexes())).collect();
     let position = |source: &SourceRow| (common[source.batch].0[source.row], common[source.batch].1[source.row]);
@@ -52,10 +62,11 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
     if !is_in_order {
         sources.sort_by_key(position);
     }
+    let is_concatenation = is_in_order && sources.len() == batches.iter().map(|batch| batch.len()).sum::<usize>();
     let (streams, stream_maps) = join_streams(batches);
     let own = (0..layout.own_columns()).map(|column| {
         let columns: Vec<&dyn Array> = batches.iter().map(|batch| batch.own_column(column)).collect();
-        gather(&columns, &sources, is_in_order)
+        gather(&columns, &sources, is_concatenation)
     });
     let new = NewBatch {
         time: sources.iter().map(|source| position(source).0).collect(),
@@ -72,8 +83,8 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
     Batch::build(layout, new)
 }
 
-fn gather(columns: &[&dyn Array], sources: &[SourceRow], is_in_order: bool) -> ArrayRef {
-    let gathered = if is_in_order {
+fn gather(columns: &[&dyn Array], sources: &[SourceRow], is_concatenation: bool) -> ArrayRef {
+    let gathered = if is_concatenation {
         concat(columns)
     } else {
         let indexes: Vec<(usize, usize)> = sources.iter().map(|source| (source.batch, source.row)).collect();

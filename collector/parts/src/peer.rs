@@ -90,12 +90,18 @@ impl<S> Replicas<S> {
     }
 }
 
+impl Missing {
+    /// True when an answer about this range may lack some of it.
+    pub fn meets(&self, range: TimeRange) -> bool {
+        self.since.is_none_or(|since| range.end > since.saturating_sub(ARRIVAL_MARGIN))
+    }
+}
+
 impl MissingData {
     /// What an answer about this range may lack.
     pub fn within(&self, range: TimeRange) -> Vec<Missing> {
         let all = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        let meets = |missing: &&Missing| missing.since.is_none_or(|since| range.end > since.saturating_sub(ARRIVAL_MARGIN));
-        all.iter().filter(meets).cloned().collect()
+        all.iter().filter(|missing| missing.meets(range)).cloned().collect()
     }
 
     /// Notes what is missing of one collector, or with `None` for the collector, that the collectors are unknown.

@@ -27,6 +27,7 @@ mod kind;
 mod lifecycle;
 mod live_part;
 mod merge;
+mod publish;
 mod records;
 mod remote;
 mod remove_expired;
@@ -43,6 +44,7 @@ pub use kind::{PartFormat, PartKind};
 pub use lifecycle::Lifecycle;
 pub use live_part::LivePart;
 pub use merge::{MergeJob, MergeOutcome, MergeReport, MergedPart};
+pub use publish::{HeldPart, HeldStore, evicted_files};
 pub use records::{DeletedRecords, PartStore, RebuildReport, Records, StoreSnapshot};
 pub use remote::{RemoteFile, RemoteParts, SideFiles};
 pub use seal::{FrozenHead, SealReport, SealWriter};
@@ -76,6 +78,10 @@ pub struct Store<K: PartKind> {
     was_split_last: AtomicBool,
     has_seal_failed: AtomicBool,
     manifest_repair: Option<String>,
+    /// See [`Store::limit_local_bytes`].
+    local_bytes_max: OnceLock<u64>,
+    /// See [`Store::take_replaced`].
+    replaced: Mutex<Vec<(PartId, String)>>,
 }
 
 /// The parts of one tenant, by their lowest sequence.
@@ -181,6 +187,8 @@ impl<K: PartKind> Store<K> {
             was_split_last: AtomicBool::new(false),
             has_seal_failed: AtomicBool::new(false),
             manifest_repair: None,
+            local_bytes_max: OnceLock::new(),
+            replaced: Mutex::default(),
         }
     }
 
@@ -228,7 +236,7 @@ impl<K: PartKind> Store<K> {
     /// The first position of the write-ahead log that neither a part nor a tombstone refers to. A log that ends before it
     /// would give out positions twice.
     pub fn reached(&self) -> u64 {
-        reached(&self.state())
+        self.state().reached()
     }
 
     /// How many records of each tenant were ever sealed, including those that have expired.
@@ -246,6 +254,7 @@ impl<K: PartKind> Store<K> {
     pub fn days_left(&self, settings: RetentionSettings, others_per_day: f64, now: Timestamp) -> Option<DaysLeft> {
         let dir = self.dir()?;
         let free_bytes = carry_on(dir.disk.free_bytes(&dir.path), "the caller reports the figure as unknown")?;
+        let free_bytes = if self.is_bounded_by_eviction(free_bytes) { u64::MAX } else { free_bytes };
         let mut parts = Vec::new();
         self.each_retained(&mut |part, expiry| match expiry {
             Some(expiry) => parts.extend(part.by_class(expiry)),
@@ -258,7 +267,10 @@ impl<K: PartKind> Store<K> {
     /// its reason.
     pub fn quarantine_damaged(&self) -> Vec<Result<(PartId, String), StoreError>> {
         let damaged = self.parts_with(LivePart::damage);
-        damaged.into_iter().map(|(part, reason)| self.quarantine(part, &reason).map(|()| (part, reason))).collect()
+        let quarantine = |(part, reason): (PartId, String)| {
+            self.quarantine(part, &reason).map(|is_quarantined| is_quarantined.then_some((part, reason))).transpose()
+        };
+        damaged.into_iter().filter_map(quarantine).collect()
     }
 
     /// The parts with a damaged index that queries can do without, each with the reason.
@@ -275,14 +287,23 @@ impl<K: PartKind> Store<K> {
         self.view().all_parts().filter_map(|part| Some((part.id(), reason(part)?.to_owned()))).collect()
     }
 
-    /// Quarantines one part.
-    pub fn quarantine(&self, part: PartId, reason: &str) -> Result<(), StoreError> {
-        let Some(mut durable) = self.durable() else { return Ok(()) };
+    /// Quarantines one part. False when its copy in a bucket has replaced its local files instead.
+    pub fn quarantine(&self, part: PartId, reason: &str) -> Result<bool, StoreError> {
+        let Some(mut durable) = self.durable() else { return Ok(true) };
         // It may have expired or been merged since the reader reported it.
         if durable.manifest.state().part(part).is_none() {
-            return Ok(());
+            return Ok(true);
         }
-        self.commit(&mut durable, &[Edit::quarantine(part, reason)], &|_| {}).map(drop)
+        if self.replace_by_copy(part, reason) {
+            return Ok(false);
+        }
+        self.commit(&mut durable, &[Edit::quarantine(part, reason)], &|_| {}).map(|_| true)
+    }
+
+    /// Quarantines the damaged input of a merge, and says how that merge ends.
+    fn quarantine_input(&self, part: PartId, reason: String) -> Result<MergeOutcome, StoreError> {
+        let is_quarantined = self.quarantine(part, &reason)?;
+        Ok(if is_quarantined { MergeOutcome::Damaged { part, reason } } else { MergeOutcome::Overtaken })
     }
 
     /// Commits `edits` to the manifest, then shows their result and the effect of `also` to readers in one step. Returns the
@@ -453,12 +474,6 @@ fn list_where(disk: &dyn Disk, dir: &Path, matches: &dyn Fn(&DiskEntry) -> bool)
 
 pub(crate) fn dir_name(id: PartId) -> String {
     format!("{:016x}", id.0)
-}
-
-/// See [`Store::reached`].
-fn reached(state: &ManifestState) -> u64 {
-    let hidden = state.tombstones().map(|tombstone| tombstone.settled_at);
-    hidden.chain([state.sealed()]).max().unwrap_or(0)
 }
 
 #[cfg(test)]

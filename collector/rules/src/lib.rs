@@ -34,6 +34,6 @@ pub use group::{Asker, Evaluated, Group, GroupView, RuleView};
 pub use limits::{SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
 pub use rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 pub use rule_set::{ALERT_STATE_FORMAT, RuleSet};
-pub use search::{Curves, Records, Search, SearchRequest, Table, TableCell};
+pub use search::{Curves, Records, Search, SearchRequest, Sequences, Table, TableCell};
 pub use template::{External, Notification, Template, TemplateError, strip_markup};
 pub use unit_test::{TestFile, TestReport};

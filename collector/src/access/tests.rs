@@ -11,7 +11,8 @@ fn health_and_the_page_ask_for_nothing_and_data_asks_for_a_scope() {
     for path in ["/", "/graph", "/ui/", "/ui/logs", "/ui/index.js", "/healthz", "/readyz", "/api/v1/openapi.json"] {
         assert_eq!(asked(web, path), Access::Open, "{path}");
     }
-    for path in ["/api/v1/logs/search", "/api/v1/logs/query", "/api/v1/logs/histogram", "/api/v1/ingest"] {
+    let pages = ["/api/v1/ingest", "/api/v1/collectors"];
+    for path in ["/api/v1/logs/search", "/api/v1/logs/query", "/api/v1/logs/histogram"].into_iter().chain(pages) {
         assert_eq!(asked(web, path), Access::Needs(Scope::Query), "{path}");
     }
     assert_eq!(asked(web, "/metrics"), Access::Needs(Scope::Admin), "it names all tenants");

@@ -22,6 +22,7 @@ fn names_end_in_their_unit_and_counters_in_total() {
         "points",
         "alerts",
         "values",
+        "collectors",
     ];
     let mut names = BTreeSet::new();
     for metric in Metric::ALL {

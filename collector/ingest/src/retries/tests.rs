@@ -42,8 +42,8 @@ fn at_the_ceiling_the_oldest_are_forgotten() {
     for number in 0..RETRIES_MAX as u64 + 10 {
         retries.remember(key(number), known(number, Timestamp(NOW.0 + i64::try_from(number).unwrap())));
     }
-    assert_eq!(retries.lock().known.len(), RETRIES_MAX);
-    assert_eq!(retries.lock().by_time.len(), RETRIES_MAX);
+    assert_eq!(retries.lock().own.known.len(), RETRIES_MAX);
+    assert_eq!(retries.lock().own.by_time.len(), RETRIES_MAX);
     assert!(is_first(&retries, key(9), NOW) && !is_first(&retries, key(10), NOW));
     let long = "x".repeat(4_096);
     for number in 0..2_000 {
@@ -53,7 +53,7 @@ fn at_the_ceiling_the_oldest_are_forgotten() {
             KnownRequest { receipt, ..known(1 << 40, NOW.saturating_add(RETRY_WINDOW)) },
         );
     }
-    assert_eq!(retries.lock().message_bytes, RETRY_MESSAGE_BYTES_MAX, "no message beyond the ceiling is kept");
+    assert_eq!(retries.lock().own.message_bytes, RETRY_MESSAGE_BYTES_MAX, "no message beyond the ceiling is kept");
 }
 
 #[test]

@@ -171,6 +171,26 @@ impl ManifestState {
         self.sealed
     }
 
+    /// The first position of the write-ahead log that neither a part nor a tombstone refers to.
+    pub fn reached(&self) -> u64 {
+        self.tombstones().map(|tombstone| tombstone.settled_at).fold(self.sealed, u64::max)
+    }
+
+    /// True when a part with this id was committed before, or never will be.
+    pub fn has_spent(&self, id: PartId) -> bool {
+        id.0 < self.next_part_id && !self.open_part_ids.contains(&id.0)
+    }
+
+    /// The same state without some of its parts.
+    #[must_use]
+    pub fn without(&self, parts: &[PartId]) -> ManifestState {
+        let mut state = self.clone();
+        for id in parts {
+            basics::carry_on(state.remove_part(*id).map_err(|broken| broken.to_string()), "it has no such part");
+        }
+        state
+    }
+
     /// Records of all parts.
     pub fn records(&self) -> u64 {
         self.records

@@ -117,6 +117,11 @@ impl Part {
         &self.dir
     }
 
+    /// The collector that took its records in.
+    pub fn collector(&self) -> model::CollectorId {
+        self.layout.collector()
+    }
+
     /// The row groups, oldest first. Reads the footer and the index unless they are cached.
     pub fn groups(&self) -> Result<Vec<StoredGroup>, PartError> {
         let contents = self.contents()?;

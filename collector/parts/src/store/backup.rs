@@ -3,7 +3,7 @@
 //! The copy holds what the manifest says at one moment: the parts, the side files and the sealed position. It does not hold
 //! the head.
 
-use super::{PartFormat, PartKind, PartStats, Store, StoreDir, StoreError, reached};
+use super::{PartFormat, PartKind, PartStats, Store, StoreDir, StoreError};
 use crate::manifest::{Manifest, ManifestState, PartId};
 use basics::Disk;
 use std::collections::BTreeSet;
@@ -64,7 +64,7 @@ fn link_parts_and_commit(
     Manifest::write_copy(&*to.disk, &to.path, state)?;
     to.sync(&to.path)?;
     let PartStats { parts, records, file_bytes, .. } = PartStats::of(state);
-    Ok(StoreBackup { parts, records, file_bytes, sealed: state.sealed(), reached: reached(state) })
+    Ok(StoreBackup { parts, records, file_bytes, sealed: state.sealed(), reached: state.reached() })
 }
 
 fn link_part(
@@ -76,10 +76,11 @@ fn link_part(
 ) -> Result<(), StoreError> {
     let dir = to.part_dir(id);
     to.create(&dir)?;
+    // A part may be evicted, or in quarantine for a missing file. The copy then lacks the same files.
+    let may_lack_files = from.remote.get().is_some() || !state.is_live(id);
     for (_, name) in [format.data_file, format.index_file] {
         match link(&*to.disk, &from.part_dir(id).join(name), &dir.join(name)) {
-            // The damage of a quarantined part may be a missing file. The copy then has the same damage.
-            Err(StoreError::Disk { source, .. }) if !state.is_live(id) && source.kind() == io::ErrorKind::NotFound => {}
+            Err(StoreError::Disk { source, .. }) if may_lack_files && source.kind() == io::ErrorKind::NotFound => {}
             result => result?,
         }
     }

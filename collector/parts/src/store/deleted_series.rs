@@ -142,8 +142,7 @@ impl<K: PartKind<Part = SeriesPart>> Store<K> {
                 }
                 Err(error) if error.class() == ErrorClass::Corrupt => {
                     let reason = error_chain(&error);
-                    self.quarantine(part.id(), &reason)?;
-                    return Ok(Some(MergeOutcome::Damaged { part: part.id(), reason }));
+                    return self.quarantine_input(part.id(), reason).map(Some);
                 }
                 Err(error) => return Err(StoreError::Unread { part: part.id(), what: error_chain(&error) }),
             }

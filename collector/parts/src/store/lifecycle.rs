@@ -1,9 +1,11 @@
 //! A store of any kind, as the threads that maintain it see it.
 
-use super::{ExpiryReport, MergeOutcome, PartKind, PartStats, SealReport, Store, StoreError};
-use crate::manifest::PartId;
+use super::{ExpiryReport, HeldStore, MergeOutcome, PartKind, PartStats, RemoteParts, SealReport, Store, StoreError};
+use crate::manifest::{ManifestState, PartEntry, PartId};
 use crate::retention::{RetentionRules, RetentionSettings};
 use basics::Timestamp;
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// The methods of [`Store`] that do not depend on its kind, as a trait object.
 pub trait Lifecycle: Sync {
@@ -31,9 +33,25 @@ pub trait Lifecycle: Sync {
     fn prefetch(&self, is_stopped: &dyn Fn() -> bool);
     /// What was wrong with one of the manifest's two copies when the store was opened. Opening has repaired it.
     fn manifest_repair(&self) -> Option<&str>;
+    /// What its manifest says. Does not wait for a seal.
+    fn manifest(&self) -> Arc<ManifestState>;
+    /// See [`Store::quarantine`].
+    fn quarantine(&self, part: PartId, reason: &str) -> Result<bool, StoreError>;
+    /// See [`Store::read_through`].
+    fn read_through(&self, remote: Arc<dyn RemoteParts>);
+    /// See [`Store::hold`].
+    fn hold(&self) -> Result<HeldStore, StoreError>;
+    /// See [`Store::local_parts`].
+    fn local_parts(&self) -> Result<Vec<Arc<PartEntry>>, StoreError>;
+    /// See [`Store::evict`].
+    fn evict(&self, parts: &BTreeSet<PartId>);
+    /// See [`Store::limit_local_bytes`].
+    fn limit_local_bytes(&self, bytes: u64);
+    /// See [`Store::take_replaced`].
+    fn take_replaced(&self) -> Vec<(PartId, String)>;
 }
 
-impl<K: PartKind> Lifecycle for Store<K> {
+impl<K: PartKind + 'static> Lifecycle for Store<K> {
     fn sealed(&self) -> u64 {
         Store::sealed(self)
     }
@@ -80,5 +98,37 @@ impl<K: PartKind> Lifecycle for Store<K> {
 
     fn manifest_repair(&self) -> Option<&str> {
         self.manifest_repair.as_deref()
+    }
+
+    fn manifest(&self) -> Arc<ManifestState> {
+        self.state()
+    }
+
+    fn quarantine(&self, part: PartId, reason: &str) -> Result<bool, StoreError> {
+        Store::quarantine(self, part, reason)
+    }
+
+    fn read_through(&self, remote: Arc<dyn RemoteParts>) {
+        Store::read_through(self, remote);
+    }
+
+    fn hold(&self) -> Result<HeldStore, StoreError> {
+        Store::hold(self)
+    }
+
+    fn local_parts(&self) -> Result<Vec<Arc<PartEntry>>, StoreError> {
+        Store::local_parts(self)
+    }
+
+    fn evict(&self, parts: &BTreeSet<PartId>) {
+        Store::evict(self, parts);
+    }
+
+    fn limit_local_bytes(&self, bytes: u64) {
+        Store::limit_local_bytes(self, bytes);
+    }
+
+    fn take_replaced(&self) -> Vec<(PartId, String)> {
+        Store::take_replaced(self)
     }
 }

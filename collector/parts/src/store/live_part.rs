@@ -20,9 +20,13 @@ pub struct LivePart<P = Part> {
     store_dir: StoreDir,
     disk: Arc<PartDisk>,
     is_removed: AtomicBool,
+    /// A bucket has a sound copy of its files.
+    pub(super) is_copied: AtomicBool,
     /// It holds no record of this tombstone or an earlier one.
     free_of: AtomicU64,
     damage: OnceLock<String>,
+    /// Its cached files were dropped after damage, so further damage is in the bucket.
+    pub(super) was_refetched: bool,
     /// The memory that its index took when it was prefetched.
     pub(super) prefetched_bytes: OnceLock<u64>,
     /// Bounds for when its records expire.
@@ -47,8 +51,10 @@ impl<P> LivePart<P> {
             store_dir: store_dir.clone(),
             disk,
             is_removed: AtomicBool::new(false),
+            is_copied: AtomicBool::new(false),
             free_of: AtomicU64::new(0),
             damage: OnceLock::new(),
+            was_refetched: false,
             prefetched_bytes: OnceLock::new(),
             estimated_expiry: OnceLock::new(),
             exact_expiry: OnceLock::new(),
@@ -83,6 +89,11 @@ impl<P> LivePart<P> {
     /// Starts to fetch its files if they are not on the local disk. A query calls this for the parts that it will read next.
     pub fn prefetch_remote(&self) {
         self.disk.prefetch();
+    }
+
+    /// True when its files are not on the local disk, so that a read may have to fetch them.
+    pub fn is_remote(&self) -> bool {
+        self.disk.is_remote()
     }
 
     /// Its place among the parts of its tenant. The slices of a split part begin alike, and one that was merged with a later

@@ -168,11 +168,10 @@ impl<K: PartKind> Store<K> {
                 },
             )
         });
-        let outcome = self.end_merge(&running, written.collect())?;
-        if let MergeOutcome::Damaged { part, reason } = &outcome {
-            self.quarantine(*part, reason)?;
+        match self.end_merge(&running, written.collect())? {
+            MergeOutcome::Damaged { part, reason } => self.quarantine_input(part, reason),
+            outcome => Ok(outcome),
         }
-        Ok(outcome)
     }
 
     /// The error says why no merge runs now.

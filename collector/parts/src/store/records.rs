@@ -5,6 +5,7 @@
 //! Start at [`PartStore::append`] and [`PartStore::snapshot`].
 
 mod classes;
+mod follow;
 mod hide;
 mod prefetch;
 mod rebuild;
@@ -110,10 +111,12 @@ impl PartStore {
         self
     }
 
-    /// Reads which keys have columns, once, before the first part is written. Unreadable parts are skipped.
+    /// Reads which keys have columns, once, before the first part is written. Unreadable and evicted parts are skipped.
     fn learn_spellings(&self) {
         self.layout().spellings().learn(|| {
             let mut parts: Vec<Arc<LivePart>> = self.view().all_parts().cloned().collect();
+            // A seal must not wait for a bucket.
+            parts.retain(|part| !part.is_remote());
             parts.sort_unstable_by_key(|part| part.id());
             parts.iter().filter_map(|part| part.part().typed_keys().ok()).flat_map(|keys| keys.to_vec()).collect()
         });

@@ -36,6 +36,9 @@ pub trait RemoteParts: Send + Sync + 'static {
 
     /// Starts to fetch what a first query needs of these files, and returns at once.
     fn prefetch(&self, files: &[RemoteFile]);
+
+    /// Drops what is cached of these files, so that they are fetched again.
+    fn forget(&self, _files: &[RemoteFile]) {}
 }
 
 /// The side files of a replica, by their paths relative to the store's directory: a read-only [`Disk`] in memory.
@@ -86,6 +89,30 @@ impl<K: PartKind> Store<K> {
         }
     }
 
+    /// Drops the cached files of a replica's parts that readers found damaged, once for each part: the damage may be on the
+    /// local disk. Returns each with its reason. The caller does not follow a manifest meanwhile.
+    pub fn refetch_damaged(&self) -> Vec<(PartId, String)> {
+        let Some((dir, remote)) = self.replica_dir.as_ref().and_then(|dir| Some((dir, dir.remote.get()?))) else {
+            return Vec::new();
+        };
+        let reason_of = |part: &Arc<LivePart<K::Part>>| {
+            let reason = part.damage().or_else(|| K::index_damage(part.part())).filter(|_| !part.was_refetched)?;
+            Some((part.clone(), reason.to_owned()))
+        };
+        let damaged: Vec<_> = self.view().all_parts().filter_map(reason_of).collect();
+        for (old, _) in &damaged {
+            remote.forget(&K::FORMAT.remote_files(old.entry()));
+            let mut new = LivePart::open(&self.kind, dir, Arc::new(old.entry().clone()));
+            new.was_refetched = true;
+            let mut view = self.view_mut();
+            let parts = Arc::make_mut(view.parts.entry(old.entry().tenant).or_default());
+            if let Some(place) = parts.iter_mut().find(|part| Arc::ptr_eq(part, old)) {
+                *place = Arc::new(new);
+            }
+        }
+        damaged.into_iter().map(|(part, reason)| (part.id(), reason)).collect()
+    }
+
     /// Shows the parts of `state` and the effect of `also` to the readers of a replica, in one step. A part that stays keeps
     /// what was read of it.
     pub(super) fn follow_with(&self, state: ManifestState, also: &dyn Fn(&mut View<K>)) -> Result<(), StoreError> {
@@ -127,10 +154,14 @@ impl PartDisk {
         PartDisk { local, remote, dir: store_dir.part_dir(entry.id), files: format.remote_files(entry) }
     }
 
+    /// True when the files are to be fetched, because the local disk lacks them.
+    pub(super) fn is_remote(&self) -> bool {
+        self.remote.get().is_some() && self.local.open(&self.dir.join(self.files[0].name), OpenMode::Read).is_err()
+    }
+
     /// Starts to fetch the files, unless the local disk has them.
     pub(super) fn prefetch(&self) {
-        let is_local = || self.local.open(&self.dir.join(self.files[0].name), OpenMode::Read).is_ok();
-        if let Some(remote) = self.remote.get().filter(|_| !is_local()) {
+        if let Some(remote) = self.remote.get().filter(|_| self.is_remote()) {
             remote.prefetch(&self.files);
         }
     }

@@ -59,8 +59,7 @@ impl<K: PartKind> Store<K> {
                 None => match K::read_expiry(self, part.part(), &retention) {
                     Ok(read) => part.exact_expiry.get_or_init(|| read),
                     Err((ErrorClass::Corrupt, reason)) => {
-                        self.quarantine(part.id(), &reason)?;
-                        return Ok(Some(MergeOutcome::Damaged { part: part.id(), reason }));
+                        return self.quarantine_input(part.id(), reason).map(Some);
                     }
                     Err((_, what)) => return Err(StoreError::Unread { part: part.id(), what }),
                 },

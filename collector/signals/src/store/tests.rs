@@ -1,4 +1,5 @@
 mod memory;
+mod replica;
 
 use super::*;
 use basics::{MemoryBudget, Timestamp};

@@ -8,13 +8,14 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 impl PartStore {
-    /// Loads the indexes of the newest parts, as many as fit the cache. Calls `is_stopped` before each part.
+    /// Loads the indexes of the newest parts, as many as fit the cache. Calls `is_stopped` before each part. Evicted
+    /// parts are left to the queries that need them.
     pub(super) fn prefetch(&self, is_stopped: &dyn Fn() -> bool) {
         let mut parts: Vec<Arc<LivePart>> = self.view().all_parts().cloned().collect();
         parts.sort_by_key(|part| Reverse(part.time_range().end));
         // The rest of the cache is for queries on older parts.
         let mut free_bytes = self.kind.settings.kept_bytes / 8 * 7;
-        for part in parts {
+        for part in parts.iter().filter(|part| !part.is_remote()) {
             if part.part().index_bytes() > free_bytes || is_stopped() {
                 return;
             }

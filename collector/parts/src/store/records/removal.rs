@@ -41,8 +41,7 @@ impl PartStore {
                             .map(Some);
                     }
                     Err((ErrorClass::Corrupt, reason)) => {
-                        self.quarantine(part.id(), &reason)?;
-                        return Ok(Some(MergeOutcome::Damaged { part: part.id(), reason }));
+                        return self.quarantine_input(part.id(), reason).map(Some);
                     }
                     Err((_, what)) => return Err(StoreError::Unread { part: part.id(), what }),
                 }

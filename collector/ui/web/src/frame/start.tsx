@@ -1,5 +1,6 @@
 // `/ui/`: leads to the page that can say something. Nothing ever received: how to send. Spans: the services. Else the logs.
 import { useEffect } from 'preact/hooks';
+import { collectors, withOthers } from '../parts/collectors';
 import { ledger, receivedOf } from '../parts/ledger';
 import { Failed } from '../parts/said';
 import { useLoad } from './load';
@@ -13,9 +14,12 @@ export function firstPage(received: Map<string, number>): string {
 }
 
 export function Start() {
-  const answer = useLoad('start', ledger);
+  const answer = useLoad('start', async (signal) => {
+    const [own, all] = await Promise.all([ledger(signal), collectors(signal)]);
+    return withOthers(receivedOf(own), all);
+  });
   useEffect(() => {
-    if (answer.value) go(href(firstPage(receivedOf(answer.value)), carried()), 'replace');
+    if (answer.value) go(href(firstPage(answer.value), carried()), 'replace');
   }, [answer.value]);
   return answer.error ? <Failed error={answer.error} again={answer.again} /> : null;
 }

@@ -9,6 +9,7 @@ import { useTitle } from '../../frame/title';
 import { texts } from '../../frame/texts';
 import { zone } from '../../frame/time';
 import { AdviceList } from '../../parts/advice';
+import { collectors } from '../../parts/collectors';
 import { condition } from '../../parts/question';
 import { ledger, refusedOf, type Account, type Ledger, type Stored } from '../../parts/ledger';
 import { refusal } from '../../parts/refusals';
@@ -17,6 +18,7 @@ import { Cut, Failed } from '../../parts/said';
 import { colourOf } from '../../parts/services';
 import { tableOfSpans } from '../../parts/spans';
 import { When } from '../../parts/when';
+import { CollectorTable } from './collectors';
 import './ingest.css';
 
 const LOOK_MS = 5000;
@@ -33,6 +35,7 @@ const text = texts({
     room: 'Storage', disk: 'On disk', parts: (size: string, records: string) => `${size} in ${records} records`, daily: 'Grows by', aDay: (size: string) => `${size} a day`,
     left: 'Lasts for', days: (days: string) => `${days} more days at this rate`, byAge: 'old records expire by age before the disk is full',
     wal: 'Write-ahead log of all signals', walUsed: (used: string, limit: string) => `${used} of ${limit}`, damaged: 'Damaged', damagedParts: (parts: string) => `${parts} parts are quarantined; see outrigger data check`,
+    readOnly: 'This process only reads the bucket', readOnlyWhy: 'It shows what these collectors have received.',
     advice: 'What to fix in senders',
     senders: 'Senders', service: 'Service', version: 'Version', another: 'Send from another service', none: 'No service sent anything in this range.',
   },
@@ -47,6 +50,7 @@ const text = texts({
     room: '저장 공간', disk: '디스크', parts: (size: string, records: string) => `${size}, ${records}건`, daily: '증가', aDay: (size: string) => `하루 ${size}`,
     left: '남은 기간', days: (days: string) => `이 속도로 ${days}일`, byAge: '공간이 차기 전에 오래된 레코드가 만료됨',
     wal: '전체 시그널의 미리 쓰기 로그(WAL)', walUsed: (used: string, limit: string) => `${limit} 중 ${used}`, damaged: '손상', damagedParts: (parts: string) => `파트 ${parts}개 격리됨, outrigger data check로 확인`,
+    readOnly: '이 프로세스는 버킷을 읽기만 합니다', readOnlyWhy: '아래 컬렉터들이 수신한 데이터를 보여 줍니다.',
     advice: '보내는 쪽에서 고칠 점',
     senders: '보내는 서비스', service: '서비스', version: '버전', another: '다른 서비스에서 보내기', none: '이 범위에 데이터를 보낸 서비스가 없습니다.',
   },
@@ -55,14 +59,25 @@ const text = texts({
 export default function Ingest() {
   useTitle(text().title);
   const { value, error, again } = useLoad('ledger', async (signal) => {
-    const [received, refused] = await Promise.all([ledger(signal), refusedRequests(signal)]);
-    return { ...received, refused };
+    const [received, refused, bucket] = await Promise.all([ledger(signal), refusedRequests(signal), collectors(signal)]);
+    return { ...received, refused, bucket };
   });
   useEffect(() => {
     const next = setTimeout(again, LOOK_MS);
     return () => clearTimeout(next);
   }, [value, error]);
   if (!value) return error ? <Failed error={error} again={again} /> : null;
+  if (value.bucket.is_read_only) {
+    return (
+      <>
+        <div class="finding"><h1>{text().readOnly}</h1><p>{text().readOnlyWhy}</p></div>
+        {error && <Failed error={error} again={again} />}
+        <CollectorTable collectors={value.bucket.collectors} />
+        <Advice />
+        <Senders isReadOnly />
+      </>
+    );
+  }
   const causes = causesOf(refusedOf(value.accounts), value.refused);
   const lost = sum(value.accounts, lostOf);
   const isBalanced = value.accounts.every((account) => account.is_balanced);
@@ -75,6 +90,7 @@ export default function Ingest() {
       {error && <Failed error={error} again={again} />}
       {value.replay.is_replaying && <Cut reason="replaying" />}
       <Accounts accounts={value.accounts} />
+      {value.bucket.has_bucket && <CollectorTable collectors={value.bucket.collectors} />}
       {causes.length > 0 && <section class="refusals"><h2>{text().refused} <span>{text().refusedWhy}</span></h2><Causes causes={causes} /></section>}
       {rejectedOf(value.accounts).length > 0 && (
         <Reasons title={text().rejections} rows={rejectedOf(value.accounts).map(([reason, records]) => [reason, text().records(count(records))])} />
@@ -196,12 +212,12 @@ async function sendersOf(chosen: Range, signal: AbortSignal): Promise<Sender[]> 
   return [...all.values()].sort((a, b) => b.records + b.spans - a.records - a.spans);
 }
 
-function Senders() {
+function Senders({ isReadOnly = false }) {
   const chosen = range();
   const { value, error, again } = useLoad(`${JSON.stringify(chosen)} ${now.value}`, (signal) => sendersOf(chosen, signal));
   return (
     <section class="senders">
-      <div class="bar"><span><b>{text().senders}</b></span><div class="ask"><When /></div><a class="act" href={href('/welcome')}>{text().another}</a></div>
+      <div class="bar"><span><b>{text().senders}</b></span><div class="ask"><When /></div>{!isReadOnly && <a class="act" href={href('/welcome')}>{text().another}</a>}</div>
       {error && <Failed error={error} again={again} />}
       {value?.length === 0 && <p class="said">{text().none}</p>}
       {value && value.length > 0 && (

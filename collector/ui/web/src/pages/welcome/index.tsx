@@ -7,6 +7,7 @@ import { firstPage } from '../../frame/start';
 import { minute } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { texts } from '../../frame/texts';
+import { collectors, withOthers } from '../../parts/collectors';
 import { CopyText } from '../../parts/copy-text';
 import { endpoints } from '../../parts/endpoints';
 import { ledger, receivedOf, refusedOf } from '../../parts/ledger';
@@ -38,17 +39,22 @@ export default function Welcome() {
   useTitle(text().title);
   const addresses = useLoad('endpoints', endpoints);
   const state = useLoad('received', async (signal) => {
-    const [received, refused] = await Promise.all([ledger(signal), refusedRequests(signal)]);
-    return { ledger: received, refused, at: Date.now() };
+    const [received, refused, bucket] = await Promise.all([ledger(signal), refusedRequests(signal), collectors(signal)]);
+    return { ledger: received, refused, bucket, at: Date.now() };
   });
   const sums = state.value ? receivedOf(state.value.ledger) : new Map<string, number>();
-  const total = [...sums.values()].reduce((all, one) => all + one, 0);
+  const ofAll = state.value ? withOthers(sums, state.value.bucket) : sums;
+  const total = [...ofAll.values()].reduce((all, one) => all + one, 0);
   // If the store already has records, the user came for the settings, not for the first record.
   const isEmpty = useRef<boolean | null>(null);
   if (state.value) isEmpty.current ??= total === 0;
   useEffect(() => {
+    if (state.value?.bucket.is_read_only) {
+      go(href('/ingest'), 'replace');
+      return undefined;
+    }
     if (total > 0 && isEmpty.current) {
-      go(href(firstPage(sums), { since: '15m' }), 'replace');
+      go(href(firstPage(ofAll), { since: '15m' }), 'replace');
       return undefined;
     }
     const next = setTimeout(state.again, LOOK_MS);

@@ -1,0 +1,53 @@
+//! The frame around every log object and state: magic, version, length, checksum and compression.
+
+use super::{FormatError, damaged};
+use crate::limits::{OBJECT_BYTES_MAX, ZSTD_LEVEL};
+use basics::ByteReader;
+use bytes::Bytes;
+
+const VERSION: u16 = 1;
+const HEADER_BYTES: usize = 14;
+const CHECKSUM_BYTES: usize = 4;
+
+/// Compresses `plain` and frames it.
+pub(crate) fn wrap(magic: [u8; 8], plain: &[u8]) -> Bytes {
+    let length = u32::try_from(plain.len()).expect("objects are far smaller than 4 GiB");
+    let packed = zstd::bulk::compress(plain, ZSTD_LEVEL).expect("compression into memory does not fail");
+    let mut out = Vec::with_capacity(HEADER_BYTES + packed.len() + CHECKSUM_BYTES);
+    out.extend(magic);
+    out.extend(VERSION.to_le_bytes());
+    out.extend(length.to_le_bytes());
+    out.extend_from_slice(&packed);
+    out.extend(crc32c::crc32c(&out).to_le_bytes());
+    out.into()
+}
+
+/// The memory that decoding an object takes, as its header says. 0 when it will not be decoded.
+pub fn plain_bytes(object: &[u8]) -> u64 {
+    let length = object.get(10..).and_then(|rest| ByteReader(rest).u32()).map(u64::from);
+    length.filter(|length| *length <= OBJECT_BYTES_MAX).unwrap_or(0)
+}
+
+/// Verifies a frame and decompresses its content.
+pub(crate) fn open(magic: [u8; 8], object: &[u8]) -> Result<Bytes, FormatError> {
+    let short = || damaged("it is cut short");
+    let (covered, checksum) = object.split_last_chunk::<CHECKSUM_BYTES>().ok_or_else(short)?;
+    let mut input = ByteReader(covered);
+    if input.array() != Some(magic) {
+        return Err(damaged("it does not begin as such an object does"));
+    }
+    let (found, expected) = (crc32c::crc32c(covered), u32::from_le_bytes(*checksum));
+    if found != expected {
+        return Err(damaged(format!("it has checksum {found:08x} where {expected:08x} was written")));
+    }
+    let (version, length) = input.u16().zip(input.u32()).ok_or_else(short)?;
+    if version != VERSION {
+        return Err(FormatError::OtherVersion(version));
+    }
+    if u64::from(length) > OBJECT_BYTES_MAX {
+        return Err(damaged(format!("it announces {length} bytes, and the limit is {OBJECT_BYTES_MAX}")));
+    }
+    let plain = zstd::bulk::decompress(input.rest(), length as usize).ok();
+    let plain = plain.filter(|plain| plain.len() == length as usize);
+    plain.map(Bytes::from).ok_or_else(|| damaged("it cannot be decompressed to the length that it announces"))
+}

@@ -1,0 +1,88 @@
+//! Connects the publisher to a data directory, and finds the name under which it publishes.
+
+use super::OpenBucket;
+use crate::components::Components;
+use crate::config::BucketConfig;
+use crate::error::CollectorError;
+use basics::Disk;
+use replication::{Adoption, Folder, PublishError, PublishedData, Publisher, PublisherSettings};
+use service::Environment;
+use std::path::Path;
+
+/// Where Linux shows the name of the machine, or of the container.
+const HOST_NAME_FILE: &str = "/proc/sys/kernel/hostname";
+
+/// The folder of a data directory: that of the name it has published under, else of the configured name or the host name.
+pub(super) fn folder_of(config: &BucketConfig, disk: &dyn Disk, dir: &Path) -> Result<Folder, CollectorError> {
+    let name = match (replication::published_name(disk, dir)?, config.name.clone()) {
+        (Some(known), Some(configured)) if known != configured => {
+            return Err(CollectorError::Renamed { known, configured });
+        }
+        (Some(name), _) | (None, Some(name)) => name,
+        (None, None) => std::fs::read_to_string(HOST_NAME_FILE).unwrap_or_default().trim().to_owned(),
+    };
+    Folder::new(&name).ok_or(CollectorError::Name { name })
+}
+
+/// Finds the collector's folder. An empty data directory is restored from it if it exists: the machine was replaced.
+pub(crate) async fn prepare(open: &OpenBucket, environment: &Environment) -> Result<Folder, CollectorError> {
+    let Environment { disk, clock, data_dir: dir, .. } = environment;
+    let folder = folder_of(&open.config, &**disk, dir)?;
+    if !replication::is_vacant(&**disk, dir) {
+        return Ok(folder);
+    }
+    let (bucket, clock) = (&open.bucket, &**clock);
+    match (Adoption { bucket, folder: &folder, disk, dir, clock, adopter: None, is_forced: false }).run().await {
+        Ok(adopted) => super::adopt::log_adoption(&folder, &adopted),
+        Err(PublishError::Unknown { .. }) => {}
+        Err(PublishError::Read(source)) => return Err(CollectorError::FirstStart(source)),
+        Err(error) => return Err(error.into()),
+    }
+    Ok(folder)
+}
+
+/// Gives the components of `dir` their publisher, whose threads start with the others.
+pub(crate) async fn connect(
+    open: &OpenBucket,
+    folder: &Folder,
+    settings: PublisherSettings,
+    components: &mut Components,
+    environment: &Environment,
+) -> Result<(), CollectorError> {
+    components.metrics.fleet.label_totals(folder.name());
+    let data = published_data(components, environment);
+    let publisher = Publisher::new(open.bucket.clone(), &open.cache, folder.clone(), data, settings)?;
+    publisher.check().await?;
+    components.publisher = Some(publisher);
+    Ok(())
+}
+
+/// Refuses a start without a bucket if parts are only there.
+pub(crate) fn start_without_bucket(components: &Components, environment: &Environment) -> Result<(), CollectorError> {
+    Ok(replication::note_start_without_bucket(&published_data(components, environment))?)
+}
+
+/// How the process's own collector publishes.
+pub(crate) fn settings_of(config: &BucketConfig) -> PublisherSettings {
+    PublisherSettings {
+        senders_wait: config.wait,
+        log_interval: config.log_interval.0,
+        delete_after: config.delete_after.0,
+        local_bytes_max: config.local_size.map(|size| size.0),
+        adopter: None,
+    }
+}
+
+fn published_data(components: &Components, environment: &Environment) -> PublishedData {
+    PublishedData {
+        disk: environment.disk.clone(),
+        dir: environment.data_dir.clone(),
+        clock: environment.clock.clone(),
+        budget: components.metrics.ingest.budget().clone(),
+        collector: components.logs.store.parts().layout().collector(),
+        ingest: components.metrics.ingest.clone(),
+        logs: components.logs.store.clone(),
+        spans: components.spans.store.clone(),
+        metrics: components.metrics.history.clone(),
+    }
+}

@@ -1,0 +1,193 @@
+//! Serves the page and the API from a bucket alone: `outrigger --read-only`.
+//!
+//! The process has empty stores of its own, and a replica of every collector. No thread of a collector runs, so nothing is
+//! received, sealed, published or evaluated.
+//!
+//! Always true: nothing is written to the bucket, and everything in the data directory can be deleted.
+
+use crate::access;
+use crate::apps::{Answer, WebApp};
+use crate::bucket::{BucketUse, OpenBucket, follow};
+use crate::components::{self, Components, Resources};
+use crate::config::{CollectorConfig, LocalBridges, WEB_KEY};
+use crate::error::CollectorError;
+use crate::listeners::{bind_one, web_front};
+use basics::{Disk, ErrorClass};
+use http::header::CACHE_CONTROL;
+use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
+use ingest::WAL_DIR;
+use replication::Follower;
+use service::{Access, Body, Environment, Listener, ListenerGroup, ResponseBody, Scope, Shutdown, Tasks};
+use sign_in::{SESSION_PATH, SignIn};
+use std::convert::Infallible;
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+use tower_service::Service;
+
+/// The directory of the empty stores, relative to the data directory. Each start empties it.
+const EMPTY_STORES_DIR: &str = "read-only";
+const REFUSAL: &str = "this process is read-only; send changes and telemetry to a collector";
+
+/// A read-only process whose port is bound. Clients that connect wait until it is served.
+#[must_use = "a prepared reader answers no requests until it is served"]
+pub struct PreparedReader {
+    components: Components,
+    listener: Listener,
+    web: WebApp,
+    bucket: OpenBucket,
+    follower: Arc<Follower>,
+    environment: Environment,
+}
+
+/// A running read-only process.
+#[must_use = "a reader that is dropped is not stopped"]
+pub struct BucketReader {
+    components: Components,
+    listeners: ListenerGroup,
+    sign_in: SignIn,
+    tasks: Tasks,
+    shutdown: Shutdown,
+}
+
+/// Refuses every request that would change something.
+#[derive(Clone)]
+pub(crate) struct ReadOnly {
+    pub(crate) web: WebApp,
+    /// The message of a refusal.
+    pub(crate) refusal: &'static str,
+    /// For an incident file: the `Server-Timing` of every response. The page can read this header of its own HTML before it
+    /// draws anything, without another request.
+    pub(crate) timing: Option<HeaderValue>,
+}
+
+impl PreparedReader {
+    /// The address of the page and the API, with the actual port.
+    pub fn address(&self) -> SocketAddr {
+        self.listener.address()
+    }
+
+    /// Starts to follow the collectors and to serve requests; this cannot fail. Must be called inside a runtime.
+    pub fn serve(self) -> BucketReader {
+        let PreparedReader { components, listener, web, bucket, follower, environment } = self;
+        let (listeners, tasks, shutdown) = (ListenerGroup::new(), Tasks::new(), Shutdown::new());
+        crate::metrics::show_bucket(&environment.registry, bucket.clone());
+        tasks.spawn("bucket probe", bucket.probe_later(shutdown.clone()));
+        follower.run(&tasks, &shutdown);
+        let (sign_in, front) = (web.sign_in.clone(), web_front(&web, &environment));
+        let app = ReadOnly { web, refusal: REFUSAL, timing: None };
+        listeners.serve("API listener", listener, environment.server.for_page(), front, app);
+        BucketReader { components, listeners, sign_in, tasks, shutdown }
+    }
+}
+
+impl BucketReader {
+    /// Fails if the data directory is that of a collector: its data would not be shown, and could be mistaken for a cache.
+    ///
+    /// # Errors
+    /// [`CollectorError::NotACache`].
+    pub fn refuse_collector_data(disk: &dyn Disk, data_dir: &Path) -> Result<(), CollectorError> {
+        match disk.list(&data_dir.join(WAL_DIR)) {
+            Ok(_) => Err(CollectorError::NotACache { data_dir: data_dir.to_owned() }),
+            Err(_) => Ok(()),
+        }
+    }
+
+    /// Binds the port, and checks that the bucket can be read. Must be called inside a runtime.
+    ///
+    /// # Errors
+    /// Without a bucket, or when one of these steps fails.
+    pub async fn prepare(config: &CollectorConfig, environment: Environment) -> Result<PreparedReader, CollectorError> {
+        let bucket = config.bucket.as_ref().ok_or(CollectorError::NoBucket)?;
+        let listener = bind_one(WEB_KEY, &config.http.listen, config, &environment)?;
+        let bucket = OpenBucket::open(bucket, BucketUse::ReadOnly, &environment).await?;
+        let Environment { disk, clock, budget, salt_seed, .. } = environment.clone();
+        let dir = environment.data_dir.join(EMPTY_STORES_DIR);
+        let emptied = disk.remove_dir_all(&dir).or_else(|error| match error.kind() {
+            ErrorKind::NotFound => Ok(()),
+            _ => Err(error),
+        });
+        let created = emptied.and_then(|()| disk.create_dir_all(&dir));
+        created.map_err(|source| CollectorError::Cache { dir: dir.clone(), source })?;
+        let settings = CollectorConfig { forward: Vec::new(), ..config.clone() }.component_settings(dir)?;
+        let (mut components, _) = components::open(settings, Resources { disk, clock, budget, salt_seed })?;
+        let follower = follow::connect(&bucket, None, &mut components, &environment);
+        let web = WebApp::without_intake(&components, config, listener.address(), &environment)?;
+        Ok(PreparedReader { components, listener, web, bucket, follower, environment })
+    }
+
+    /// Stops, and returns the names of the tasks that missed the deadline.
+    pub async fn stop(self, within: Duration) -> Vec<&'static str> {
+        self.components.api.end_streams();
+        let mut late = self.listeners.stop(within / 2).await;
+        late.extend(self.sign_in.stop(within / 4).await);
+        self.shutdown.request();
+        late.extend(self.tasks.join(within / 4).await);
+        late
+    }
+}
+
+impl WebApp {
+    /// The page and the API of a process that has no other port.
+    pub(crate) fn without_intake(
+        components: &Components,
+        config: &CollectorConfig,
+        address: SocketAddr,
+        environment: &Environment,
+    ) -> Result<WebApp, CollectorError> {
+        let Environment { budget, registry, .. } = environment;
+        let [caches, queues] = config.bridges.settings(LocalBridges::default());
+        Ok(WebApp {
+            api: components.api.clone(),
+            bridges: api::Bridges::new(caches, queues, budget.clone()),
+            forward: forwarder::ForwardApi::new([]),
+            sign_in: SignIn::open(&config.sign_in, environment)?,
+            receiver: components.otlp.clone(),
+            endpoints: ui::Endpoints {
+                otlp_grpc: address,
+                otlp_http: address,
+                web: address,
+                has_tls: environment.tls.is_some(),
+                has_credentials: environment.auth.is_configured(),
+            },
+            health: environment.health.clone(),
+            readiness: crate::readiness::Readiness::new(environment, components.log.clone()),
+            registry: registry.clone(),
+            metrics: service::RequestMetrics::new(registry, "web"),
+        })
+    }
+}
+
+impl Service<Request<Body>> for ReadOnly {
+    type Response = Response<ResponseBody>;
+    type Error = Infallible;
+    type Future = Answer<ResponseBody>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        let (method, path) = (request.method(), request.uri().path());
+        // Saving a view is the only change that the scope `query` allows.
+        let is_query = matches!(access::web(method, path), Access::Needs(Scope::Query)) && path != "/api/v1/views";
+        // A file has no directory in which sessions could be kept.
+        let is_sign_in = path.starts_with(SESSION_PATH) && self.timing.is_none();
+        if !is_query && !is_sign_in && !matches!(*method, Method::GET | Method::HEAD) {
+            let refusal = access::error_page(StatusCode::FORBIDDEN, ErrorClass::Forbidden, self.refusal);
+            return Box::pin(std::future::ready(Ok(refusal)));
+        }
+        let answer = self.web.call(request);
+        let Some(timing) = self.timing.clone() else { return answer };
+        Box::pin(async move {
+            let mut response = answer.await?;
+            response.headers_mut().insert(HeaderName::from_static("server-timing"), timing);
+            // Another server may have this port tomorrow.
+            response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+            Ok(response)
+        })
+    }
+}

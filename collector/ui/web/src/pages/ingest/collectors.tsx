@@ -1,0 +1,36 @@
+// The collectors that share the bucket: how each is, and what it has.
+import { bytes, count } from '../../frame/figures';
+import { texts } from '../../frame/texts';
+import { told } from '../../frame/time';
+import type { Collectors } from '../../parts/collectors';
+
+const text = texts({
+  en: {
+    collector: 'Collector', state: 'State', heard: 'last heard', records: 'records', parts: 'parts', size: 'size', own: 'this one', lacks: 'answers lack some of its data',
+    states: { live: 'running', stopped: 'stopped', silent: 'silent', behind: 'catching up', incomplete: 'incomplete' },
+  },
+  ko: {
+    collector: '컬렉터', state: '상태', heard: '마지막 기록', records: '레코드', parts: '파트', size: '크기', own: '현재 컬렉터', lacks: '일부 데이터가 결과에서 빠짐',
+    states: { live: '실행 중', stopped: '중지됨', silent: '응답 없음', behind: '동기화 중', incomplete: '불완전' },
+  },
+});
+
+export function CollectorTable({ collectors }: Pick<Collectors, 'collectors'>) {
+  return (
+    <section class="collectors">
+      <table class="ledger">
+        <thead><tr>{[text().collector, text().state, text().heard, text().records, text().parts, text().size].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
+        <tbody>
+          {collectors.map((one) => (
+            <tr key={one.name}>
+              <th scope="row">{one.name}</th>
+              <td class={one.is_missing ? 'bad' : undefined} title={one.problem ?? undefined}>{text().states[one.state]}{one.is_missing && `, ${text().lacks}`}</td>
+              <td>{one.is_self ? text().own : one.last_heard ? told(Date.parse(one.last_heard)) : '–'}</td>
+              <td><b>{count(one.records)}</b></td><td>{count(one.parts)}</td><td>{bytes(one.bytes)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}

@@ -1,0 +1,125 @@
+//! `outrigger data adopt` and `outrigger data fetch`: the commands that bring data back from a bucket.
+
+use super::{check_dir, data_dir};
+use crate::command_line::ConfigArgs;
+use crate::config;
+use crate::connection::ConnectionArgs;
+use crate::failure::Failure;
+use crate::logs_command::client::ApiClient;
+use crate::logs_command::view::escaped;
+use basics::{Disk, OsDisk};
+use clap::Args;
+use collector::{Adopted, BucketConfig, CollectorError, Fetched};
+use serde_json::json;
+use service::DataLock;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The collector to adopt, and where it goes.
+#[derive(Debug, Args)]
+pub(crate) struct AdoptArgs {
+    /// The collector's name in the bucket
+    name: String,
+    /// Adopt it even while it runs, and without what it has not published or what cannot be read
+    #[arg(long)]
+    force: bool,
+    /// The empty data directory to restore it into; by default the configured one
+    #[arg(long, value_name = "DIR", conflicts_with = "url")]
+    data_dir: Option<PathBuf>,
+    /// The bucket, as s3://BUCKET/PREFIX; by default the configured one
+    #[arg(long, value_name = "URL", conflicts_with = "url")]
+    bucket: Option<String>,
+    #[command(flatten)]
+    config: ConfigArgs,
+    #[command(flatten)]
+    connection: ConnectionArgs,
+}
+
+/// The data directory to complete.
+#[derive(Debug, Args)]
+pub(crate) struct FetchArgs {
+    /// The data directory or backup; by default the configured one
+    dir: Option<PathBuf>,
+    /// The bucket, as s3://BUCKET/PREFIX; by default the configured one
+    #[arg(long, value_name = "URL")]
+    bucket: Option<String>,
+    #[command(flatten)]
+    config: ConfigArgs,
+}
+
+/// Restores a collector into a data directory, or has a running collector host it.
+pub(crate) async fn adopt(args: AdoptArgs) -> Result<(), Failure> {
+    let name = &args.name;
+    // Only an explicit `--url` asks a running collector; the variable may be meant for other calls.
+    if args.connection.url.is_some() {
+        let connection = args.connection.resolve();
+        let client = ApiClient::of(&connection, "/api/v1/collectors/adopt")?;
+        let answer = client.ask(&json!({ "name": name, "force": args.force }), "").await?;
+        let (url, parts, requests) = (&connection.url, &answer["parts"], &answer["requests"]);
+        warn_of_loss(name, answer["lost_since"].as_str().map(escaped), answer["lost_objects"].as_u64().unwrap_or(0));
+        return crate::print(&format!("{url} has adopted {name}: {parts} parts, and {requests} requests not yet in parts\n"));
+    }
+    let bucket = bucket_config(args.bucket.as_deref(), &args.config)?;
+    let dir = match args.data_dir {
+        Some(dir) => dir,
+        None => config::load(&args.config)?.config.data_dir,
+    };
+    let (_lock, disk) = lock(&dir)?;
+    let adopted = collector::adopt_into(&bucket, name, args.force, &disk, &dir).await.map_err(failure)?;
+    let Adopted { parts, requests, lost_since, lost_objects } = adopted;
+    warn_of_loss(name, lost_since.map(|since| since.to_string()), lost_objects);
+    crate::print(&format!(
+        "{} is now {name}: {parts} parts in the bucket, and {requests} requests not yet in parts; start it with the same bucket\n",
+        dir.display()
+    ))
+}
+
+/// Downloads all evicted parts, and verifies the directory.
+pub(crate) async fn fetch(args: FetchArgs) -> Result<(), Failure> {
+    let bucket = bucket_config(args.bucket.as_deref(), &args.config)?;
+    let dir = data_dir(args.dir.as_ref(), &args.config)?;
+    let (_lock, disk) = lock(&dir)?;
+    let (Fetched { files, bytes, missing }, others) = collector::fetch_evicted(&bucket, &disk, &dir).await.map_err(failure)?;
+    crate::print(&format!("fetched {files} files with {bytes} bytes\n"))?;
+    if let Some(first) = missing.first() {
+        return Err(Failure::corrupt(format!(
+            "{} files are missing from the bucket, such as {first}; check collector.bucket.url; to start without them, remove \
+             the file `published` from the data directory",
+            missing.len()
+        )));
+    }
+    if !others.is_empty() {
+        let others = escaped(&others.join(", "));
+        eprintln!("warning: the data of other collectors stays in the bucket, and is not shown without it: {others}");
+    }
+    check_dir(&dir)
+}
+
+fn warn_of_loss(name: &str, since: Option<String>, objects: u64) {
+    if let Some(since) = since {
+        eprintln!("warning: what {name} acknowledged after {since} had not reached the bucket, and is not included");
+    }
+    if objects > 0 {
+        eprintln!("warning: {objects} log objects of {name} could not be read, and their requests are not included");
+    }
+}
+
+fn bucket_config(url: Option<&str>, config: &ConfigArgs) -> Result<BucketConfig, Failure> {
+    match (config::load(config)?.config.collector.bucket, url) {
+        (Some(configured), Some(url)) => Ok(BucketConfig { url: url.to_owned(), ..configured }),
+        (Some(configured), None) => Ok(configured),
+        (None, Some(url)) => Ok(BucketConfig::new(url)),
+        (None, None) => {
+            Err(Failure::usage("name the bucket with --bucket s3://BUCKET/PREFIX or collector.bucket.url".to_owned()))
+        }
+    }
+}
+
+fn lock(dir: &Path) -> Result<(DataLock, Arc<dyn Disk>), Failure> {
+    let lock = DataLock::take(dir).map_err(|error| Failure::of(error.class(), &error))?;
+    Ok((lock, Arc::new(OsDisk)))
+}
+
+fn failure(error: CollectorError) -> Failure {
+    Failure::of(error.class(), &error)
+}
