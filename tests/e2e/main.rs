@@ -9,6 +9,7 @@
 mod endings;
 
 mod boards;
+mod bucket;
 mod cache;
 mod compose;
 mod connections;

@@ -1,0 +1,182 @@
+//! Several real collectors on one bucket that can lie. This file is the harness; the tests are in `bucket/`.
+//!
+//! The name of a process is also its access key, so a test can cut the link of one process alone.
+
+use crate::endings::PATIENCE;
+use serde_json::Value;
+use std::fs;
+use std::path::PathBuf;
+use std::process::{Command, Output, Stdio};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+use tempfile::TempDir;
+use testkit::api_client::search_all;
+use testkit::http_client::{HttpConnection, get};
+use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::s3::{Lie, LyingBucket, Requests};
+use tests::oracle::check_kept;
+use tests::senders::{History, LoadPlan, Outcome, Senders};
+
+mod owner;
+
+/// Records in each request of [`Fleet::send`] and [`Fleet::load`].
+const RECORDS_PER_REQUEST: u64 = 10;
+const LOOK_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A bucket, the directories of its collectors, and what their senders were told.
+struct Fleet {
+    bucket: LyingBucket,
+    /// Every request of log records that was sent to any collector.
+    history: History,
+    dir: TempDir,
+    loads: AtomicU64,
+}
+
+impl Fleet {
+    fn new() -> Fleet {
+        let dir = tempfile::tempdir().unwrap();
+        Fleet { bucket: LyingBucket::start(), history: History::default(), dir, loads: AtomicU64::new(0) }
+    }
+
+    /// Keys begin with `fleet/`.
+    fn url(&self) -> String {
+        format!("{}/fleet", self.bucket.url())
+    }
+
+    /// The plan of a process with the directory and the access key `machine`, and no bucket in its configuration.
+    fn machine(&self, machine: &str) -> ProcessPlan {
+        let dir = self.dir.path().join(machine);
+        fs::create_dir_all(&dir).unwrap();
+        let variables = self.bucket.environment(machine).into_iter().map(|(name, value)| format!("{name}={value}"));
+        ProcessPlan { wrapper: ["env".to_owned()].into_iter().chain(variables).collect(), ..ProcessPlan::in_dir(&dir) }
+    }
+
+    /// The plan of a collector. `settings` are more keys of `collector.bucket`, such as `wait: true, delete_after: 1s`.
+    fn plan(&self, name: &str, settings: &str) -> ProcessPlan {
+        self.plan_on(name, name, settings)
+    }
+
+    /// The same on a machine of another name.
+    fn plan_on(&self, machine: &str, name: &str, settings: &str) -> ProcessPlan {
+        let url = self.url();
+        let collector_yaml = format!("  bucket: {{ url: \"{url}\", name: {name}, log_interval: 50ms, {settings} }}\n");
+        ProcessPlan { collector_yaml, ..self.machine(machine) }
+    }
+
+    /// Starts a collector, or starts it again on its old disk.
+    #[track_caller]
+    fn start(&self, name: &str, settings: &str) -> OutriggerProcess {
+        start(&self.plan(name, settings))
+    }
+
+    /// Starts `outrigger --read-only`, and waits until it answers.
+    #[track_caller]
+    fn start_reader(&self, machine: &str) -> OutriggerProcess {
+        let mut plan = self.plan(machine, "");
+        plan.wrapper.extend(["sh", "-c", "exec \"$0\" --read-only \"$@\""].map(str::to_owned));
+        let mut process = OutriggerProcess::start(&plan).unwrap();
+        let web = process.web;
+        let answers = || Ok(get(web, "/api/v1/logs/search?limit=1", NETWORK_DEADLINE)?.status == 200);
+        process.wait_until("answered", PATIENCE, answers).unwrap_or_else(|error| panic!("{error}"));
+        process
+    }
+
+    /// Runs a command with the access key `operator`.
+    fn run(&self, arguments: &[&str]) -> Output {
+        let mut command = Command::new(binary_path());
+        command.args(arguments).envs(self.bucket.environment("operator")).stdin(Stdio::null());
+        command.env_remove("OUTRIGGER_TOKEN_FILE").env_remove("OUTRIGGER_CONFIG").output().unwrap()
+    }
+
+    fn data_dir(&self, machine: &str) -> PathBuf {
+        self.machine(machine).data_dir
+    }
+
+    fn lose_disk(&self, machine: &str) {
+        fs::remove_dir_all(self.data_dir(machine)).unwrap();
+    }
+
+    /// Closes every connection of this machine to the bucket, until [`Fleet::mend`].
+    fn cut(&self, machine: &str) {
+        self.bucket.lie_to(Requests::of(machine), Lie::Down);
+    }
+
+    fn mend(&self, machine: &str) {
+        self.bucket.stop_lying_to(machine);
+    }
+
+    /// Starts one sender of numbered log records. It ends after `requests_max` requests, or when it is stopped.
+    fn load(&self, process: &OutriggerProcess, requests_max: u64, pause: Duration) -> Senders {
+        let name = format!("load{}", self.loads.fetch_add(1, Ordering::Relaxed));
+        let plan = LoadPlan { name, senders: 1, records_per_request: RECORDS_PER_REQUEST, requests_max, pause };
+        Senders::start(process.otlp_http, &plan, &self.history)
+    }
+
+    /// Sends requests of numbered log records, and expects a yes for each.
+    #[track_caller]
+    fn send(&self, process: &OutriggerProcess, requests: u64) {
+        let before = self.history.so_far().len();
+        let senders = self.load(process, requests, Duration::ZERO);
+        eventually(process, "taken the requests", || senders.are_done());
+        let sent = self.history.so_far().split_off(before);
+        assert!(sent.iter().all(|sent| sent.outcome == Outcome::Acknowledged), "{sent:?}\n{}", process.printed());
+    }
+
+    /// Waits until the process shows every acknowledged record of the history. A record that is doubled, altered or
+    /// invented fails at once.
+    #[track_caller]
+    fn shows_all(&self, process: &OutriggerProcess) {
+        let begun = Instant::now();
+        loop {
+            let found = search_all(process.web, "").unwrap_or_else(|error| panic!("{error}\n{}", process.printed()));
+            let kept = check_kept(&self.history.so_far(), &found.records);
+            // With `wait: true`, a request that was refused at its deadline is in the local log already.
+            let is_true = kept.doubled + kept.altered + kept.invented == 0;
+            if is_true && kept.lost + kept.torn_requests == 0 {
+                return;
+            }
+            assert!(is_true && begun.elapsed() < PATIENCE, "{kept}\n{:?}\n{}", found.cut_short, process.printed());
+            thread::sleep(LOOK_INTERVAL);
+        }
+    }
+}
+
+/// Starts a collector, and waits until it takes requests.
+#[track_caller]
+fn start(plan: &ProcessPlan) -> OutriggerProcess {
+    OutriggerProcess::start_accepting(plan, PATIENCE).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// Waits until `holds`. A failure shows what the process printed.
+#[track_caller]
+fn eventually(process: &OutriggerProcess, awaited: &str, mut holds: impl FnMut() -> bool) {
+    let begun = Instant::now();
+    while !holds() {
+        assert!(begun.elapsed() < PATIENCE, "the process has not {awaited}; it printed:\n{}", process.printed());
+        thread::sleep(LOOK_INTERVAL);
+    }
+}
+
+/// The number of log records that match now.
+#[track_caller]
+fn count(process: &OutriggerProcess, query: &str) -> usize {
+    search_all(process.web, query).unwrap_or_else(|error| panic!("{error}\n{}", process.printed())).records.len()
+}
+
+/// The answer to a `GET` of the API, which must succeed.
+#[track_caller]
+fn ask(process: &OutriggerProcess, target: &str) -> Value {
+    let answer = get(process.web, target, NETWORK_DEADLINE).unwrap();
+    assert_eq!(answer.status, 200, "{target}: {}\n{}", answer.text(), process.printed());
+    answer.json().unwrap()
+}
+
+/// Sends OTLP as JSON to a path such as `/v1/metrics`, and expects a yes.
+#[track_caller]
+fn send_json(process: &OutriggerProcess, path: &str, request: &Value) {
+    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let headers = [("content-type", "application/json")];
+    let answer = connection.request("POST", path, &headers, request.to_string().as_bytes()).unwrap();
+    assert_eq!(answer.status, 200, "{}\n{}", answer.text(), process.printed());
+}
