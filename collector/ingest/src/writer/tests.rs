@@ -1,4 +1,5 @@
 use super::*;
+use crate::Format;
 use crate::entry::entry_kind;
 use crate::ledger::RefuseReason;
 use crate::tests::{DAY, NOW, Setup, Shop, TENANT, bad_record, encoded, entry_body, record};
