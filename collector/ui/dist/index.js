@@ -1,1 +1,1 @@
-import{Et as e,Yn as t,ft as n,ht as r,in as i,st as a,xn as o}from"./shared.js";n(),o(),e(),r(),t(i(a,{}),document.body);
+import{Cn as e,Ot as t,Zn as n,_t as r,mt as i,on as a,st as o}from"./shared.js";i(),e(),t(),r(),n(a(o,{}),document.body);

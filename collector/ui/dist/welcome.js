@@ -1,35 +1,35 @@
-import{$t as e,Cn as t,Dn as n,Fn as r,Jn as i,Sn as a,Tn as o,Un as s,_n as c,ct as l,dt as u,in as d,kn as f,lt as p,mt as m,qn as h,rt as g,sn as _,ut as v}from"./shared.js";import{t as y}from"./copy-text.js";import{n as b,r as x,t as S}from"./refused2.js";async function C(e){return r(`/ui/endpoints.json`,{},e)}var w=(e,t)=>e.has_credentials?t:``,T=(e,t=e.otlp_http)=>`export OTEL_EXPORTER_OTLP_ENDPOINT=«${t}»
+import{Dn as e,Gn as t,Ln as n,Tn as r,Xn as i,Yn as a,ct as o,dt as s,ft as c,gt as l,jn as u,kn as d,ln as f,lt as p,on as m,pt as h,rt as g,tn as _,ut as v,wn as y,yn as b}from"./shared.js";import{t as x}from"./copy-text.js";import{n as S,r as C,t as w}from"./refused2.js";async function T(e){return n(`/ui/endpoints.json`,{},e)}var E=(e,t)=>e.has_credentials?t:``,D=(e,t=e.otlp_http)=>`export OTEL_EXPORTER_OTLP_ENDPOINT=«${t}»
 export OTEL_SERVICE_NAME=«checkout»
-${w(e,`export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"
-`)}`,E=e=>new URL(e).hostname.replace(/^\[|\]$/g,``),D=e=>new URL(e).port||(e.startsWith(`https`)?`443`:`80`),O=[{name:`curl`,text:e=>`curl «${e.otlp_http}»/v1/logs -H 'content-type: application/json' ${w(e,`-H 'authorization: Bearer «TOKEN»' `)}-d '{
+${E(e,`export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"
+`)}`,O=e=>new URL(e).hostname.replace(/^\[|\]$/g,``),k=e=>new URL(e).port||(e.startsWith(`https`)?`443`:`80`),A=[{name:`curl`,text:e=>`curl «${e.otlp_http}»/v1/logs -H 'content-type: application/json' ${E(e,`-H 'authorization: Bearer «TOKEN»' `)}-d '{
   "resourceLogs": [{
     "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": "«checkout»"}}]},
     "scopeLogs": [{"logRecords": [{"severityText": "ERROR", "body": {"stringValue": "payment timeout after 30s"}}]}]
   }]
-}'`},{name:`Go`,text:e=>`${T(e)}
+}'`},{name:`Go`,text:e=>`${D(e)}
 go get go.opentelemetry.io/contrib/exporters/autoexport go.opentelemetry.io/contrib/bridges/otelslog go.opentelemetry.io/otel/sdk/log
 
 exporter, err := autoexport.NewLogExporter(ctx)
 provider := log.NewLoggerProvider(log.WithProcessor(log.NewBatchProcessor(exporter)))
-slog.SetDefault(otelslog.NewLogger("«checkout»", otelslog.WithLoggerProvider(provider)))`},{name:`Java`,text:e=>`${T(e)}
+slog.SetDefault(otelslog.NewLogger("«checkout»", otelslog.WithLoggerProvider(provider)))`},{name:`Java`,text:e=>`${D(e)}
 curl -LO https://github.com/open-telemetry/opentelemetry-java-instrumentation/releases/latest/download/opentelemetry-javaagent.jar
-java -javaagent:opentelemetry-javaagent.jar -jar «server.jar»`},{name:`.NET`,text:e=>`${T(e,e.otlp_grpc)}
+java -javaagent:opentelemetry-javaagent.jar -jar «server.jar»`},{name:`.NET`,text:e=>`${D(e,e.otlp_grpc)}
 dotnet add package OpenTelemetry.Extensions.Hosting
 dotnet add package OpenTelemetry.Exporter.OpenTelemetryProtocol
 
-builder.Services.AddOpenTelemetry().UseOtlpExporter();`},{name:`Node.js`,text:e=>`${T(e)}export OTEL_LOGS_EXPORTER=otlp
+builder.Services.AddOpenTelemetry().UseOtlpExporter();`},{name:`Node.js`,text:e=>`${D(e)}export OTEL_LOGS_EXPORTER=otlp
 
 npm install @opentelemetry/api @opentelemetry/auto-instrumentations-node
 node --require @opentelemetry/auto-instrumentations-node/register «server.js»
 
 # An ES module (import) also needs the loader hook, or its spans have no routes:
 node --experimental-loader=@opentelemetry/instrumentation/hook.mjs \\
-  --require @opentelemetry/auto-instrumentations-node/register «server.mjs»`},{name:`Python`,text:e=>`${T(e)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
+  --require @opentelemetry/auto-instrumentations-node/register «server.mjs»`},{name:`Python`,text:e=>`${D(e)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
 export OTEL_PYTHON_LOGGING_AUTO_INSTRUMENTATION_ENABLED=true
 
 pip install opentelemetry-distro opentelemetry-exporter-otlp
 opentelemetry-bootstrap --action=install
-opentelemetry-instrument python «server.py»`},{name:`Rust`,text:e=>`${T(e)}
+opentelemetry-instrument python «server.py»`},{name:`Rust`,text:e=>`${D(e)}
 cargo add opentelemetry_sdk opentelemetry-otlp opentelemetry-appender-tracing tracing-subscriber
 
 let exporter = opentelemetry_otlp::LogExporter::builder().with_http().build()?;
@@ -46,7 +46,7 @@ tracing_subscriber::registry().with(OpenTelemetryTracingBridge::new(&provider)).
 clusters:
 - name: outrigger
   type: STRICT_DNS
-  load_assignment: { cluster_name: outrigger, endpoints: [ { lb_endpoints: [ { endpoint: { address: { socket_address: { address: «${E(e.otlp_grpc)}», port_value: «${D(e.otlp_grpc)}» } } } } ] } ] }
+  load_assignment: { cluster_name: outrigger, endpoints: [ { lb_endpoints: [ { endpoint: { address: { socket_address: { address: «${O(e.otlp_grpc)}», port_value: «${k(e.otlp_grpc)}» } } } } ] } ] }
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
@@ -54,8 +54,8 @@ clusters:
   outputs:
     - name: opentelemetry
       match: '*'
-      host: «${E(e.otlp_http)}»
-      port: «${D(e.otlp_http)}»
+      host: «${O(e.otlp_http)}»
+      port: «${k(e.otlp_http)}»
       logs_uri: /v1/logs${e.has_credentials?`
       header: Authorization Bearer «TOKEN»`:``}${e.otlp_http.startsWith(`https`)?`
       tls: on`:``}`},{name:`OTel Collector`,collects:!0,text:e=>`exporters:
@@ -66,4 +66,4 @@ clusters:
 service:
   pipelines:
     logs: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }
-    traces: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }`}],k=1e3,A=c({en:{title:`Nothing has arrived yet`,then:`Send one record, and it appears here.`,demo:`No service at hand? Run`,another:`Send from another service`,already:`Already collecting`,records:`log records`,spans:`spans`,listening:(e,t)=>`listening on ${e} (gRPC) and ${t} (HTTP)`,since:`page opened`,refused:e=>`${e} ${e===1?`request`:`requests`} refused`,mend:`and how to fix them`,credential:`Senders need a token with the scope ingest:`},ko:{title:`아직 수신한 데이터가 없습니다`,then:`레코드를 하나 보내면 여기에 바로 나타납니다.`,demo:`보낼 서비스가 없다면 실행하세요:`,another:`다른 서비스에서 보내기`,already:`이미 수집 중이라면`,records:`로그 레코드`,spans:`스팬`,listening:(e,t)=>`${e} (gRPC), ${t} (HTTP)에서 수신 대기 중`,since:`페이지 연 시각`,refused:e=>`거부된 요청 ${e}건`,mend:`해결 방법`,credential:`보내는 쪽에는 ingest 권한이 있는 토큰이 필요합니다:`}}),j=Date.now();function M(){m(A().title);let r=f(`endpoints`,C),c=f(`received`,async e=>{let[t,n]=await Promise.all([p(e),x(e)]);return{ledger:t,refused:n,at:Date.now()}}),y=c.value?v(c.value.ledger):new Map,w=[...y.values()].reduce((e,t)=>e+t,0),T=s(null);c.value&&(T.current??=w===0),h(()=>{if(w>0&&T.current){a(t(l(y),{since:`15m`}),`replace`);return}let e=setTimeout(c.again,k);return()=>clearTimeout(e)},[c.value,c.error]);let E=O.find(e=>e.name===n(`from`))??O.find(e=>e.name===`curl`),D=c.value?b(u(c.value.ledger.accounts),c.value.refused):[],M=e=>new URL(e).port,P=e=>d(`li`,{children:d(`a`,{href:o({from:e.name}),"aria-current":e===E?`true`:void 0,children:e.name})},e.name);return d(i,{children:[d(`div`,{class:`finding`,children:[d(`h1`,{children:w>0?A().another:A().title}),w===0&&d(`p`,{children:[A().then,` `,A().demo,` `,d(`code`,{children:`outrigger demo`})]})]}),d(`div`,{class:`send`,children:[d(`ul`,{class:`from`,children:[O.filter(e=>!e.collects).map(P),d(`li`,{children:d(`small`,{children:A().already})}),O.filter(e=>e.collects).map(P)]}),d(`section`,{children:[r.error&&d(e,{error:r.error,again:r.again}),r.value&&E&&d(N,{marked:E.text(r.value)}),r.value?.has_credentials&&d(`p`,{class:`said`,children:[A().credential,` `,d(`code`,{children:`outrigger token new NAME --scope ingest`})]}),d(`div`,{class:`calm`,children:[d(`p`,{children:[d(`span`,{children:[d(`b`,{children:g(y.get(`logs`)??0)}),` `,A().records]}),d(`span`,{children:[d(`b`,{children:g(y.get(`spans`)??y.get(`traces`)??0)}),` `,A().spans]}),r.value&&d(`span`,{children:A().listening(M(r.value.otlp_grpc),M(r.value.otlp_http))})]}),d(`div`,{}),d(`ol`,{children:[d(`li`,{children:[_(j),`, `,A().since]}),d(`li`,{children:_(c.value?.at??j)})]})]}),D.length>0&&d(`div`,{class:`refused`,children:[d(`h2`,{children:[A().refused(D.reduce((e,t)=>e+t.requests,0)),` `,d(`span`,{children:A().mend})]}),d(S,{causes:D})]})]})]})]})}function N({marked:e}){return d(`div`,{class:`ask`,children:[d(`pre`,{tabIndex:0,children:e.split(/«([^»]*)»/).map((e,t)=>t%2?d(`var`,{children:e},t):e)}),d(y,{value:e.replace(/[«»]/g,``)})]})}export{M as default};
+    traces: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }`}],j=1e3,M=b({en:{title:`Nothing has arrived yet`,then:`Send one record, and it appears here.`,demo:`No service at hand? Run`,another:`Send from another service`,already:`Already collecting`,records:`log records`,spans:`spans`,listening:(e,t)=>`listening on ${e} (gRPC) and ${t} (HTTP)`,since:`page opened`,refused:e=>`${e} ${e===1?`request`:`requests`} refused`,mend:`and how to fix them`,credential:`Senders need a token with the scope ingest:`},ko:{title:`아직 수신한 데이터가 없습니다`,then:`레코드를 하나 보내면 여기에 바로 나타납니다.`,demo:`보낼 서비스가 없다면 실행하세요:`,another:`다른 서비스에서 보내기`,already:`이미 수집 중이라면`,records:`로그 레코드`,spans:`스팬`,listening:(e,t)=>`${e} (gRPC), ${t} (HTTP)에서 수신 대기 중`,since:`페이지 연 시각`,refused:e=>`거부된 요청 ${e}건`,mend:`해결 방법`,credential:`보내는 쪽에는 ingest 권한이 있는 토큰이 필요합니다:`}}),N=Date.now();function P(){l(M().title);let n=u(`endpoints`,T),b=u(`received`,async e=>{let[t,n,r]=await Promise.all([p(e),C(e),c(e)]);return{ledger:t,refused:n,bucket:r,at:Date.now()}}),x=b.value?v(b.value.ledger):new Map,E=b.value?h(x,b.value.bucket):x,D=[...E.values()].reduce((e,t)=>e+t,0),O=t(null);b.value&&(O.current??=D===0),a(()=>{if(b.value?.bucket.is_read_only){y(r(`/ingest`),`replace`);return}if(D>0&&O.current){y(r(o(E),{since:`15m`}),`replace`);return}let e=setTimeout(b.again,j);return()=>clearTimeout(e)},[b.value,b.error]);let k=A.find(e=>e.name===d(`from`))??A.find(e=>e.name===`curl`),P=b.value?S(s(b.value.ledger.accounts),b.value.refused):[],I=e=>new URL(e).port,L=t=>m(`li`,{children:m(`a`,{href:e({from:t.name}),"aria-current":t===k?`true`:void 0,children:t.name})},t.name);return m(i,{children:[m(`div`,{class:`finding`,children:[m(`h1`,{children:D>0?M().another:M().title}),D===0&&m(`p`,{children:[M().then,` `,M().demo,` `,m(`code`,{children:`outrigger demo`})]})]}),m(`div`,{class:`send`,children:[m(`ul`,{class:`from`,children:[A.filter(e=>!e.collects).map(L),m(`li`,{children:m(`small`,{children:M().already})}),A.filter(e=>e.collects).map(L)]}),m(`section`,{children:[n.error&&m(_,{error:n.error,again:n.again}),n.value&&k&&m(F,{marked:k.text(n.value)}),n.value?.has_credentials&&m(`p`,{class:`said`,children:[M().credential,` `,m(`code`,{children:`outrigger token new NAME --scope ingest`})]}),m(`div`,{class:`calm`,children:[m(`p`,{children:[m(`span`,{children:[m(`b`,{children:g(x.get(`logs`)??0)}),` `,M().records]}),m(`span`,{children:[m(`b`,{children:g(x.get(`spans`)??x.get(`traces`)??0)}),` `,M().spans]}),n.value&&m(`span`,{children:M().listening(I(n.value.otlp_grpc),I(n.value.otlp_http))})]}),m(`div`,{}),m(`ol`,{children:[m(`li`,{children:[f(N),`, `,M().since]}),m(`li`,{children:f(b.value?.at??N)})]})]}),P.length>0&&m(`div`,{class:`refused`,children:[m(`h2`,{children:[M().refused(P.reduce((e,t)=>e+t.requests,0)),` `,m(`span`,{children:M().mend})]}),m(w,{causes:P})]})]})]})]})}function F({marked:e}){return m(`div`,{class:`ask`,children:[m(`pre`,{tabIndex:0,children:e.split(/«([^»]*)»/).map((e,t)=>t%2?m(`var`,{children:e},t):e)}),m(x,{value:e.replace(/[«»]/g,``)})]})}export{P as default};

@@ -485,7 +485,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Done, with warnings about names that match but are not stored. */
+                /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -546,7 +546,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Done, with warnings about names that match but are not stored. */
+                /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -1077,6 +1077,45 @@ export interface paths {
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
                 404: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/collectors": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The collectors that share the bucket */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Each with its state and what it stores. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Collectors"];
+                    };
+                };
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
                 503: components["responses"]["Error"];
             };
         };
@@ -2227,8 +2266,8 @@ export interface paths {
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, or the search was cut short.
-                         *     Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
+                         *     data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
                          * @default false
                          */
                         partial?: boolean;
@@ -2259,8 +2298,8 @@ export interface paths {
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, or the search was cut short.
-                         *     Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
+                         *     data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
                          * @default false
                          */
                         partial?: boolean;
@@ -2631,7 +2670,10 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes. */
+                    /**
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
+                     *     record of this collector. Not with pipes.
+                     */
                     after?: string | number;
                     /** @description `next` of the previous answer, to continue after it. Not with pipes. */
                     cursor?: string;
@@ -2696,7 +2738,8 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes.
+                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
+                         *     record of this collector. Not with pipes.
                          * @default null
                          */
                         after?: (string | number) | null;
@@ -2781,7 +2824,10 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes. */
+                    /**
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
+                     *     record of this collector. Not with pipes.
+                     */
                     after?: string | number;
                     /** @description `next` of the previous answer, to continue after it. Not with pipes. */
                     cursor?: string;
@@ -2843,7 +2889,8 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes.
+                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
+                         *     record of this collector. Not with pipes.
                          * @default null
                          */
                         after?: (string | number) | null;
@@ -2926,7 +2973,7 @@ export interface paths {
         };
         /**
          * Records as they arrive, as server-sent events
-         * @description Each record is a `message` event with the record as `data` and its sequence as `id`. The other events are:
+         * @description Each record is a `message` event with the record as `data` and its sequence as `id`; with a bucket, `id` has a sequence for each collector, and any collector can continue from it. The other events are:
          *
          *     - `begin`, with `after`: where the stream starts.
          *     - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query memory was short; null if they could not be counted.
@@ -2937,7 +2984,7 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description Starts after this sequence instead of now; `start` starts at the first stored record. */
+                    /** @description Starts after this `id`, or `newest_sequence` of a search, instead of now; `start` starts at the first stored record. */
                     after?: string;
                     /** @description The query, in the search language. Empty matches every record. */
                     q?: string;
@@ -5131,8 +5178,8 @@ export interface paths {
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, or the search was cut short.
-                         *     Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
+                         *     data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
                          * @default false
                          */
                         partial?: boolean;
@@ -5163,8 +5210,8 @@ export interface paths {
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, or the search was cut short.
-                         *     Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
+                         *     data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
                          * @default false
                          */
                         partial?: boolean;
@@ -5591,7 +5638,10 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes. */
+                    /**
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
+                     *     record of this collector. Not with pipes.
+                     */
                     after?: string | number;
                     /** @description `next` of the previous answer, to continue after it. Not with pipes. */
                     cursor?: string;
@@ -5656,7 +5706,8 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes.
+                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
+                         *     record of this collector. Not with pipes.
                          * @default null
                          */
                         after?: (string | number) | null;
@@ -5741,7 +5792,10 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes. */
+                    /**
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
+                     *     record of this collector. Not with pipes.
+                     */
                     after?: string | number;
                     /** @description `next` of the previous answer, to continue after it. Not with pipes. */
                     cursor?: string;
@@ -5803,7 +5857,8 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Only records with a higher sequence: those that arrived later, whatever their time. Not with pipes.
+                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
+                         *     record of this collector. Not with pipes.
                          * @default null
                          */
                         after?: (string | number) | null;
@@ -5886,7 +5941,7 @@ export interface paths {
         };
         /**
          * Records as they arrive, as server-sent events
-         * @description Each record is a `message` event with the record as `data` and its sequence as `id`. The other events are:
+         * @description Each record is a `message` event with the record as `data` and its sequence as `id`; with a bucket, `id` has a sequence for each collector, and any collector can continue from it. The other events are:
          *
          *     - `begin`, with `after`: where the stream starts.
          *     - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query memory was short; null if they could not be counted.
@@ -5897,7 +5952,7 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description Starts after this sequence instead of now; `start` starts at the first stored record. */
+                    /** @description Starts after this `id`, or `newest_sequence` of a search, instead of now; `start` starts at the first stored record. */
                     after?: string;
                     /** @description The query, in the search language. Empty matches every record. */
                     q?: string;
@@ -8577,7 +8632,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Done, with warnings about names that match but are not stored. */
+                /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8638,7 +8693,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Done, with warnings about names that match but are not stored. */
+                /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -10474,8 +10529,9 @@ export interface components {
         };
         AdviceList: {
             advice: components["schemas"]["Advice"][];
-            /** @description Some checks did not finish, and their advice is missing. */
             cut_short: components["schemas"]["CutShortReason"];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
         };
         AlertReceiver: {
             /**
@@ -10645,6 +10701,48 @@ export interface components {
             offset_nano: number;
             service: string;
         };
+        /** @description The figures are those of all tenants with scope admin, otherwise of the caller's logs and spans. */
+        Collector: {
+            /**
+             * Format: uint64
+             * @description Of the files of its parts.
+             */
+            bytes: number;
+            /** @description Answers lack some of its data. */
+            is_missing: boolean;
+            is_self: boolean;
+            /**
+             * Format: date-time
+             * @description When it last wrote to the bucket, by its own clock. Null for this collector, and when nothing of it was read.
+             */
+            last_heard: string | null;
+            name: string;
+            /** Format: uint64 */
+            parts: number;
+            /** @description Why it is behind or incomplete. Only with scope admin. */
+            problem?: string;
+            /**
+             * Format: uint64
+             * @description Log records and spans, including those that are not in parts yet.
+             */
+            records: number;
+            /** @description Those of `logs`, `spans` and `metrics` of which it has data for the caller's tenant. */
+            signals: string[];
+            /**
+             * @description `stopped`: it has stopped cleanly. `silent`: it has ceased to write without that. `behind`: this process has not caught up
+             *     with it, or cannot read the bucket. `incomplete`: some of its earlier data is not in the bucket, or cannot be read.
+             * @enum {string}
+             */
+            state: "live" | "stopped" | "silent" | "behind" | "incomplete";
+        };
+        Collectors: {
+            /** @description This collector first, then the others by name. */
+            collectors: components["schemas"]["Collector"][];
+            /** @description False without `collector.bucket`; the list is then empty. */
+            has_bucket: boolean;
+            /** @description This process only reads the bucket, and is not in the list. */
+            is_read_only: boolean;
+        };
         Compared: {
             /** @description Fields without a difference, each with its most frequent value. */
             alike: components["schemas"]["FieldCondition"][];
@@ -10667,6 +10765,8 @@ export interface components {
             main_operation: components["schemas"]["SelectedOperation"] | null;
             /** @description The size of each side. */
             matched: components["schemas"]["SideCounts"];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -10693,6 +10793,8 @@ export interface components {
             before: components["schemas"]["AnyRecord"][];
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             record: components["schemas"]["AnyRecord"] | null;
             /** Format: double */
             took_ms: number;
@@ -10707,10 +10809,11 @@ export interface components {
         };
         /**
          * @description Why the answer is incomplete; null when it is complete. With `memory` and `deadline` it covers the newest records without
-         *     gaps. With `replaying` and `damaged` records may be missing anywhere.
+         *     gaps. With `replaying`, `damaged` and `unreachable` (a part could not be fetched from the bucket) records may be missing
+         *     anywhere. With `missing` it lacks only the data of the collectors that the field `missing` lists.
          * @enum {string|null}
          */
-        CutShortReason: "replaying" | "damaged" | "memory" | "deadline" | null;
+        CutShortReason: "replaying" | "damaged" | "unreachable" | "memory" | "deadline" | "missing" | null;
         DeleteAnswer: {
             cut_short: components["schemas"]["CutShortReason"];
             /**
@@ -10726,6 +10829,8 @@ export interface components {
              * @description Matching records that were found.
              */
             matched: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /**
              * Format: date-time
              * @description The time of the newest match.
@@ -10736,6 +10841,8 @@ export interface components {
              * @description The time of the oldest match.
              */
             oldest: string | null;
+            /** @description The collectors that have not yet removed their records. All collectors hide those meanwhile. Absent when there are none. */
+            pending?: string[];
             /** Format: double */
             took_ms: number;
         };
@@ -10991,6 +11098,8 @@ export interface components {
              * @description Matching records, including those without the field.
              */
             matched: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -11008,6 +11117,8 @@ export interface components {
             has_more: boolean;
             /** @description Older records may match too. The counts are exact for the sample. */
             is_sample: boolean;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /**
              * Format: uint64
              * @description Records in the sample.
@@ -11029,6 +11140,8 @@ export interface components {
             faults: components["schemas"]["Fault"][];
             /** @description Some kind may have more findings than `limit`. */
             has_more: boolean;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /** @description Messages of level warn or above that are new, or were far rarer before. */
             patterns: components["schemas"]["NewPattern"][];
             range: components["schemas"]["Range"];
@@ -11109,6 +11222,8 @@ export interface components {
             has_more: boolean;
             /** @description It is clearly worse, or the time of `for` has passed. */
             is_final: boolean;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /**
              * @description Why it is inconclusive.
              * @enum {string|null}
@@ -11233,6 +11348,8 @@ export interface components {
             interval_ms: number;
             /** Format: uint64 */
             matched: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -11485,6 +11602,8 @@ export interface components {
             cut_short: components["schemas"]["CutShortReason"];
             /** Format: int64 */
             duration_nano: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             relation: components["schemas"]["Relation"];
             steps: components["schemas"]["JourneyStep"][];
             /**
@@ -11600,6 +11719,16 @@ export interface components {
             type: string;
             unit: string;
         };
+        /** @description Data of another collector that has not reached this one. */
+        MissingCollector: {
+            /** @description Its name; null when the bucket has not said which collectors there are. */
+            collector: string | null;
+            /**
+             * Format: date-time
+             * @description What it received from this time on may be missing; null when all of its data may be.
+             */
+            since: string | null;
+        };
         /** @description Something that has a name. */
         NameHit: {
             /** @description True when the name matches only if `q` has a typing error. */
@@ -11646,7 +11775,7 @@ export interface components {
             took_ms: number;
         };
         /** @description Why names may be missing. */
-        NamesCutShort: "replaying" | "damaged" | "memory" | "indexing" | "bridge" | "limit";
+        NamesCutShort: "replaying" | "damaged" | "unreachable" | "memory" | "indexing" | "bridge" | "limit";
         NearMatch: {
             asked: string;
             /** @description The condition that contains `asked`. */
@@ -11741,6 +11870,8 @@ export interface components {
         Operations: {
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             operations: components["schemas"]["OperationFigures"][];
             range: components["schemas"]["Range"];
             /**
@@ -11820,6 +11951,8 @@ export interface components {
             interval_ms: number;
             /** Format: uint64 */
             matched: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             patterns: components["schemas"]["Pattern"][];
             /**
              * Format: uint64
@@ -11879,6 +12012,8 @@ export interface components {
              * @description Records that reached the first pipe that combines rows. If only the newest are needed, reading stops once they are found.
              */
             matched: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             nothing?: components["schemas"]["Nothing"];
             records: components["schemas"]["AnyRecord"][];
             /**
@@ -11931,6 +12066,8 @@ export interface components {
              * @description Records that reached the first pipe that combines rows. If only the newest are needed, reading stops once they are found.
              */
             matched: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             nothing?: components["schemas"]["Nothing"];
             /** @description One value for each column. */
             rows: components["schemas"]["AnyCell"][][];
@@ -12270,9 +12407,11 @@ export interface components {
              * @description Matches among the scanned records. The search stops when the answer is full, so there may be more.
              */
             matched: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /**
-             * @description The highest sequence in the store when the search ran; pass it as `after` to follow. Null when nothing is stored, and
-             *     during the replay after a restart.
+             * @description The highest sequence in the store when the search ran; pass it as `after` to follow. With a bucket it has one for each
+             *     collector; treat it as text. Null when nothing is stored, and during the replay after a restart.
              */
             newest_sequence: string | null;
             /** @description The cursor for older records; null when none can follow. */
@@ -12336,6 +12475,8 @@ export interface components {
             matched: number;
             /** @description Names that match but are not stored, each with the series to delete instead. */
             notes: string[];
+            /** @description The collectors that have not applied the delete yet. Their samples are shown until they have. Absent when there are none. */
+            pending?: string[];
             /** Format: double */
             took_ms: number;
         };
@@ -12400,6 +12541,8 @@ export interface components {
             cut_short: components["schemas"]["CutShortReason"];
             edges: components["schemas"]["GraphEdge"][];
             explain?: components["schemas"]["Explanation"];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             nodes: components["schemas"]["GraphNode"][];
             range: components["schemas"]["Range"];
             /**
@@ -12415,6 +12558,8 @@ export interface components {
             explain?: components["schemas"]["Explanation"];
             /** Format: double */
             interval_ms: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /** @description The same for each operation that serves requests; empty without `service`. */
             operations: {
                 [key: string]: components["schemas"]["ServiceBucket"][];
@@ -12435,6 +12580,8 @@ export interface components {
         Services: {
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             range: components["schemas"]["Range"];
             /**
              * Format: uint64
@@ -12558,6 +12705,8 @@ export interface components {
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
             figures: components["schemas"]["SideFigures"];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /**
              * Format: uint64
              * @description Its stored requests, or its log records if it has no requests.
@@ -12792,6 +12941,8 @@ export interface components {
             explain?: components["schemas"]["Explanation"];
             /** Format: double */
             interval_ms: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -12896,6 +13047,8 @@ export interface components {
             /** @description Spans are missing. Roots are kept first, then errors, then the longest. */
             has_more_spans: boolean;
             logs: components["schemas"]["Record"][];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /** @description With `compact=true`: the resources and scopes of the spans. */
             sources?: components["schemas"]["Source"][];
             spans: components["schemas"]["Span"][];
@@ -12960,6 +13113,8 @@ export interface components {
         Traces: {
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
             /**
              * Format: uint64
              * @description Records that were examined.

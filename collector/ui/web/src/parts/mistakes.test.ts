@@ -13,6 +13,13 @@ test('a sentence of the server is told in the language of the page, with what va
   expect(said(english)).toBe(english);
 });
 
+test('the note about a collector that is away is told after the sentence', () => {
+  setLanguage('ko');
+  expect(said('the quotes are empty; data of collector b since 2026-01-01T00:00:00Z and data of collector c may be missing'))
+    .toBe('따옴표 안이 비어 있습니다. 컬렉터 b, c의 데이터가 빠져 있을 수 있습니다');
+  setLanguage('en');
+});
+
 test('a sentence that nobody translated is shown as it came', () => {
   setLanguage('ko');
   expect(said('the moon is in the way')).toBe('the moon is in the way');

@@ -8,8 +8,14 @@ const KOREAN: [english: string, korean: string][] = [
   ['selected_end must be after selected_start', '선택 구간의 끝은 시작보다 뒤여야 합니다'],
   ['log records have no duration; select them with a query such as took>500', '로그 레코드에는 소요 시간이 없습니다. took>500 같은 검색식으로 선택하세요'],
   ['slowest excludes other ways to select; put conditions into q', '가장 느린 스팬은 다른 선택 조건과 함께 쓸 수 없습니다. 조건은 검색식에 넣으세요'],
-  // An incident file
+  // A bucket
   ['this process is read-only; send changes and telemetry to a collector', '이 프로세스는 읽기 전용입니다. 변경과 텔레메트리는 컬렉터로 보내세요'],
+  ['this process is read-only; make the change at a collector', '이 프로세스는 읽기 전용입니다. 컬렉터에서 변경하세요'],
+  ['the bucket does not answer, so the change may not be saved; try again', '버킷이 응답하지 않아 변경 사항이 저장되지 않았을 수 있습니다. 다시 시도하세요'],
+  ['the shared entries in the bucket cannot be read; do all collectors run the same version?', '버킷에 있는 공유 항목을 읽을 수 없습니다. 모든 컬렉터의 버전이 같은지 확인하세요'],
+  ['the bucket has malformed {}', '버킷에 있는 {} 데이터가 손상되었습니다'],
+  ['the incident cannot be saved: parts of this range could not be fetched from the bucket; try again', '이 구간의 일부 데이터를 버킷에서 가져오지 못해 저장하지 못했습니다. 다시 시도하세요'],
+  // An incident file
   ['an incident file is read-only', '장애 파일은 읽기 전용입니다'],
   ['the incident cannot be saved: it takes too long; choose a shorter range, or raise collector.query.timeout', '시간이 너무 오래 걸려 저장하지 못했습니다. 구간을 줄이거나 collector.query.timeout을 늘리세요'],
   ['the incident cannot be saved: it needs too much memory; choose a shorter range, or raise collector.query.memory', '메모리가 부족해 저장하지 못했습니다. 구간을 줄이거나 collector.query.memory를 늘리세요'],
