@@ -109,8 +109,8 @@ impl Pairs {
     }
 }
 
-fn envelope<T>(question: &Question<'_>, data: Vec<T>, cut_short: Option<CutShort>) -> Envelope<T> {
-    Envelope { end: envelope_end(data.len(), cut_short).lacking(&question.lacks()), data }
+fn envelope<T>(lacks: &Lacks, data: Vec<T>, cut_short: Option<CutShort>) -> Envelope<T> {
+    Envelope { end: envelope_end(data.len(), cut_short).lacking(lacks), data }
 }
 
 impl EnvelopeEnd {
@@ -197,7 +197,7 @@ static ALL_SPANS: ServicesRequest = ServicesRequest { filter: Filter::All, range
 async fn services(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, ()| {
         let (names, cut_short) = insights::service_labels(&question.snapshot(), &ALL_SPANS, question.guard)?;
-        question.json(&envelope(question, names, cut_short))
+        question.json(&envelope(&question.lacks(), names, cut_short))
     };
     state.ask(&access, "jaeger services", (), work).await
 }
@@ -213,7 +213,7 @@ async fn operation_names(
         let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
         let mut names: Vec<&str> = operations.map(|operation| &*operation.name).collect();
         names.dedup();
-        question.json(&envelope(question, names, answer.cut_short))
+        question.json(&envelope(&question.lacks(), names, answer.cut_short))
     };
     state.ask(&access, "jaeger operation names", service, work).await
 }
@@ -235,7 +235,9 @@ impl<'de> Deserialize<'de> for OperationsParams {
 }
 
 fn operations(question: &Question<'_>, params: OperationsParams) -> Result<Answer, ApiError> {
-    with_operations(question, params, |operations, cut_short| question.json(&envelope(question, operations, cut_short)))
+    with_operations(question, params, |operations, cut_short| {
+        question.json(&envelope(&question.lacks(), operations, cut_short))
+    })
 }
 
 fn with_operations(
@@ -303,7 +305,7 @@ fn found(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiErr
     let times = (micros("start", params.start.as_deref())?, micros("end", params.end.as_deref())?);
     match search(question, &params, times, Version::V1)? {
         Some(written) => Ok(written),
-        None => question.json(&envelope(question, Vec::<&str>::new(), None)),
+        None => question.json(&envelope(&question.lacks(), Vec::<&str>::new(), None)),
     }
 }
 
@@ -385,7 +387,7 @@ fn calls(question: &Question<'_>, params: DependenciesParams) -> Result<Answer, 
         parent: &edge.from,
         source: "",
     });
-    question.json(&envelope(question, shown.collect(), graph.cut_short))
+    question.json(&envelope(&question.lacks(), shown.collect(), graph.cut_short))
 }
 
 fn micros(name: &'static str, text: Option<&str>) -> Result<Option<Timestamp>, ApiError> {

@@ -41,11 +41,14 @@ fn a_mistake_names_the_parameter_and_what_it_should_be() {
 
 #[test]
 fn an_answer_that_is_not_whole_says_so_beside_its_data() {
-    let whole = json!(envelope(vec!["cart"], None));
+    let whole = json!(envelope(&Lacks::default(), vec!["cart"], None));
     assert_eq!((&whole["total"], &whole["errors"]), (&json!(1), &Value::Null));
-    let cut = json!(envelope(vec!["cart"], Some(CutShort::Deadline)));
+    let cut = json!(envelope(&Lacks::default(), vec!["cart"], Some(CutShort::Deadline)));
     assert_eq!((&cut["data"], &cut["errors"][0]["code"]), (&json!(["cart"]), &json!(503)));
     assert!(cut["errors"][0]["msg"].as_str().unwrap().contains("deadline"), "{cut}");
+    let lacks = Lacks(vec![signals::Missing { collector: Some("b".into()), since: None }]);
+    let lacking = json!(envelope(&lacks, vec!["cart"], None));
+    assert_eq!(lacking["errors"], json!([{ "code": 206, "msg": "data of collector b may be missing" }]));
 }
 
 #[test]
