@@ -66,7 +66,7 @@ pub(crate) fn declare(routes: &mut Routes) {
         .needs(Scope::Admin)
         .body::<AdoptParams>()
         .json::<Adoption>(200, "The collector is adopted.")
-        .errors(&[400, 404, 503]);
+        .errors(&[400, 404, 413, 503]);
     routes.add(operation, by_post);
 }
 
