@@ -109,6 +109,8 @@ pub(crate) struct Components {
     pub(crate) views: Arc<ViewStore>,
     /// What answers lack of other collectors.
     pub(crate) missing: Arc<parts::MissingData>,
+    /// Only with a bucket.
+    pub(crate) publisher: Option<replication::Publisher>,
 }
 
 impl Components {
@@ -293,7 +295,9 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         forwarders,
         sharing: None,
     };
-    Ok((Components { log, logs, spans, metrics, otlp, api, forwarded, alert_receivers, book, views, missing }, workers))
+    let publisher = None;
+    let components = Components { log, logs, spans, metrics, otlp, api, forwarded, alert_receivers, book, views, missing, publisher };
+    Ok((components, workers))
 }
 
 /// Fails if the data directory has a write-ahead log for each signal. A new log beside those would leave out what they hold.

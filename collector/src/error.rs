@@ -64,6 +64,29 @@ pub enum CollectorError {
     /// The bucket cannot be used.
     #[error(transparent)]
     Bucket(#[from] bucket::BucketError),
+    /// The data directory cannot be published, or restored from the bucket.
+    #[error(transparent)]
+    Publish(#[from] replication::PublishError),
+    /// `collector.bucket.name` is not the name that the data directory has in the bucket.
+    #[error(
+        "this data directory is the collector {known} in the bucket, but collector.bucket.name is {configured}; set it to \
+         {known}, or use an empty data directory"
+    )]
+    Renamed {
+        /// Its name in the bucket.
+        known: String,
+        /// The configured name.
+        configured: String,
+    },
+    /// A name cannot be that of a collector.
+    #[error("{name:?} cannot be the name of a collector; use letters, digits, dots, hyphens and underscores")]
+    Name {
+        /// The name.
+        name: String,
+    },
+    /// An empty data directory may have to be restored from the bucket, which cannot be read.
+    #[error("the first start needs the bucket, to see whether it has the data of a collector of this name")]
+    FirstStart(#[source] replication::ReadError),
     /// A read-only process was started without a bucket.
     #[error("--read-only shows the data in a bucket; name it with --bucket s3://BUCKET/PREFIX or collector.bucket.url")]
     NoBucket,
@@ -122,6 +145,9 @@ impl CollectorError {
             | CollectorError::NewestMetrics(_) => ErrorClass::Corrupt,
             CollectorError::Forward(_) | CollectorError::Mask(_) => ErrorClass::Invalid,
             CollectorError::Bucket(error) => error.class(),
+            CollectorError::Publish(error) => error.class(),
+            CollectorError::Renamed { .. } | CollectorError::Name { .. } => ErrorClass::Invalid,
+            CollectorError::FirstStart(_) => ErrorClass::Unavailable,
             CollectorError::NoBucket | CollectorError::NotACache { .. } => ErrorClass::Invalid,
             CollectorError::Cache { .. } => ErrorClass::Unavailable,
             CollectorError::SignIn(error) => error.class(),

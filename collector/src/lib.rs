@@ -29,6 +29,7 @@ mod rules_runner;
 mod threads;
 
 pub use api::{IncidentSummary, read_incident};
+pub use crate::bucket::adopt::{adopt_into, evicted_parts, fetch_evicted};
 pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build};
 pub use config::{
     BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig, ForwardSignal,
@@ -44,6 +45,7 @@ pub use listeners::Addresses;
 pub use metrics::Metric;
 pub use openapi::openapi_document;
 pub use read_only::{BucketReader, PreparedReader};
+pub use replication::{Adopted, Fetched};
 pub use rules_file::{RulesReport, check_rules};
 pub use sign_in::{OidcConfig, ProviderError, ProviderReport, RoleConfig, SignInConfig, probe as probe_provider};
 pub use signals::{PartId, RebuildReport, StoreCheck};

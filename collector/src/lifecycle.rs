@@ -1,10 +1,12 @@
 //! Starts the collector, and stops it in the order data flows.
 //!
 //! Start: bind the ports, find the end of the log, start the threads, serve the ports. From then on requests are
-//! accepted, while the entries of the previous run are replayed. Stop: readiness, listeners, admission, log, store.
+//! accepted, while the entries of the previous run are replayed. Stop: readiness, listeners, admission, log, store,
+//! publisher.
 
 use crate::apps::WebApp;
-use crate::bucket::{BucketUse, OpenBucket};
+use crate::bucket::adopt::AdoptedCollectors;
+use crate::bucket::{BucketUse, OpenBucket, deletes, follow, publish};
 use crate::components::{self, Components, RecordComponents, Resources};
 use crate::config::{BridgesConfig, CollectorConfig, LocalBridges};
 use crate::error::CollectorError;
@@ -15,8 +17,10 @@ use crate::threads::Threads;
 use crate::{log_watch, metrics};
 use api::Bridges;
 use forwarder::ForwardApi;
+use replication::{Folder, Follower};
 use service::{Environment, Health, RequestMetrics, Shutdown, Tasks};
 use sign_in::SignIn;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use ui::Endpoints;
 use wal::Recovery;
@@ -31,7 +35,15 @@ pub struct Prepared {
     bridges: BridgesConfig,
     beside: LocalBridges,
     sign_in: SignIn,
-    bucket: Option<OpenBucket>,
+    bucket: Option<InBucket>,
+}
+
+/// What a collector has besides when it shares a bucket.
+struct InBucket {
+    open: OpenBucket,
+    folder: Folder,
+    follower: Arc<Follower>,
+    adopted: AdoptedCollectors,
 }
 
 /// A running collector. End it with [`Collector::stop`]; if it is dropped instead, its threads run until the process
@@ -47,6 +59,7 @@ pub struct Collector {
     health: Health,
     addresses: Addresses,
     own_endpoint: String,
+    adopted: Option<AdoptedCollectors>,
 }
 
 impl Prepared {
@@ -86,7 +99,7 @@ impl Prepared {
                 metrics: components.metrics.clone(),
                 forwarded: components.forwarded.clone(),
                 alert_receivers: components.alert_receivers.clone(),
-                bucket: bucket.clone(),
+                bucket: bucket.as_ref().map(|bucket| bucket.open.clone()),
                 clock: environment.clock.clone(),
             },
         );
@@ -107,15 +120,18 @@ impl Prepared {
                 has_credentials: environment.auth.is_configured(),
             },
             health: health.clone(),
-            readiness: Readiness::new(&environment, components.log.clone()),
+            readiness: Readiness::new(&environment, components.log.clone()).with_publisher(components.publisher.clone()),
             registry: registry.clone(),
             metrics: RequestMetrics::new(registry, "web"),
         };
         let listeners = bound.serve(Handlers { otlp: components.otlp.clone(), web }, &environment);
         let (watch, watch_shutdown) = (Tasks::new(), Shutdown::new());
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
-        if let Some(bucket) = bucket {
-            watch.spawn("bucket probe", bucket.probe_later(watch_shutdown.clone()));
+        if let Some(InBucket { open, folder, follower, .. }) = &bucket {
+            watch.spawn("bucket probe", open.clone().probe_later(watch_shutdown.clone()));
+            follower.run(&watch, &watch_shutdown);
+            watch.spawn("deletes", deletes::apply(&open.bucket, folder, &components, watch_shutdown.clone()));
+            components.publisher.iter().for_each(|publisher| metrics::show_publisher(registry, publisher.clone()));
         }
         let own = OwnMetrics {
             registry: registry.clone(),
@@ -123,11 +139,12 @@ impl Prepared {
             history: components.metrics.history.clone(),
             ingest: components.metrics.ingest.clone(),
             clock: environment.clock.clone(),
-            instance: addresses.web.to_string(),
+            // Collectors in containers all listen on the same address.
+            instance: bucket.as_ref().map_or_else(|| addresses.web.to_string(), |bucket| bucket.folder.name().to_string()),
         };
         watch.spawn("own metrics", own.run(watch_shutdown.clone()));
-        let health = health.clone();
-        Collector { components, threads, listeners, sign_in, watch, watch_shutdown, health, addresses, own_endpoint }
+        let (health, adopted) = (health.clone(), bucket.map(|bucket| bucket.adopted));
+        Collector { components, threads, listeners, sign_in, watch, watch_shutdown, health, addresses, own_endpoint, adopted }
     }
 }
 
@@ -139,18 +156,31 @@ impl Collector {
     pub async fn prepare(config: &CollectorConfig, environment: Environment) -> Result<Prepared, CollectorError> {
         let bound = Bound::bind(config, &environment)?;
         let sign_in = SignIn::open(&config.sign_in, &environment)?;
-        let bucket = match &config.bucket {
-            Some(bucket) => Some(OpenBucket::open(bucket, BucketUse::ReadWrite, &environment).await?),
-            None => None,
-        };
+        let mut place = None;
+        if let Some(bucket) = &config.bucket {
+            let open = OpenBucket::open(bucket, BucketUse::ReadWrite, &environment).await?;
+            place = Some((publish::prepare(&open, &environment).await?, open));
+        }
         let Environment { disk, clock, budget, salt_seed, .. } = &environment;
         let resources =
             Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
-        let (components, mut workers) =
+        let (mut components, mut workers) =
             components::open(config.component_settings(environment.data_dir.clone())?, resources)?;
         log_recovery(&workers.recovery);
-        crate::bucket::share::connect(bucket.as_ref(), &components, &mut workers, &environment);
+        let mut follower = None;
+        if let Some((folder, open)) = &place {
+            publish::connect(open, folder, publish::settings_of(&open.config), &mut components, &environment).await?;
+            follower = Some(follow::connect(open, Some(folder.name().clone()), &mut components, &environment));
+        } else {
+            publish::start_without_bucket(&components, &environment)?;
+        }
+        crate::bucket::share::connect(place.as_ref().map(|(_, open)| open), &components, &mut workers, &environment);
         let threads = Threads::start(&components, workers).await?;
+        let bucket = place.zip(follower).map(|((folder, open), follower)| {
+            let adopted = AdoptedCollectors::start(&open, &folder, config, &environment);
+            components.api = components.api.adopting(Arc::new(adopted.clone()));
+            InBucket { open, folder, follower, adopted }
+        });
         Ok(Prepared {
             components,
             threads,
@@ -195,6 +225,7 @@ impl Collector {
         // Clients get only part of the time, so the log is closed cleanly whatever they do. Open-ended streams would
         // keep the listeners from stopping.
         self.components.api.end_streams();
+        self.adopted.iter().for_each(AdoptedCollectors::request_stop);
         let mut late = self.listeners.stop_otlp(left().mul_f32(0.6)).await;
         late.extend(self.listeners.stop_web(left().mul_f32(0.3)).await);
         late.extend(self.sign_in.stop(left().mul_f32(0.2)).await);
@@ -204,7 +235,13 @@ impl Collector {
         late.extend(self.threads.stop_forwarders(left().mul_f32(0.2)).await);
         late.extend(self.threads.stop_log(&self.components, left().mul_f32(0.7)).await);
         late.extend(self.threads.stop_store(&self.components, left().mul_f32(0.7)).await);
-        late.extend(self.threads.stop_parts(left()).await);
+        let Some(adopted) = &self.adopted else {
+            late.extend(self.threads.stop_parts(left()).await);
+            return late;
+        };
+        late.extend(self.threads.stop_parts(left().mul_f32(0.5)).await);
+        late.extend(self.threads.stop_publisher(&self.components, left()).await);
+        late.extend(adopted.join(left()).await);
         late
     }
 }

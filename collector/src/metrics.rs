@@ -10,7 +10,7 @@ use basics::Clock;
 use bucket::Operation;
 use forwarder::ForwardRoute;
 use ingest::{AccountView, Ingest, Telemetry, TelemetryLog};
-use replication::{Follower, PeerState};
+use replication::{Follower, PeerState, Publisher};
 use service::metrics::Samples;
 use service::{MetricDef, Registry};
 use signals::RecordStore;
@@ -114,6 +114,10 @@ pub enum Metric {
     BucketCacheBytes,
     /// Bucket: blocks that were asked of the cache.
     BucketCacheRequests,
+    /// Publishing: bytes that wait for the bucket.
+    UnpublishedBytes,
+    /// Publishing: time since the bucket had everything.
+    PublishLagSeconds,
     /// Following: the other collectors, by state.
     OtherCollectors,
     /// Following: the lag of the replica that is furthest behind.
@@ -130,7 +134,7 @@ pub enum Metric {
 
 impl Metric {
     /// All metrics, in the order of the documentation page.
-    pub const ALL: [Metric; 53] = [
+    pub const ALL: [Metric; 55] = [
         Metric::ReceivedRecords,
         Metric::StoredRecords,
         Metric::RejectedRecords,
@@ -178,6 +182,8 @@ impl Metric {
         Metric::BucketBytes,
         Metric::BucketCacheBytes,
         Metric::BucketCacheRequests,
+        Metric::UnpublishedBytes,
+        Metric::PublishLagSeconds,
         Metric::OtherCollectors,
         Metric::FollowLagSeconds,
         Metric::FollowedRecords,
@@ -404,6 +410,16 @@ impl Metric {
                 "Blocks of files in the bucket that searches read: a `hit` in the cache, or a `miss` that they waited for.",
                 &["outcome"],
             ),
+            Metric::UnpublishedBytes => MetricDef::gauge(
+                "outrigger_unpublished_bytes",
+                "Bytes of the write-ahead `log` and of `parts` that are not in the bucket yet.",
+                &["kind"],
+            ),
+            Metric::PublishLagSeconds => MetricDef::gauge(
+                "outrigger_publish_lag_seconds",
+                "Time since the bucket last had every acknowledged request.",
+                &[],
+            ),
             Metric::OtherCollectors => MetricDef::gauge(
                 "outrigger_other_collectors",
                 "Other collectors in the bucket: `live`, `stopped`, `silent`, `behind` or `incomplete`.",
@@ -476,6 +492,16 @@ pub(crate) fn show(registry: &Registry, sources: MetricSources) {
 /// Registers the metrics of the bucket, for a process that has none of the others.
 pub(crate) fn show_bucket(registry: &Registry, open: OpenBucket) {
     registry.source(move |samples| read_bucket(samples, &open));
+}
+
+/// Registers the metrics of publishing to the bucket.
+pub(crate) fn show_publisher(registry: &Registry, publisher: Publisher) {
+    registry.source(move |samples| {
+        let status = publisher.status();
+        set(samples, Metric::UnpublishedBytes, &["log"], status.log_bytes);
+        set(samples, Metric::UnpublishedBytes, &["parts"], status.part_bytes);
+        samples.set(&Metric::PublishLagSeconds.def(), &[], status.lag.as_secs_f64());
+    });
 }
 
 /// Registers the metrics of following other collectors.

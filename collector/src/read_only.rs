@@ -1,17 +1,18 @@
 //! Serves the page and the API from a bucket alone: `outrigger --read-only`.
 //!
-//! The process has empty stores of its own, and a replica of every collector. No thread of a collector runs, so nothing is
-//! received, sealed, published or evaluated.
+//! The process has empty stores of its own, and a replica of every collector. It follows views, silences, rules and
+//! alerts. Nothing is received, sealed, published or evaluated.
 //!
 //! Always true: nothing is written to the bucket, and everything in the data directory can be deleted.
 
 use crate::access;
 use crate::apps::{Answer, WebApp};
-use crate::bucket::{BucketUse, OpenBucket, follow};
+use crate::bucket::{BucketUse, OpenBucket, follow, share};
 use crate::components::{self, Components, Resources};
 use crate::config::{CollectorConfig, LocalBridges, WEB_KEY};
 use crate::error::CollectorError;
 use crate::listeners::{bind_one, web_front};
+use crate::threads::Threads;
 use basics::{Disk, ErrorClass};
 use http::header::CACHE_CONTROL;
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
@@ -40,6 +41,7 @@ pub struct PreparedReader {
     web: WebApp,
     bucket: OpenBucket,
     follower: Arc<Follower>,
+    threads: Threads,
     environment: Environment,
 }
 
@@ -49,6 +51,7 @@ pub struct BucketReader {
     components: Components,
     listeners: ListenerGroup,
     sign_in: SignIn,
+    threads: Threads,
     tasks: Tasks,
     shutdown: Shutdown,
 }
@@ -72,7 +75,7 @@ impl PreparedReader {
 
     /// Starts to follow the collectors and to serve requests; this cannot fail. Must be called inside a runtime.
     pub fn serve(self) -> BucketReader {
-        let PreparedReader { components, listener, web, bucket, follower, environment } = self;
+        let PreparedReader { components, listener, web, bucket, follower, threads, environment } = self;
         let (listeners, tasks, shutdown) = (ListenerGroup::new(), Tasks::new(), Shutdown::new());
         crate::metrics::show_bucket(&environment.registry, bucket.clone());
         tasks.spawn("bucket probe", bucket.probe_later(shutdown.clone()));
@@ -80,7 +83,7 @@ impl PreparedReader {
         let (sign_in, front) = (web.sign_in.clone(), web_front(&web, &environment));
         let app = ReadOnly { web, refusal: REFUSAL, timing: None };
         listeners.serve("API listener", listener, environment.server.for_page(), front, app);
-        BucketReader { components, listeners, sign_in, tasks, shutdown }
+        BucketReader { components, listeners, sign_in, threads, tasks, shutdown }
     }
 }
 
@@ -113,10 +116,12 @@ impl BucketReader {
         let created = emptied.and_then(|()| disk.create_dir_all(&dir));
         created.map_err(|source| CollectorError::Cache { dir: dir.clone(), source })?;
         let settings = CollectorConfig { forward: Vec::new(), ..config.clone() }.component_settings(dir)?;
-        let (mut components, _) = components::open(settings, Resources { disk, clock, budget, salt_seed })?;
+        let (mut components, mut workers) = components::open(settings, Resources { disk, clock, budget, salt_seed })?;
         let follower = follow::connect(&bucket, None, &mut components, &environment);
         let web = WebApp::without_intake(&components, config, listener.address(), &environment)?;
-        Ok(PreparedReader { components, listener, web, bucket, follower, environment })
+        share::connect(Some(&bucket), &components, &mut workers, &environment);
+        let threads = Threads::start_read_only(workers)?;
+        Ok(PreparedReader { components, listener, web, bucket, follower, threads, environment })
     }
 
     /// Stops, and returns the names of the tasks that missed the deadline.
@@ -125,7 +130,8 @@ impl BucketReader {
         let mut late = self.listeners.stop(within / 2).await;
         late.extend(self.sign_in.stop(within / 4).await);
         self.shutdown.request();
-        late.extend(self.tasks.join(within / 4).await);
+        late.extend(self.threads.stop_parts(within / 8).await);
+        late.extend(self.tasks.join(within / 8).await);
         late
     }
 }

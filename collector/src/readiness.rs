@@ -3,7 +3,7 @@
 //! | status | answer | meaning |
 //! |---|---|---|
 //! | `ready` | 200 | requests are accepted, and answers are complete |
-//! | `degraded` | 200 | requests are accepted; `degraded` names the problem: a replay is running, the disk is nearly full |
+//! | `degraded` | 200 | requests are accepted; `degraded` names the problem: a replay is running, the disk is nearly full, the bucket is away |
 //! | `waiting` | 503 | requests are refused; `waiting_for` says why |
 //!
 //! A replay does not cause a 503: Kubernetes removes a pod that is not ready from its Service, so senders could not
@@ -13,6 +13,7 @@ use basics::{Disk, MIB, carry_on};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};
 use ingest::{LogView, ReplayProgress, TelemetryLog};
+use replication::Publisher;
 use serde_json::{Map, Value, json};
 use service::{Environment, Health, ResponseBody, full};
 use std::path::PathBuf;
@@ -26,6 +27,7 @@ pub(crate) struct Readiness {
     log: Arc<TelemetryLog>,
     disk: Arc<dyn Disk>,
     data_dir: PathBuf,
+    publisher: Option<Publisher>,
 }
 
 /// The inputs of the answer.
@@ -34,6 +36,7 @@ struct ReadinessFacts {
     waiting: Vec<(String, String)>,
     /// Free space on the disk of the data directory; `None` when unknown.
     free_bytes: Option<u64>,
+    is_bucket_failing: bool,
     is_replaying: bool,
     replayed_entries: u64,
     replay_entries: u64,
@@ -42,7 +45,12 @@ struct ReadinessFacts {
 impl Readiness {
     pub(crate) fn new(environment: &Environment, log: Arc<TelemetryLog>) -> Readiness {
         let Environment { health, disk, data_dir, .. } = environment.clone();
-        Readiness { health, log, disk, data_dir }
+        Readiness { health, log, disk, data_dir, publisher: None }
+    }
+
+    /// Also reports a bucket that is away.
+    pub(crate) fn with_publisher(self, publisher: Option<Publisher>) -> Readiness {
+        Readiness { publisher, ..self }
     }
 
     pub(crate) fn answer(&self) -> Response<ResponseBody> {
@@ -51,7 +59,8 @@ impl Readiness {
         let refusal = wal_reason(&self.log.view()).map(|reason| ("wal".to_owned(), reason.to_owned()));
         let ReplayProgress { is_replaying, replayed_entries, entries } = self.log.replay_progress();
         let waiting = waiting.chain(refusal).collect();
-        answer(&ReadinessFacts { waiting, free_bytes, is_replaying, replayed_entries, replay_entries: entries })
+        let is_bucket_failing = self.publisher.as_ref().is_some_and(|of| of.status().problem.is_some());
+        answer(&ReadinessFacts { waiting, free_bytes, is_bucket_failing, is_replaying, replayed_entries, replay_entries: entries })
     }
 }
 
@@ -76,6 +85,11 @@ fn degraded(facts: &ReadinessFacts) -> Map<String, Value> {
     if facts.is_replaying {
         let reason = "the write-ahead log is still being replayed; until that is done searches are cut short";
         degraded.insert("replay".to_owned(), reason.into());
+    }
+    // Not a reason to wait: without the bucket no collector would be ready, and searches would reach none.
+    if facts.is_bucket_failing {
+        let reason = "new data does not reach the bucket, so other collectors do not see it; the log of the process says why";
+        degraded.insert("bucket".to_owned(), reason.into());
     }
     if let Some(free_bytes) = facts.free_bytes.filter(|free_bytes| *free_bytes < RESERVE_BYTES) {
         let free_mib = free_bytes / MIB;

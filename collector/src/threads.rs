@@ -1,4 +1,4 @@
-//! The collector's threads: the log writer, the segment preparer, the store writer, maintenance and merges.
+//! The collector's threads: the log writer, the segment preparer, the store writer, maintenance, merges and the publisher.
 //!
 //! A panic in any of them ends the process with 70; everything acknowledged is in the log and is replayed at the next
 //! start. A replay that cannot read the log also ends the process, cleanly, through [`Threads::failed`]: otherwise
@@ -8,7 +8,9 @@ use crate::bucket::share::Sharing;
 use crate::components::{Components, Workers};
 use crate::error::CollectorError;
 use crate::maintenance::{Maintenance, Merger, StopFlag};
+use crate::rules_runner::{RulesRunner, SavedRulesRunner};
 use ingest::{ReplayProgress, ReplayReport, StoreWriter, TelemetryLog};
+use replication::Publisher;
 use service::{Shutdown, Tasks, ThreadKind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,12 +18,15 @@ use tokio::sync::mpsc;
 
 /// How long idle threads may take to end after a failed start.
 const UNDO_DEADLINE: Duration = Duration::from_secs(2);
+/// How long a stop tries to publish after the last attempt has failed.
+const AWAY_DEADLINE: Duration = Duration::from_secs(3);
 
 /// The threads, in the order in which they stop.
 pub(crate) struct Threads {
     log: Tasks,
     store: Tasks,
     parts: Tasks,
+    publisher: Tasks,
     forwarders: Tasks,
     forwarders_stop: Shutdown,
     maintenance_stop: Arc<StopFlag>,
@@ -36,31 +41,21 @@ impl Threads {
     /// Starts all of them, or none.
     pub(crate) async fn start(components: &Components, workers: Workers) -> Result<Threads, CollectorError> {
         let (failure, failed) = mpsc::channel(FAILURES_MAX);
-        let (log, store, parts) = (Tasks::new(), Tasks::new(), Tasks::new());
-        let (forwarders, forwarders_stop) = (Tasks::new(), Shutdown::new());
-        let (maintenance_stop, alerts_stop) = (Arc::default(), Shutdown::new());
-        let threads = Threads { log, store, parts, forwarders, forwarders_stop, maintenance_stop, alerts_stop, failed };
+        let (threads, publisher_failure) = (Threads::none(failed), failure.clone());
         let Workers { wal_writer, segment_preparer, store_writer, .. } = workers;
         let log = components.log.clone();
         let started = writer(&threads.log, "wal writer", move || wal_writer.run())
             .and_then(|()| writer(&threads.store, "store writer", move || feed_stores(&store_writer, &log, failure)))
             .and_then(|()| threads.start_maintenance(workers.maintenance, workers.merger))
-            .and_then(|()| writer(&threads.log, "wal spares", move || segment_preparer.run()));
+            .and_then(|()| writer(&threads.log, "wal spares", move || segment_preparer.run()))
+            .and_then(|()| components.publisher.clone().map_or(Ok(()), |of| threads.start_publisher(of, publisher_failure)));
         for forwarder in workers.forwarders {
             threads.forwarders.spawn("forwarder", forwarder.run(threads.forwarders_stop.clone()));
         }
         let (rules, alerts, saved_rules) = workers.rules;
-        let stop = threads.maintenance_stop.clone();
         let started = started.and_then(|()| {
             threads.parts.spawn("alerts", alerts.run(threads.alerts_stop.clone()));
-            // A bug in the evaluation of rules must not stop ingestion.
-            let (name, stop_saved) = ("rules", stop.clone());
-            let spawned = threads.parts.thread(name, ThreadKind::Worker, move || rules.run(&stop));
-            spawned.map_err(|source| CollectorError::Thread { name, source })?;
-            let name = "saved-rules";
-            let spawned = threads.parts.thread(name, ThreadKind::Worker, move || saved_rules.run(&stop_saved));
-            spawned.map_err(|source| CollectorError::Thread { name, source })?;
-            workers.sharing.map_or(Ok(()), |sharing| threads.start_sharing(sharing))
+            threads.start_rules(rules, saved_rules, workers.sharing)
         });
         if started.is_err() {
             components.log.close();
@@ -69,8 +64,49 @@ impl Threads {
             threads.store.join(UNDO_DEADLINE).await;
             threads.end_parts();
             threads.parts.join(UNDO_DEADLINE).await;
+            components.publisher.iter().for_each(Publisher::abort);
+            threads.publisher.join(UNDO_DEADLINE).await;
         }
         started.map(|()| threads)
+    }
+
+    /// For a read-only process: starts only those that follow shared entries and alerts. [`Threads::stop_parts`] ends them.
+    pub(crate) fn start_read_only(workers: Workers) -> Result<Threads, CollectorError> {
+        let (threads, (rules, _, saved_rules)) = (Threads::none(mpsc::channel(FAILURES_MAX).1), workers.rules);
+        threads.start_rules(rules, saved_rules, workers.sharing).inspect_err(|_| threads.end_parts())?;
+        Ok(threads)
+    }
+
+    fn none(failed: mpsc::Receiver<CollectorError>) -> Threads {
+        let [log, store, parts, publisher, forwarders] = std::array::from_fn(|_| Tasks::new());
+        let (forwarders_stop, maintenance_stop, alerts_stop) = (Shutdown::new(), Arc::default(), Shutdown::new());
+        Threads { log, store, parts, publisher, forwarders, forwarders_stop, maintenance_stop, alerts_stop, failed }
+    }
+
+    fn start_rules(
+        &self,
+        rules: RulesRunner,
+        saved_rules: SavedRulesRunner,
+        sharing: Option<Sharing>,
+    ) -> Result<(), CollectorError> {
+        // A bug in the evaluation of rules must not stop ingestion.
+        let (name, stop, stop_saved) = ("rules", self.maintenance_stop.clone(), self.maintenance_stop.clone());
+        let spawned = self.parts.thread(name, ThreadKind::Worker, move || rules.run(&stop));
+        spawned.map_err(|source| CollectorError::Thread { name, source })?;
+        let name = "saved-rules";
+        let spawned = self.parts.thread(name, ThreadKind::Worker, move || saved_rules.run(&stop_saved));
+        spawned.map_err(|source| CollectorError::Thread { name, source })?;
+        sharing.map_or(Ok(()), |sharing| self.start_sharing(sharing))
+    }
+
+    fn start_publisher(&self, publisher: Publisher, failure: mpsc::Sender<CollectorError>) -> Result<(), CollectorError> {
+        let of_files = publisher.clone();
+        writer(&self.publisher, "publish files", move || of_files.run_files())?;
+        writer(&self.publisher, "publish log", move || {
+            if let Err(error) = publisher.run_log() {
+                basics::carry_on(failure.try_send(error.into()).map_err(|_| "gone"), "the collector is stopping already");
+            }
+        })
     }
 
     fn start_sharing(&self, Sharing { entries, leases }: Sharing) -> Result<(), CollectorError> {
@@ -118,6 +154,17 @@ impl Threads {
     pub(crate) async fn stop_parts(&self, within: Duration) -> Vec<&'static str> {
         self.end_parts();
         self.parts.join(within).await
+    }
+
+    /// Publishes what is left. What misses the deadline stays in the log and in parts for the next start.
+    pub(crate) async fn stop_publisher(&self, components: &Components, within: Duration) -> Vec<&'static str> {
+        let Some(publisher) = &components.publisher else { return Vec::new() };
+        // A bucket that is away must not hold up the stop.
+        let within = if publisher.status().problem.is_some() { within.min(AWAY_DEADLINE) } else { within };
+        publisher.finish(within.mul_f32(0.6)).await;
+        let late = self.publisher.join(within.mul_f32(0.3)).await;
+        publisher.abort();
+        late
     }
 
     fn end_parts(&self) {

@@ -5,7 +5,7 @@ pub(crate) mod tips;
 use crate::cache_command::CacheCommand;
 use crate::check_command::CheckArgs;
 use crate::compare_command::CompareArgs;
-use crate::data_command::{BackupArgs, CheckDataArgs};
+use crate::data_command::{AdoptArgs, BackupArgs, CheckDataArgs, FetchArgs};
 use crate::delete_command::DeleteArgs;
 use crate::demo_command::DemoArgs;
 use crate::diff_command::DiffArgs;
@@ -168,6 +168,10 @@ pub(crate) enum DataCommand {
     Backup(BackupArgs),
     /// Rebuild damaged indexes from the records, which are checked first
     RebuildIndex(CheckDataArgs),
+    /// Take over a collector from the bucket: into an empty data directory, or with --url into a running collector
+    Adopt(AdoptArgs),
+    /// Download the parts that are only in the bucket, so that the data directory can run without it
+    Fetch(FetchArgs),
 }
 
 /// The subcommands of `outrigger config`.

@@ -1,20 +1,22 @@
 //! `outrigger data`: maintains the stored data.
 //!
 //! `check` reads every byte and verifies its checksum, without starting. `rebuild-index` rebuilds damaged indexes.
-//! `backup` has its own module.
+//! `backup`, and the commands that need the bucket, have modules of their own.
 
 mod backup;
+mod bucket;
 
 pub(crate) use backup::{BackupArgs, backup};
+pub(crate) use bucket::{AdoptArgs, FetchArgs, adopt, fetch};
 
 use crate::command_line::ConfigArgs;
 use crate::config;
 use crate::failure::Failure;
 use basics::{Disk, OsDisk};
 use clap::Args;
-use collector::{CollectorError, RebuildReport, Signal, StoreCheck, Telemetry};
+use collector::{CollectorError, PartId, RebuildReport, Signal, StoreCheck, Telemetry};
 use service::DataLock;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The options that select a data directory.
@@ -57,19 +59,25 @@ fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Fai
 /// Prints the findings; fails with exit code 65 when something is damaged.
 pub(crate) fn check(args: &CheckDataArgs) -> Result<(), Failure> {
     let (dir, _lock) = args.locked()?;
+    check_dir(&dir)
+}
+
+/// Like [`check`], for a directory that is locked already.
+fn check_dir(dir: &Path) -> Result<(), Failure> {
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
     let of = |error: CollectorError| Failure::of(error.class(), &error);
     let mut worst = Ok(());
-    for (signal, found) in collector::check_data(&disk, &dir).map_err(of)? {
+    for (signal, found) in collector::check_data(&disk, dir).map_err(of)? {
         match found {
             None => crate::print(&format!("{}: nothing is stored yet\n", signal.name()))?,
-            Some(found) => {
+            Some(mut found) => {
+                excuse_evicted(&disk, dir, signal, &mut found.damaged)?;
                 crate::print(&report(signal, &found))?;
                 worst = worst.and(verdict(&found));
             }
         }
     }
-    for (file, found) in collector::check_alerting_files(&*disk, &dir) {
+    for (file, found) in collector::check_alerting_files(&*disk, dir) {
         match found {
             Ok(0) => {}
             Ok(entries) => crate::print(&format!("{file}: intact; entries: {entries}\n"))?,
@@ -92,7 +100,8 @@ pub(crate) fn rebuild_index(args: &CheckDataArgs) -> Result<(), Failure> {
     for (signal, done) in collector::rebuild_indexes(&disk, &dir).map_err(of)? {
         match done {
             None => crate::print(&format!("{}: nothing is stored yet\n", signal.name()))?,
-            Some(done) => {
+            Some(mut done) => {
+                excuse_evicted(&disk, &dir, signal.into(), &mut done.damaged)?;
                 crate::print(&rebuilt(signal, &done))?;
                 bad += done.damaged.len();
             }
@@ -102,6 +111,24 @@ pub(crate) fn rebuild_index(args: &CheckDataArgs) -> Result<(), Failure> {
         0 => Ok(()),
         bad => Err(Failure::corrupt(format!("the records of {bad} parts are damaged; a backup may have them"))),
     }
+}
+
+/// Removes the parts that are only in the bucket from `damaged`, and says how many they are.
+fn excuse_evicted(
+    disk: &Arc<dyn Disk>,
+    dir: &Path,
+    signal: Telemetry,
+    damaged: &mut Vec<(PartId, String)>,
+) -> Result<(), Failure> {
+    let evicted = collector::evicted_parts(disk, dir, signal).map_err(|error| Failure::of(error.class(), &error))?;
+    if evicted.is_empty() {
+        return Ok(());
+    }
+    damaged.retain(|(part, _)| !evicted.contains(part));
+    let (signal, parts) = (signal.name(), evicted.len());
+    crate::print(&format!(
+        "{signal}: {parts} parts are only in the bucket and were not checked; `outrigger data fetch` downloads them\n"
+    ))
 }
 
 fn rebuilt(signal: Signal, done: &RebuildReport) -> String {

@@ -4,6 +4,7 @@
 //! Nothing is changed, except that a small file is written beside the data and removed again.
 
 mod alerts;
+mod bucket;
 mod machine;
 mod retention;
 mod sign_in;
@@ -73,6 +74,10 @@ pub(crate) async fn run(args: DoctorArgs) -> Result<(), Failure> {
     let alerts = alerts::look(&loaded.config, &connection).await;
     if !alerts.is_empty() {
         worst |= section("rules and alerts", &alerts)?;
+    }
+    let bucket = bucket::look(&connection).await;
+    if !bucket.is_empty() {
+        worst |= section("bucket", &bucket)?;
     }
     let retention = retention::look(&connection).await;
     if !retention.is_empty() {

@@ -12,6 +12,7 @@
 //!
 //! Start at [`Api`]; [`operations`] lists what it answers.
 
+mod adopt;
 mod advice;
 mod alert_sender;
 mod alerting;
@@ -74,6 +75,7 @@ mod turns;
 mod view_store;
 mod work;
 
+pub use adopt::{AdoptedCollector, Adopter, AdoptionOutcome};
 pub use alert_sender::{AlertCounts, AlertNews, AlertReceivers, AlertSender, Chat, ChatBody, ChatFormat};
 pub use bridges::{Bridges, BridgesOfKind, RemoteBridge};
 pub use collectors::{BucketCollectors, OtherCollector};

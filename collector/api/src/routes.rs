@@ -5,6 +5,7 @@
 //! Start at [`tables`].
 
 use crate::alert_sender::{self, AlertReceivers};
+use crate::adopt::{self, Adopter};
 use crate::collectors::{self, BucketCollectors};
 use crate::error::ApiError;
 use crate::incident::IncidentFile;
@@ -90,6 +91,7 @@ pub struct ApiState {
     pub(crate) peers: Option<Arc<dyn Peers>>,
     /// `None` without a bucket.
     pub(crate) collectors: Option<Arc<dyn BucketCollectors>>,
+    pub(crate) adopter: Option<Arc<dyn Adopter>>,
     stop: Shutdown,
 }
 
@@ -123,6 +125,7 @@ impl ApiState {
             views: None,
             incident: None,
             collectors: None,
+            adopter: None,
             missing: Arc::default(),
             peers: None,
             external_url: Arc::default(),
@@ -247,6 +250,12 @@ impl Api {
         Api::new(ApiState { collectors: Some(collectors), ..(*self.state).clone() }, self.document)
     }
 
+    /// Creates the same API for a collector that can adopt others.
+    #[must_use]
+    pub fn adopting(&self, adopter: Arc<dyn Adopter>) -> Api {
+        Api::new(ApiState { adopter: Some(adopter), ..(*self.state).clone() }, self.document)
+    }
+
     /// Ends open-ended responses and refuses new ones: the first step of a shutdown.
     pub fn end_streams(&self) {
         self.state.stop.request();
@@ -321,6 +330,7 @@ fn tables(document: fn() -> Value) -> [Routes; 3] {
     crate::gate::declare(&mut general);
     ingest_page::declare(&mut general);
     collectors::declare(&mut general);
+    adopt::declare(&mut general);
     refused_requests::declare(&mut general);
     advice::declare(&mut general);
     saved_views::declare(&mut general);

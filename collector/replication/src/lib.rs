@@ -18,5 +18,6 @@ pub use keys::Folder;
 pub use published::{LogEnd, ReadError, find_end, read_log, read_side_file, read_state};
 pub use publisher::{
     PublishError, PublishStatus, PublishedData, Publisher, PublisherSettings, has_published, note_start_without_bucket,
+    published_name,
 };
 pub use restore::{Adopted, Adoption, Fetched, evicted_parts, fetch, is_vacant, remove_folder};

@@ -20,7 +20,7 @@ mod starts;
 pub(crate) use claim::begin_run;
 pub use error::PublishError;
 pub(crate) use starts::{Start, Starts};
-pub use starts::{has_published, note_start_without_bucket};
+pub use starts::{has_published, note_start_without_bucket, published_name};
 
 use crate::bucket_parts::BucketParts;
 use crate::format::{State, StateName, StoreState};

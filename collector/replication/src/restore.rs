@@ -164,7 +164,7 @@ impl Adoption<'_> {
         }
         let counts = log::restore(self, end).await?;
         TenantDirectory::restore(disk, dir, &state.tenants)?;
-        Starts(vec![Start { run: end.last.run, next: 0, commits: 0 }]).write(disk, dir)?;
+        Starts(vec![Start { run: end.last.run, next: 0, commits: 0 }]).write_as(self.folder.name(), disk, dir)?;
         ingest::write_collector_id(disk, dir, state.collector)?;
         disk.remove_file(&unfinished).and_then(|()| disk.sync_dir(dir)).map_err(PublishError::disk(&unfinished))?;
         Ok(counts)

@@ -7,7 +7,7 @@
 //!
 //! Start at [`AdoptedCollectors::host`].
 
-use super::{OpenBucket, publish};
+use super::{OpenBucket, deletes, publish};
 use crate::components::{self, Components, Resources};
 use crate::config::{BucketConfig, CollectorConfig};
 use crate::error::CollectorError;
@@ -15,8 +15,10 @@ use crate::threads::Threads;
 use api::{AdoptedCollector, Adopter, AdoptionOutcome};
 use basics::{Disk, ErrorClass, OpenMode, carry_on, error_chain};
 use bucket::Bucket;
+use ingest::Telemetry;
 use replication::{Adopted, Adoption, Fetched, Folder, PublishError, PublisherSettings};
 use service::{Environment, Shutdown, SystemClock, Tasks, ThreadKind};
+use signals::PartId;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -95,6 +97,14 @@ pub async fn fetch_evicted(
     let mut others = bucket.folders(&replication::keys::collectors()).await?;
     others.retain(|name| **name != **folder.name());
     Ok((replication::fetch(&bucket, &folder, disk, dir).await?, others))
+}
+
+/// The parts of one store of a data directory that are only in the bucket.
+///
+/// # Errors
+/// When the store's manifest cannot be read.
+pub fn evicted_parts(disk: &Arc<dyn Disk>, dir: &Path, signal: Telemetry) -> Result<BTreeSet<PartId>, CollectorError> {
+    Ok(replication::evicted_parts(disk, dir, signal)?)
 }
 
 fn open_client(config: &BucketConfig) -> Result<Bucket, CollectorError> {
@@ -248,7 +258,7 @@ impl AdoptedCollectors {
         publish::connect(&self.open, folder, settings, &mut components, environment).await?;
         let mut threads = Threads::start(&components, workers).await?;
         let end = tokio::select! {
-            () = self.shutdown.requested() => Ok(HostingEnd::Shutdown),
+            () = deletes::apply(&self.open.bucket, folder, &components, self.shutdown.clone()) => Ok(HostingEnd::Shutdown),
             () = self.wait_until_expired(&components) => Ok(HostingEnd::Expired),
             error = threads.failed() => Err(error),
         };

@@ -1,6 +1,7 @@
 //! Connects the follower to the stores and to the API.
 
 use super::OpenBucket;
+use super::deletes::PeerInboxes;
 use crate::components::Components;
 use api::{BucketCollectors, OtherCollector};
 use replication::{Follower, FollowerResources};
@@ -30,6 +31,9 @@ pub(crate) fn connect(
         memory_bytes: environment.budget.limit_bytes(),
         clock: environment.clock.clone(),
     });
+    let (clock, is_read_only) = (environment.clock.clone(), own_name.is_none());
+    components.api =
+        components.api.with_peers(Arc::new(PeerInboxes { follower: follower.clone(), clock, is_read_only }));
     components.api = components.api.listing(Arc::new(FollowedCollectors { own_name, follower: follower.clone() }));
     crate::metrics::show_follower(&environment.registry, follower.clone());
     follower

@@ -9,13 +9,16 @@ use crate::command_line::ConfigArgs;
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::logs_command::client::ApiClient;
+use basics::{Disk, OsDisk};
 use clap::Args;
+use collector::Telemetry;
 use serde_json::json;
 use service::{DataLock, DataLockError};
 use std::fs::{self, DirBuilder, File};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
 
 /// The source and the target of a backup.
 #[derive(Debug, Args)]
@@ -35,8 +38,8 @@ pub(crate) struct BackupArgs {
 const UNCHANGING: [&str; 4] = ["logs/parts", "logs/tombstones", "spans/parts", "spans/tombstones"];
 /// Directories that a running process leaves out of its backup.
 const ONLY_OFFLINE: [&str; 3] = ["queue", "cache", "forward"];
-/// Entries that belong to the running process, or are backups themselves.
-const LEFT_OUT: [&str; 2] = ["lock", "backups"];
+/// Entries that belong to the running process, are backups themselves, or are copies of files in a bucket.
+const LEFT_OUT: [&str; 3] = ["lock", "backups", "bucket-cache"];
 
 /// Makes a backup and says what it holds.
 pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
@@ -50,6 +53,7 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
         Ok(lock) => {
             let bytes = copy_offline(&data_dir, &args.to)?;
             drop(lock);
+            warn_of_evicted(&args.to);
             let (from, to) = (data_dir.display(), args.to.display());
             crate::print(&format!(
                 "backup in {to} of {from}, which no process uses: {bytes} bytes; `outrigger --data-dir {to}` starts on it\n"
@@ -78,6 +82,7 @@ async fn ask(args: &BackupArgs, data_dir: &Path) -> Result<(), Failure> {
         )));
     }
     move_to(&made, &args.to)?;
+    warn_of_evicted(&args.to);
     let left_out: Vec<&str> = ONLY_OFFLINE.into_iter().filter(|name| data_dir.join(name).is_dir()).collect();
     if !left_out.is_empty() {
         let names = left_out.join("/, ");
@@ -87,6 +92,22 @@ async fn ask(args: &BackupArgs, data_dir: &Path) -> Result<(), Failure> {
     crate::print(&format!(
         "backup in {to}: {parts} parts with {records} records; `outrigger --data-dir {to}` starts on it\n"
     ))
+}
+
+/// Says that a finished backup lacks the parts that are only in the bucket.
+fn warn_of_evicted(backup: &Path) {
+    let disk: Arc<dyn Disk> = Arc::new(OsDisk);
+    let evicted = Telemetry::ALL.into_iter().filter_map(|signal| {
+        basics::carry_on(collector::evicted_parts(&disk, backup, signal), "`data check` reports a damaged manifest")
+    });
+    let parts: usize = evicted.map(|parts| parts.len()).sum();
+    if parts > 0 {
+        eprintln!(
+            "warning: {parts} parts are only in the bucket, which deletes them when they are merged or expire; run \
+             `outrigger data fetch {}` now to add them to the backup",
+            backup.display()
+        );
+    }
 }
 
 /// The path, if it stays inside the directory it is joined to.

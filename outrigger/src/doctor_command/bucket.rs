@@ -2,7 +2,8 @@
 
 use super::Finding;
 use crate::connection::Connection;
-use crate::endpoint::{COLLECTOR, Endpoint};
+use crate::endpoint::Endpoint;
+use crate::logs_command::client::COLLECTOR;
 use crate::logs_command::view::escaped;
 use bytes::Bytes;
 use serde_json::Value;

@@ -51,7 +51,7 @@ pub(super) async fn claim(shared: &Shared) -> Result<LogEnd, PublishError> {
             Created::Taken(_) => taken = first.end.number,
             Created::Yes => {
                 let own = Starts(shared.starts.0.last().copied().into_iter().collect());
-                carry_on(own.write(&*data.disk, &data.dir), "the longer list holds this start too");
+                carry_on(own.write_as(folder.name(), &*data.disk, &data.dir), "the longer list holds this start too");
                 return Ok(first.end);
             }
         }

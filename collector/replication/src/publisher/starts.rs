@@ -1,4 +1,5 @@
-//! The file `published` in a data directory: its starts since the last one that reached the bucket. Drawn in docs/formats/bucket.md.
+//! The file `published` in a data directory: its name in the bucket, and its starts since the last one that reached the bucket.
+//! Drawn in docs/formats/bucket.md.
 //!
 //! The start after a run says how far the directory had come when that run ended. A restored copy has come less far than the
 //! bucket, however much it takes in afterwards.
@@ -13,7 +14,7 @@ const START_BYTES: usize = 24;
 const FORMAT: StateFormat = StateFormat {
     magic: *b"ORPUBLIS",
     version: 1,
-    bytes_max: (STARTS_MAX * START_BYTES) as u64,
+    bytes_max: (1 + u8::MAX as usize + STARTS_MAX * START_BYTES) as u64,
     layout: StateLayout::Mirrored { spare_bytes: 0 },
 };
 
@@ -35,6 +36,14 @@ pub(crate) struct Starts(pub(crate) Vec<Start>);
 /// True when the data directory has been used with a bucket, so that parts may be evicted.
 pub fn has_published(disk: &dyn Disk, dir: &Path) -> bool {
     disk.open(&dir.join(PUBLISHED_FILE), basics::OpenMode::Read).is_ok()
+}
+
+/// The name under which the data directory has published, once it has reached the bucket.
+///
+/// # Errors
+/// When its file is damaged, or the disk fails.
+pub fn published_name(disk: &dyn Disk, dir: &Path) -> Result<Option<String>, PublishError> {
+    Ok(read_file(disk, dir)?.map(|(name, _)| name).filter(|name| !name.is_empty()))
 }
 
 /// Notes a start without a bucket, if the data directory has had one.
@@ -59,16 +68,19 @@ impl Start {
 
 impl Starts {
     pub(super) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<Starts>, StateError> {
-        let Some(bytes) = FORMAT.read(disk, &dir.join(PUBLISHED_FILE))? else { return Ok(None) };
-        let mut input = ByteReader(&bytes);
-        let read = || Some(Start { run: input.u64()?, next: input.u64()?, commits: input.u64()? });
-        Ok(Some(Starts(std::iter::from_fn(read).collect())))
+        Ok(read_file(disk, dir)?.map(|(_, starts)| starts))
     }
 
+    /// Keeps the name that the file has.
     pub(crate) fn write(&self, disk: &dyn Disk, dir: &Path) -> Result<(), StateError> {
+        self.write_as(&read_file(disk, dir)?.unwrap_or_default().0, disk, dir)
+    }
+
+    pub(crate) fn write_as(&self, name: &str, disk: &dyn Disk, dir: &Path) -> Result<(), StateError> {
+        let length = u8::try_from(name.len()).expect("the name of a collector is short");
         let numbers = self.0.iter().flat_map(|start| [start.run, start.next, start.commits]);
         let bytes: Vec<u8> = numbers.flat_map(u64::to_le_bytes).collect();
-        FORMAT.write(disk, &dir.join(PUBLISHED_FILE), &[&bytes])
+        FORMAT.write(disk, &dir.join(PUBLISHED_FILE), &[&[length], name.as_bytes(), &bytes])
     }
 
     /// Adds a start. At the limit one from the middle is dropped: the bucket knows one of the first, or the last.
@@ -84,4 +96,14 @@ impl Starts {
     pub(super) fn after(&self, run: u64) -> Option<&Start> {
         self.0.iter().skip_while(|start| start.run != run).nth(1)
     }
+}
+
+fn read_file(disk: &dyn Disk, dir: &Path) -> Result<Option<(String, Starts)>, StateError> {
+    let path = dir.join(PUBLISHED_FILE);
+    let Some(bytes) = FORMAT.read(disk, &path)? else { return Ok(None) };
+    let mut input = ByteReader(&bytes);
+    let name = input.u8().and_then(|length| std::str::from_utf8(input.take(length.into())?).ok());
+    let name = name.ok_or_else(|| StateError::damaged(&path, "it does not begin with a name"))?;
+    let read = || Some(Start { run: input.u64()?, next: input.u64()?, commits: input.u64()? });
+    Ok(Some((name.to_owned(), Starts(std::iter::from_fn(read).collect()))))
 }
