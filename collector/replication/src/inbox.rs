@@ -13,7 +13,7 @@
 use crate::format::{DELETE_BYTES_MAX, DeleteRequest, Deleted, FormatError};
 use crate::keys::Folder;
 use crate::published::{ReadError, find_end};
-use basics::{ErrorClass, TenantId, TenantName, error_chain};
+use basics::{ErrorClass, TenantId, TenantName, carry_on, error_chain};
 use bucket::{Bucket, BucketError, Created};
 use futures_util::future::{BoxFuture, join_all};
 use ingest::TenantDirectory;
@@ -27,7 +27,7 @@ use tokio::sync::Notify;
 
 /// Each inbox is asked for its next object this often, and a request that cannot be applied is tried again.
 const INBOX_INTERVAL: Duration = Duration::from_secs(1);
-/// A delete waits this long for each owner, and then names it in its answer.
+/// A delete waits this long for the owners, and then names them in its answer.
 const INBOX_WAIT: Duration = Duration::from_secs(8);
 /// After this many attempts an owner no longer waits for the records of a request to reach its store.
 const INBOX_APPLY_ATTEMPTS: u64 = 60;
@@ -174,10 +174,15 @@ impl Inboxes {
         Err(InboxError::Full(name.clone()))
     }
 
-    /// Waits a few seconds for the owner to publish a state with the effect of a request. False when it has not.
-    pub async fn wait_until_applied(&self, name: &str, number: u64) -> bool {
-        let is_applied = || self.with(name, |inbox| inbox.first > number).unwrap_or(false);
-        tokio::time::timeout(INBOX_WAIT, self.until(|| is_applied().then_some(()))).await.is_ok()
+    /// True once the owner has published a state with the effect of a request.
+    pub fn is_applied(&self, name: &str, number: u64) -> bool {
+        self.with(name, |inbox| inbox.first > number).unwrap_or(false)
+    }
+
+    /// Waits until these requests are applied, but only for a few seconds.
+    pub async fn wait_until_applied(&self, requests: &[(Arc<str>, u64)]) {
+        let are_applied = || requests.iter().all(|(name, number)| self.is_applied(name, *number)).then_some(());
+        carry_on(tokio::time::timeout(INBOX_WAIT, self.until(are_applied)).await, "the answer names the owners");
     }
 
     /// Applies the requests for a collector of this process, from `inbox_next` on, and reports each new `inbox_next`. Never
