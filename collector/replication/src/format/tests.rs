@@ -88,3 +88,40 @@ fn entries_outside_the_positions_or_out_of_order_are_refused() {
         assert!(LogObject::decode(&object.encode()).is_err(), "{positions:?}");
     }
 }
+
+fn deletes() -> [DeleteRequest; 2] {
+    let times = (Timestamp(1), Timestamp(2));
+    let records = Deleted::Records { signal: model::Signal::Spans, sequences: vec![3, 5], times };
+    let series = Deleted::Series { selectors: vec!["up{job=\"shop\"}".to_owned()], range_ms: (-1, 2) };
+    [records, series].map(|deleted| DeleteRequest {
+        owner: CollectorId(9),
+        asked_at: Timestamp(1_800_000_000),
+        tenant: "shop".parse().unwrap(),
+        deleted,
+    })
+}
+
+/// `UPDATE_EXPECT=1` writes a sample that is missing, and its content without the frame as a seed for the fuzzer.
+#[test]
+fn the_samples_of_version_1_are_read() {
+    let tests = std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests"));
+    let sample = |name: &str, object: Bytes| {
+        let path = tests.join("formats/bucket-1").join(name);
+        if std::env::var_os("UPDATE_EXPECT").is_some() && !path.exists() {
+            let plain = frame::open(*object.first_chunk().unwrap(), &object).unwrap();
+            std::fs::write(&path, object).unwrap();
+            std::fs::write(tests.join("fuzz/corpus/bucket_object").join(name), plain).unwrap();
+        }
+        std::fs::read(path).unwrap()
+    };
+    assert_eq!(LogObject::decode(&sample("log", log_object().encode())), Ok(log_object()));
+    assert_eq!(State::decode(&sample("state", state().encode())), Ok(state()));
+    for (name, delete) in ["delete-records", "delete-series"].into_iter().zip(deletes()) {
+        assert_eq!(DeleteRequest::decode(&sample(name, delete.encode())), Ok(delete));
+    }
+}
+
+#[test]
+fn any_bytes_in_an_object_are_survived() {
+    testkit::fuzz_corpus::replay("bucket_object", testkit::fuzz_corpus::Effort::default(), fuzz_objects);
+}
