@@ -1,13 +1,337 @@
-//! What a collector acknowledged survives in the bucket.
+//! What a collector acknowledged survives in the bucket: kills, cut links, lost disks, adoption and eviction.
 
-use super::Fleet;
+use super::{Fleet, ask, count, eventually, send_json, start};
+use crate::endings::{PATIENCE, all_spans, balanced, stopped_cleanly};
+use serde_json::json;
+use std::fs;
+use std::process::Output;
+use std::time::Duration;
+use testkit::http_client::HttpConnection;
+use testkit::log_load::LogLoad;
+use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess};
+use testkit::s3::{Lie, Requests};
+use tests::environment::{is_soak, rounds};
+use tests::oracle::check_kept;
+use tests::senders::{History, LoadPlan, Outcome, Senders, start_time};
+
+const WAIT: &str = "wait: true";
+/// The pause between the requests of a light load.
+const PAUSE: Duration = Duration::from_millis(20);
+
+#[track_caller]
+fn printed(output: &Output) -> String {
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+/// Starts a process that must end by itself with an error, and returns what it printed.
+#[track_caller]
+fn ends_with_error(mut process: OutriggerProcess) -> String {
+    let status = process.wait_end(PATIENCE).unwrap_or_else(|error| panic!("{error}"));
+    assert!(!status.success(), "{}", process.printed());
+    process.printed()
+}
+
+/// Waits for some more acknowledged requests, so that the load is under way.
+#[track_caller]
+fn wait_for_yeses(fleet: &Fleet, process: &OutriggerProcess) {
+    let wanted = fleet.history.acknowledged_count() + 6;
+    eventually(process, "acknowledged requests", || fleet.history.acknowledged_count() >= wanted);
+}
+
+fn dir(fleet: &Fleet, machine: &str) -> String {
+    fleet.data_dir(machine).display().to_string()
+}
+
+/// Starts one request to a collector whose link is cut, and waits until that has stored it.
+#[track_caller]
+fn send_unpublished(fleet: &Fleet, process: &OutriggerProcess) -> Senders {
+    let before = balanced(process).stored;
+    let sender = fleet.load(process, 1, Duration::ZERO);
+    eventually(process, "stored the request", || balanced(process).stored > before);
+    sender
+}
+
+/// Restores a collector into the empty data directory of a machine, without waiting to see whether it runs.
+#[track_caller]
+fn adopt_into(fleet: &Fleet, name: &str, machine: &str) {
+    let (url, into) = (fleet.url(), dir(fleet, machine));
+    let adopted = fleet.run(&["data", "adopt", name, "--force", "--bucket", &url, "--data-dir", &into]);
+    printed(&adopted);
+    assert!(!String::from_utf8_lossy(&adopted.stderr).contains("could not be read"), "{adopted:?}");
+}
+
+/// True when the bucket has a part of the collector's logs.
+fn has_uploaded_logs(fleet: &Fleet, name: &str) -> bool {
+    fleet.bucket.keys(&format!("fleet/collectors/{name}/files/logs-")).iter().any(|key| key.ends_with(".parquet"))
+}
+
+/// Sends one trace and one gauge, and returns the history of the trace.
+fn send_trace_and_gauge(process: &OutriggerProcess) -> History {
+    let plan = LoadPlan { name: "trace".to_owned(), senders: 1, records_per_request: 5, requests_max: 1, pause: PAUSE };
+    let history = History::default();
+    Senders::start_spans(process.otlp_http, &plan, &history).join();
+    assert_eq!(history.acknowledged_count(), 1, "{}", process.printed());
+    let point = json!({ "asInt": 42, "timeUnixNano": start_time().0.to_string() });
+    let metrics = json!([{ "name": "visitors", "gauge": { "dataPoints": [point] } }]);
+    send_json(process, "/v1/metrics", &json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics }] }] }));
+    history
+}
+
+#[track_caller]
+fn shows_trace_and_gauge(process: &mut OutriggerProcess, trace: &History) {
+    eventually(process, "shown the gauge", || {
+        ask(process, "/api/v1/query?query=sum(visitors)")["data"]["result"][0]["value"][1] == "42"
+    });
+    let kept = check_kept(&trace.so_far(), &all_spans(process));
+    assert!(kept.is_whole(), "{kept}\n{}", process.printed());
+}
+
+/// The number of parts of logs that have files on a machine's disk.
+fn local_parts(fleet: &Fleet, machine: &str) -> usize {
+    let parts = fs::read_dir(fleet.data_dir(machine).join("logs/parts")).unwrap();
+    parts.filter(|part| part.as_ref().unwrap().path().join("records.parquet").exists()).count()
+}
 
 #[test]
-fn a_read_only_process_answers_from_the_bucket_alone() {
+fn a_read_only_process_answers_from_the_bucket_alone_and_changes_nothing() {
     let fleet = Fleet::new();
-    let owner = fleet.start("a", "wait: true");
+    let owner = fleet.start("a", "");
     fleet.send(&owner, 3);
-    owner.kill().unwrap();
+    let trace = send_trace_and_gauge(&owner);
+    stopped_cleanly(owner);
     fleet.lose_disk("a");
+
+    let mut reader = fleet.start_reader("reader");
+    fleet.shows_all(&reader);
+    shows_trace_and_gauge(&mut reader, &trace);
+    let deleted = fleet.run(&["delete", "logs", "load.id:*", "--yes", "--url", &format!("http://{}", reader.web)]);
+    assert!(String::from_utf8_lossy(&deleted.stderr).contains("read-only"), "{deleted:?}");
+    assert!(HttpConnection::connect(reader.otlp_http, NETWORK_DEADLINE).is_err(), "it takes no data");
+    let seen = fleet.bucket.seen(&Requests::of("reader"));
+    assert!(seen.iter().all(|seen| ["GET", "LIST"].contains(&seen.method.as_str())), "{seen:?}");
+    assert_eq!(reader.terminate(PATIENCE).unwrap().code(), Some(0));
+}
+
+#[test]
+fn every_yes_is_found_once_on_every_collector_after_kills_a_cut_link_and_a_lost_disk() {
+    let fleet = Fleet::new();
+    let plans = ["a", "b", "c"].map(|name| fleet.plan(name, "wait: true, delete_after: 1s").with_small_heads());
+    let [mut a, b, c] = plans.each_ref().map(start);
+    let on_b = fleet.load(&b, u64::MAX, 5 * PAUSE);
+    let on_c = fleet.load(&c, u64::MAX, 5 * PAUSE);
+    for _ in 0..rounds(2, 30) {
+        let on_a = fleet.load(&a, u64::MAX, PAUSE);
+        fleet.cut("b");
+        wait_for_yeses(&fleet, &a);
+        fleet.mend("b");
+        wait_for_yeses(&fleet, &a);
+        a.kill().unwrap();
+        on_a.stop();
+        a = start(&plans[0]);
+    }
+    on_b.stop();
+    on_c.stop();
+
+    // The disk is lost with a request that cannot have reached the bucket.
+    fleet.cut("c");
+    let late = send_unpublished(&fleet, &c);
+    c.kill().unwrap();
+    late.stop();
+    fleet.lose_disk("c");
+    fleet.mend("c");
+    adopt_into(&fleet, "c", "c");
+    let c = start(&plans[2]);
+    fleet.send(&c, 2);
+    [&a, &b, &c].into_iter().for_each(|process| fleet.shows_all(process));
+}
+
+#[test]
+fn lost_replies_and_the_clean_up_of_old_objects_lose_and_double_nothing() {
+    let fleet = Fleet::new();
+    let owner = start(&fleet.plan("a", "wait: true, delete_after: 1s").with_small_heads());
+    let trace = send_trace_and_gauge(&owner);
+    let load = fleet.load(&owner, u64::MAX, PAUSE);
+    for lie in
+        [Lie::LoseReply, Lie::Twice, Lie::Late, Lie::Refuse(503, "SlowDown"), Lie::Refuse(409, "OperationAborted")]
+    {
+        fleet.bucket.lie_to(Requests::of("a").method("PUT").about("collectors/").next(2), lie);
+        wait_for_yeses(&fleet, &owner);
+        fleet.bucket.apply_late();
+    }
+    let states = || fleet.bucket.keys("fleet/collectors/a/state/");
+    let oldest = states().remove(0);
+    eventually(&owner, "deleted an old state", || !states().contains(&oldest) && has_uploaded_logs(&fleet, "a"));
+    owner.kill().unwrap();
+    load.stop();
     fleet.shows_all(&fleet.start_reader("reader"));
+    // A start on an empty disk adopts too, but first watches the dead collector for a quarter of a minute.
+    if !is_soak() {
+        adopt_into(&fleet, "a", "second");
+    }
+    let mut second = start(&fleet.plan_on("second", "a", WAIT));
+    fleet.shows_all(&second);
+    shows_trace_and_gauge(&mut second, &trace);
+    stopped_cleanly(second);
+}
+
+#[test]
+fn a_request_that_is_repeated_gets_its_yes_only_from_the_bucket_and_is_stored_once() {
+    let fleet = Fleet::new();
+    let owner = fleet.start("a", WAIT);
+    fleet.send(&owner, 1);
+    let request = LogLoad::new("repeated", 1, start_time()).request(10);
+    let send = || {
+        let mut connection = HttpConnection::connect(owner.otlp_http, NETWORK_DEADLINE).unwrap();
+        connection
+            .request("POST", "/v1/logs", &[("content-type", "application/x-protobuf")], &request.body)
+            .unwrap()
+            .status
+    };
+    fleet.cut("a");
+    assert_eq!([send(), send()], [503, 503]);
+    fleet.mend("a");
+    eventually(&owner, "said yes", || send() == 200);
+    owner.kill().unwrap();
+    let reader = fleet.start_reader("reader");
+    eventually(&reader, "shown both requests once", || count(&reader, "") == 20);
+}
+
+#[test]
+fn data_from_before_the_bucket_is_uploaded() {
+    let fleet = Fleet::new();
+    let alone = start(&fleet.machine("a"));
+    fleet.send(&alone, 3);
+    let trace = send_trace_and_gauge(&alone);
+    stopped_cleanly(alone);
+    let owner = fleet.start("a", "");
+    fleet.send(&owner, 1);
+    let mut reader = fleet.start_reader("reader");
+    fleet.shows_all(&reader);
+    shows_trace_and_gauge(&mut reader, &trace);
+    stopped_cleanly(owner);
+
+    // So is what it took in between two starts with the bucket.
+    let alone = start(&fleet.machine("a"));
+    fleet.send(&alone, 2);
+    stopped_cleanly(alone);
+    let owner = fleet.start("a", "");
+    fleet.shows_all(&reader);
+    stopped_cleanly(owner);
+}
+
+#[test]
+fn a_collector_works_while_the_bucket_is_away_and_publishes_all_when_it_is_back() {
+    let fleet = Fleet::new();
+    let plan = fleet.plan("a", "").with_small_heads();
+    let owner = start(&plan);
+    fleet.send(&owner, 2);
+    fleet.cut("a");
+    fleet.send(&owner, 2);
+    eventually(&owner, "sealed", || local_parts(&fleet, "a") > 0);
+    owner.kill().unwrap();
+    let owner = start(&plan);
+    fleet.send(&owner, 2);
+    fleet.shows_all(&owner);
+    fleet.mend("a");
+    fleet.shows_all(&fleet.start_reader("reader"));
+    stopped_cleanly(owner);
+}
+
+#[test]
+fn a_second_process_of_one_name_is_refused_and_one_that_lost_its_name_says_no_more_yes() {
+    let fleet = Fleet::new();
+    let first = fleet.start("a", WAIT);
+    fleet.send(&first, 2);
+    let second = fleet.plan_on("second", "a", WAIT);
+    let said = ends_with_error(OutriggerProcess::start(&second).unwrap());
+    assert!(said.contains("a is running and publishes to the bucket"), "{said}");
+    fleet.send(&first, 1);
+
+    // The first does not learn that it was replaced until its link is back.
+    fleet.cut("a");
+    adopt_into(&fleet, "a", "second");
+    let second = start(&second);
+    let late = send_unpublished(&fleet, &first);
+    fleet.mend("a");
+    late.join();
+    assert_ne!(fleet.history.so_far().last().unwrap().outcome, Outcome::Acknowledged);
+    let said = ends_with_error(first);
+    assert!(said.contains("another process has taken over the name a"), "{said}");
+    let said = ends_with_error(OutriggerProcess::start(&fleet.plan("a", WAIT)).unwrap());
+    assert!(said.contains("this data directory is older than what a has published"), "{said}");
+    fleet.send(&second, 1);
+    fleet.shows_all(&second);
+    stopped_cleanly(second);
+}
+
+#[test]
+fn an_empty_disk_continues_from_the_bucket_under_the_old_name() {
+    let fleet = Fleet::new();
+    let owner = fleet.start("a", "");
+    fleet.send(&owner, 3);
+    let trace = send_trace_and_gauge(&owner);
+    stopped_cleanly(owner);
+    fleet.lose_disk("a");
+    let mut owner = fleet.start("a", "");
+    fleet.send(&owner, 1);
+    fleet.shows_all(&owner);
+    shows_trace_and_gauge(&mut owner, &trace);
+    stopped_cleanly(owner);
+}
+
+#[test]
+fn a_running_collector_adopts_a_dead_one_and_keeps_it_through_a_restart() {
+    let fleet = Fleet::new();
+    let (dead, host) = (fleet.start("a", WAIT), fleet.start("b", WAIT));
+    fleet.send(&dead, 3);
+    let trace = send_trace_and_gauge(&dead);
+    let url = format!("http://{}", host.web);
+    dead.kill().unwrap();
+    let said = printed(&fleet.run(&["data", "adopt", "a", "--force", "--url", &url]));
+    assert!(said.contains("has adopted a"), "{said}");
+    eventually(&host, "sealed the adopted records", || has_uploaded_logs(&fleet, "a"));
+    fleet.shows_all(&host);
+    let said = ends_with_error(OutriggerProcess::start(&fleet.plan("a", WAIT)).unwrap());
+    assert!(said.contains("a was adopted by b"), "{said}");
+    host.kill().unwrap();
+    let published = || fleet.bucket.seen(&Requests::of("b").method("PUT").about("collectors/a/log/")).len();
+    let before = published();
+    let mut host = fleet.start("b", WAIT);
+    fleet.shows_all(&host);
+    shows_trace_and_gauge(&mut host, &trace);
+    eventually(&host, "resumed for the adopted collector", || published() > before + 1);
+    stopped_cleanly(host);
+}
+
+#[test]
+fn evicted_parts_are_searched_through_a_restart_and_data_fetch_brings_them_back() {
+    let fleet = Fleet::new();
+    let plan = fleet.plan("a", "local_size: 1B").with_small_heads();
+    let owner = start(&plan);
+    fleet.send(&owner, 5);
+    eventually(&owner, "evicted a part", || has_uploaded_logs(&fleet, "a") && local_parts(&fleet, "a") == 0);
+    fleet.shows_all(&owner);
+    let (backup, url) = (dir(&fleet, "backup"), format!("http://{}", owner.web));
+    let backed_up = fleet.run(&["data", "backup", &backup, "--data-dir", &dir(&fleet, "a"), "--url", &url]);
+    assert!(String::from_utf8_lossy(&backed_up.stderr).contains("only in the bucket"), "{backed_up:?}");
+    printed(&fleet.run(&["data", "fetch", &backup, "--bucket", &fleet.url()]));
+    fleet.shows_all(&start(&fleet.machine("backup")));
+    owner.kill().unwrap();
+    let owner = start(&plan);
+    fleet.shows_all(&owner);
+    stopped_cleanly(owner);
+
+    let alone = fleet.machine("a");
+    let said = ends_with_error(OutriggerProcess::start(&alone).unwrap());
+    assert!(said.contains("outrigger data fetch"), "{said}");
+    for command in ["check", "rebuild-index"] {
+        let said = printed(&fleet.run(&["data", command, &dir(&fleet, "a")]));
+        assert!(said.contains("only in the bucket"), "{said}");
+    }
+    printed(&fleet.run(&["data", "fetch", &dir(&fleet, "a"), "--bucket", &fleet.url()]));
+    fleet.cut("a");
+    let owner = start(&alone);
+    fleet.shows_all(&owner);
+    stopped_cleanly(owner);
 }
