@@ -8,6 +8,8 @@ RUN cargo build --locked --profile dist
 FROM debian:bookworm-slim
 RUN useradd --system --uid 10001 --create-home --home-dir /var/lib/outrigger outrigger
 COPY --from=build /source/target/dist/outrigger /usr/local/bin/outrigger
+# The authorities for a bucket or another destination at an https:// address.
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY docker/ /etc/outrigger/
 USER outrigger
 WORKDIR /var/lib/outrigger

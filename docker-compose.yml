@@ -15,6 +15,7 @@
 #
 # A single shared token is only for trying it out. Otherwise give each caller its own, with only the scopes it needs.
 # Ports are opened on the loopback of this machine only. Before opening others, read docs/operations/security.md on TLS.
+# docker/three-collectors.yml adds two collectors and a bucket.
 # The tests check this file (`docker-compose config`, and every name in it against the program) and do not run it.
 services:
   collector:

@@ -1,4 +1,4 @@
-# Telemetry in, searches out. One process owns the data; if one machine is not enough, see docs/scale.md.
+# Telemetry in, searches out. One process owns the data; if one machine is not enough, see bucket/.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -8,6 +8,8 @@ resources:
   - cache-proxy.yaml
   - queue-bridge.yaml
   - network.yaml
+# For three collectors that share a bucket:
+# components: [bucket]
 configMapGenerator:
   - name: outrigger-config
     files:

@@ -38,9 +38,15 @@ pub(crate) fn texts(value: &Value) -> Vec<&str> {
 
 /// What `docker-compose` makes of the file.
 fn compose() -> Value {
+    compose_with(&[])
+}
+
+/// The same with further arguments, such as a second file.
+fn compose_with(arguments: &[&str]) -> Value {
     require_program("docker-compose");
-    let path = repository().join("docker-compose.yml");
-    let output = Command::new("docker-compose").arg("--file").arg(path).arg("config").output().unwrap();
+    let mut command = Command::new("docker-compose");
+    command.current_dir(repository()).env("BUCKET_SECRET_KEY", "a-secret-key");
+    let output = command.args(["--file", "docker-compose.yml"]).args(arguments).arg("config").output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     yaml(&String::from_utf8_lossy(&output.stdout))
 }
@@ -151,6 +157,44 @@ fn ports_of_containers_are_those_that_the_program_listens_on() {
     for target in &asked {
         let (name, port) = target.split('/').next().unwrap().split_once(':').unwrap();
         assert!(ours[name].contains(&port.parse().unwrap()), "nobody listens on {target}");
+    }
+}
+
+/// Fails unless the program knows these arguments.
+pub(crate) fn check_arguments(arguments: &[&str]) {
+    let helped = Command::new(binary_path()).args(arguments).arg("--help").output().unwrap();
+    assert!(helped.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&helped.stderr));
+}
+
+#[test]
+fn three_collectors_share_a_bucket_and_nothing_else() {
+    let compose = compose_with(&["--file", "docker/three-collectors.yml"]);
+    let (first, store) = (&compose["services"]["collector"], &compose["services"]["bucket"]);
+    let command = texts(&first["command"]);
+    check_arguments(&command);
+    let ["collector", "--bucket", url, "--config", config] = command[..] else { panic!("{command:?}") };
+    let (bucket, _) = url.strip_prefix("s3://").unwrap().split_once('/').unwrap();
+    let port = first["environment"]["AWS_ENDPOINT_URL"].as_str().unwrap().strip_prefix("http://bucket:").unwrap();
+    let script = texts(&store["entrypoint"])[2];
+    assert!(script.contains(&format!("/data/{bucket} ")) && script.ends_with(&format!(":{port}")), "{script}");
+    assert_eq!(first["environment"]["AWS_ACCESS_KEY_ID"], store["environment"]["MINIO_ROOT_USER"]);
+    assert_eq!(first["environment"]["AWS_SECRET_ACCESS_KEY"], store["environment"]["MINIO_ROOT_PASSWORD"]);
+    assert!(store["ports"].is_null(), "only the collectors reach the store");
+
+    let mut listens = BTreeSet::new();
+    listening(&yaml(&file(&in_image(config))), &mut listens);
+    let mut taken = BTreeSet::new();
+    for name in ["collector", "collector-2", "collector-3"] {
+        let service = &compose["services"][name];
+        for key in ["image", "command", "environment", "secrets"] {
+            assert_eq!(service[key], first[key], "{name}: {key}");
+        }
+        let ports = texts(&service["ports"]).into_iter().map(|port| port.trim_end_matches("/tcp").rsplit_once(':'));
+        let (outside, inside): (Vec<&str>, Vec<&str>) = ports.flatten().unzip();
+        assert_eq!(inside.iter().map(|port| port.parse().unwrap()).collect::<BTreeSet<u16>>(), listens, "{name}");
+        for own in outside.into_iter().chain([service["hostname"].as_str().unwrap(), texts(&service["volumes"])[0]]) {
+            assert!(taken.insert(own), "{name} shares {own}");
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! `kubernetes/`: every port, path, name and key fits the others and the program, and a real API server accepts each
 //! manifest. No container is run.
 
-use crate::compose::{file, in_image, listening, texts, yaml, yaml_documents};
+use crate::compose::{check_arguments, file, in_image, listening, texts, yaml, yaml_documents};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
@@ -86,6 +86,19 @@ fn each_container_is_the_program_with_a_configuration_that_it_takes() {
     assert!(file("Dockerfile").contains(&format!("--uid {user} ")), "{user}");
     assert_eq!(in_image("/etc/outrigger/outrigger.yaml"), "docker/outrigger.yaml");
     assert!(!repository().join("kubernetes/secrets").exists(), "a token belongs into no repository");
+}
+
+/// `an_api_server_accepts_the_manifests_and_their_pods` applies the component.
+#[test]
+fn collectors_with_a_bucket_get_it_from_the_secret_that_the_readme_creates() {
+    let patches = yaml_documents(&file("kubernetes/bucket/collector.yaml"));
+    let container = &one(&patches, &["StatefulSet"], "collector")["spec"]["template"]["spec"]["containers"][0];
+    let (arguments, variable) = (texts(&container["args"]), &container["env"][0]);
+    check_arguments(&arguments);
+    assert_eq!(arguments[1..3], ["--bucket", &format!("$({})", variable["name"].as_str().unwrap())]);
+    let [name, key] = ["name", "key"].map(|field| variable["valueFrom"]["secretKeyRef"][field].as_str().unwrap());
+    assert_eq!(container["envFrom"][0]["secretRef"]["name"], name);
+    assert!(file("kubernetes/README.md").contains(&format!("create secret generic {name} --from-literal={key}=s3://")));
 }
 
 /// The server adds a missing protocol, and `kubectl apply` then reports a change each time.

@@ -113,12 +113,16 @@ def check_pod(cluster, workload, objects):
                 assert secret["key"] in objects["Secret", namespace, secret["name"]]["data"], secret
 
 
+def list_objects(cluster, kinds):
+    listed = cluster.kubectl("get", kinds, "--all-namespaces", "--output=json")
+    return {(one["kind"], one["metadata"]["namespace"], one["metadata"]["name"]): one for one in json.loads(listed)["items"]}
+
+
 def check(cluster):
     folders = apply_all(cluster)
     # The controller manager would make this account.
     cluster.kubectl("--namespace=outrigger", "create", "serviceaccount", "default")
-    listed = cluster.kubectl("get", "statefulsets,deployments,daemonsets,configmaps,secrets", "--all-namespaces", "--output=json")
-    objects = {(one["kind"], one["metadata"]["namespace"], one["metadata"]["name"]): one for one in json.loads(listed)["items"]}
+    objects = list_objects(cluster, "statefulsets,deployments,daemonsets,configmaps,secrets")
     workloads = [one for one in objects.values() if "spec" in one]
     assert len(workloads) == 3 + 2 * len(AGENTS), list(objects)
     for workload in workloads:
@@ -130,6 +134,21 @@ def check(cluster):
     # `kubectl diff` fails if applying again would change anything.
     for folder in folders:
         cluster.kubectl("diff", "--kustomize", folder)
+    check_bucket(cluster, folders[0])
+
+
+def check_bucket(cluster, root):
+    """Changes the running collector to three with a bucket, as kubernetes/README.md says."""
+    kustomization = root / "kustomization.yaml"
+    kustomization.write_text(kustomization.read_text().replace("# components:", "components:"))
+    cluster.kubectl("--namespace=outrigger", "create", "secret", "generic", "outrigger-bucket", "--from-literal=BUCKET_URL=s3://test")
+    cluster.kubectl("apply", "--validate=strict", "--kustomize", root)
+    objects = list_objects(cluster, "statefulsets,services,configmaps,secrets")
+    collector = objects["StatefulSet", "outrigger", "collector"]
+    assert collector["spec"]["replicas"] == 3 and "--bucket" in collector["spec"]["template"]["spec"]["containers"][0]["args"], collector
+    assert objects["Service", "outrigger", "collector"]["spec"]["sessionAffinity"] == "ClientIP"
+    check_pod(cluster, collector, objects)
+    cluster.kubectl("diff", "--kustomize", root)
 
 
 if __name__ == "__main__":
