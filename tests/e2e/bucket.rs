@@ -18,7 +18,9 @@ use testkit::s3::{Lie, LyingBucket, Requests};
 use tests::oracle::check_kept;
 use tests::senders::{History, LoadPlan, Outcome, Senders};
 
+mod answers;
 mod owner;
+mod rules;
 
 /// Records in each request of [`Fleet::send`] and [`Fleet::load`].
 const RECORDS_PER_REQUEST: u64 = 10;

@@ -48,7 +48,7 @@ fn send(process: &OutriggerProcess, length: u32) {
 }
 
 /// Takes what is posted to it, for as long as the test lasts, after it has refused the first `refusals`.
-fn webhook(refusals: usize) -> (SocketAddr, mpsc::Receiver<Value>) {
+pub(crate) fn webhook(refusals: usize) -> (SocketAddr, mpsc::Receiver<Value>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let (posted, received) = mpsc::sync_channel(HEARD_MAX);
