@@ -143,17 +143,21 @@ impl Follower {
     /// Starts a reader for each collector that has none.
     async fn list(self: &Arc<Follower>, tasks: &Tasks, shutdown: &Shutdown) {
         let FollowerResources { bucket, own_name, clock, .. } = &self.resources;
+        let mut is_failing = false;
         loop {
             let began = (clock.monotonic(), clock.now());
             let names = match bucket.folders(&keys::collectors()).await {
                 Ok(names) => names,
                 Err(error) => {
                     self.failures.fetch_add(1, Ordering::Relaxed);
-                    tracing::warn!(error = %error_chain(&error), "cannot list the collectors in the bucket");
+                    if !std::mem::replace(&mut is_failing, true) {
+                        tracing::warn!(error = %error_chain(&error), "cannot list the collectors in the bucket");
+                    }
                     tokio::time::sleep(RETRY_INTERVAL).await;
                     continue;
                 }
             };
+            is_failing = false;
             let mut folders: Vec<Folder> = names.iter().filter_map(|name| Folder::new(name)).collect();
             folders.retain(|folder| Some(folder.name()) != own_name.as_ref());
             let is_whole = folders.len() <= PEERS_MAX;
