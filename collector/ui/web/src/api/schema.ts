@@ -1127,6 +1127,63 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/collectors/adopt": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Adopts a collector that has left
+         * @description This collector then seals, expires and deletes the other one's data, also after restarts. A collector that has not stopped cleanly is first watched for up to 15 seconds. `outrigger data adopt NAME --url URL` calls this.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /**
+                         * @description Adopts it even while it runs, and without what it has not published or what cannot be read.
+                         * @default false
+                         */
+                        force?: boolean;
+                        /** @description The name of the collector in the bucket. */
+                        name: string;
+                    };
+                };
+            };
+            responses: {
+                /** @description The collector is adopted. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Adoption"];
+                    };
+                };
+                400: components["responses"]["Error"];
+                401: components["responses"]["Error"];
+                403: components["responses"]["Error"];
+                404: components["responses"]["Error"];
+                413: components["responses"]["Error"];
+                503: components["responses"]["Error"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/diff": {
         parameters: {
             query?: never;
@@ -10510,6 +10567,25 @@ export interface components {
             id: string;
             /** Format: date-time */
             until: string;
+        };
+        Adoption: {
+            /**
+             * Format: uint64
+             * @description Log objects that could not be read. Only with `force`.
+             */
+            lost_objects: number;
+            /**
+             * Format: date-time
+             * @description What the collector acknowledged from this time on may be lost. Null when nothing is.
+             */
+            lost_since: string | null;
+            /** Format: uint64 */
+            parts: number;
+            /**
+             * Format: uint64
+             * @description Requests that were not in parts yet.
+             */
+            requests: number;
         };
         /** @description One problem of one sender. */
         Advice: {
