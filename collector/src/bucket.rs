@@ -3,8 +3,8 @@
 //! A mistake that the store reports, such as a wrong key, ends the start. A store that is away does not: the collector
 //! takes in and answers what it can, and checks the store when it is back.
 
-pub(crate) mod deletes;
 pub(crate) mod adopt;
+pub(crate) mod deletes;
 pub(crate) mod follow;
 pub(crate) mod publish;
 pub(crate) mod share;

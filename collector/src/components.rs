@@ -296,7 +296,20 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         sharing: None,
     };
     let publisher = None;
-    let components = Components { log, logs, spans, metrics, otlp, api, forwarded, alert_receivers, book, views, missing, publisher };
+    let components = Components {
+        log,
+        logs,
+        spans,
+        metrics,
+        otlp,
+        api,
+        forwarded,
+        alert_receivers,
+        book,
+        views,
+        missing,
+        publisher,
+    };
     Ok((components, workers))
 }
 

@@ -28,14 +28,14 @@ mod rules_file;
 mod rules_runner;
 mod threads;
 
-pub use api::{IncidentSummary, read_incident};
 pub use crate::bucket::adopt::{adopt_into, evicted_parts, fetch_evicted};
+pub use api::{IncidentSummary, read_incident};
 pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build};
 pub use config::{
-    BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig, ForwardSignal,
-    HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig, MaskPreset, MaskRuleConfig, MetricsConfig, OtlpConfig,
-    OtlpGrpcConfig, OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel, RetentionRuleConfig,
-    RulesConfig, StorageConfig, TenantRetentionConfig, WalConfig,
+    BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig,
+    ForwardSignal, HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig, MaskPreset, MaskRuleConfig, MetricsConfig,
+    OtlpConfig, OtlpGrpcConfig, OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel,
+    RetentionRuleConfig, RulesConfig, StorageConfig, TenantRetentionConfig, WalConfig,
 };
 pub use error::CollectorError;
 pub use incident::OpenIncident;

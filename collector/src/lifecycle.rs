@@ -120,7 +120,8 @@ impl Prepared {
                 has_credentials: environment.auth.is_configured(),
             },
             health: health.clone(),
-            readiness: Readiness::new(&environment, components.log.clone()).with_publisher(components.publisher.clone()),
+            readiness: Readiness::new(&environment, components.log.clone())
+                .with_publisher(components.publisher.clone()),
             registry: registry.clone(),
             metrics: RequestMetrics::new(registry, "web"),
         };
@@ -140,11 +141,24 @@ impl Prepared {
             ingest: components.metrics.ingest.clone(),
             clock: environment.clock.clone(),
             // Collectors in containers all listen on the same address.
-            instance: bucket.as_ref().map_or_else(|| addresses.web.to_string(), |bucket| bucket.folder.name().to_string()),
+            instance: bucket
+                .as_ref()
+                .map_or_else(|| addresses.web.to_string(), |bucket| bucket.folder.name().to_string()),
         };
         watch.spawn("own metrics", own.run(watch_shutdown.clone()));
         let (health, adopted) = (health.clone(), bucket.map(|bucket| bucket.adopted));
-        Collector { components, threads, listeners, sign_in, watch, watch_shutdown, health, addresses, own_endpoint, adopted }
+        Collector {
+            components,
+            threads,
+            listeners,
+            sign_in,
+            watch,
+            watch_shutdown,
+            health,
+            addresses,
+            own_endpoint,
+            adopted,
+        }
     }
 }
 

@@ -60,7 +60,14 @@ impl Readiness {
         let ReplayProgress { is_replaying, replayed_entries, entries } = self.log.replay_progress();
         let waiting = waiting.chain(refusal).collect();
         let is_bucket_failing = self.publisher.as_ref().is_some_and(|of| of.status().problem.is_some());
-        answer(&ReadinessFacts { waiting, free_bytes, is_bucket_failing, is_replaying, replayed_entries, replay_entries: entries })
+        answer(&ReadinessFacts {
+            waiting,
+            free_bytes,
+            is_bucket_failing,
+            is_replaying,
+            replayed_entries,
+            replay_entries: entries,
+        })
     }
 }
 
@@ -88,7 +95,8 @@ fn degraded(facts: &ReadinessFacts) -> Map<String, Value> {
     }
     // Not a reason to wait: without the bucket no collector would be ready, and searches would reach none.
     if facts.is_bucket_failing {
-        let reason = "new data does not reach the bucket, so other collectors do not see it; the log of the process says why";
+        let reason =
+            "new data does not reach the bucket, so other collectors do not see it; the log of the process says why";
         degraded.insert("bucket".to_owned(), reason.into());
     }
     if let Some(free_bytes) = facts.free_bytes.filter(|free_bytes| *free_bytes < RESERVE_BYTES) {

@@ -238,6 +238,10 @@ impl RulesRunner {
         rules.replace(self.texts.1.clone(), &self.settings.external);
         self.evaluator.send_ends(&self.settings.tenant, hand_over, &self.rules, &rules);
         self.evaluator.book.set(&tenant, health.views_of(&rules));
+        // After a takeover or a restart they would be shown to the own tenant.
+        if tenant != self.settings.tenant {
+            rules = RuleSet::default();
+        }
         let state = rules.encode();
         if state != std::mem::replace(&mut self.rules, rules).encode() || self.alert_file.is_unsaved {
             self.alert_file.save(&state);

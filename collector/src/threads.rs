@@ -48,7 +48,9 @@ impl Threads {
             .and_then(|()| writer(&threads.store, "store writer", move || feed_stores(&store_writer, &log, failure)))
             .and_then(|()| threads.start_maintenance(workers.maintenance, workers.merger))
             .and_then(|()| writer(&threads.log, "wal spares", move || segment_preparer.run()))
-            .and_then(|()| components.publisher.clone().map_or(Ok(()), |of| threads.start_publisher(of, publisher_failure)));
+            .and_then(|()| {
+                components.publisher.clone().map_or(Ok(()), |of| threads.start_publisher(of, publisher_failure))
+            });
         for forwarder in workers.forwarders {
             threads.forwarders.spawn("forwarder", forwarder.run(threads.forwarders_stop.clone()));
         }
@@ -99,12 +101,19 @@ impl Threads {
         sharing.map_or(Ok(()), |sharing| self.start_sharing(sharing))
     }
 
-    fn start_publisher(&self, publisher: Publisher, failure: mpsc::Sender<CollectorError>) -> Result<(), CollectorError> {
+    fn start_publisher(
+        &self,
+        publisher: Publisher,
+        failure: mpsc::Sender<CollectorError>,
+    ) -> Result<(), CollectorError> {
         let of_files = publisher.clone();
         writer(&self.publisher, "publish files", move || of_files.run_files())?;
         writer(&self.publisher, "publish log", move || {
             if let Err(error) = publisher.run_log() {
-                basics::carry_on(failure.try_send(error.into()).map_err(|_| "gone"), "the collector is stopping already");
+                basics::carry_on(
+                    failure.try_send(error.into()).map_err(|_| "gone"),
+                    "the collector is stopping already",
+                );
             }
         })
     }

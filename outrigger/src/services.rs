@@ -63,7 +63,8 @@ impl PreparedServices {
             true => Some(DataLock::take(&environment.data_dir).map_err(|error| Failure::of(error.class(), &error))?),
             false => None,
         };
-        let mut services = PreparedServices { collector: None, cache_proxy: None, queue_bridge: None, reader: None, lock };
+        let mut services =
+            PreparedServices { collector: None, cache_proxy: None, queue_bridge: None, reader: None, lock };
         if chosen.reader {
             let prepared = BucketReader::prepare(&config.collector, environment.clone()).await;
             services.reader = Some(prepared.map_err(|error| Failure::of(error.class(), &error))?);

@@ -35,7 +35,9 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
     let chosen = match (args.read_only, chosen.collector) {
         (false, _) => chosen,
         (true, true) => ServiceSelection { reader: true, ..ServiceSelection::NONE },
-        (true, false) => return Err(Failure::usage("--read-only is for the collector, and not for this service".to_owned())),
+        (true, false) => {
+            return Err(Failure::usage("--read-only is for the collector, and not for this service".to_owned()));
+        }
     };
     let mut loaded = config::load(&args.config)?;
     if let Some(data_dir) = &args.data_dir {
@@ -48,7 +50,10 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
     collector::refuse_earlier_build(&OsDisk, &loaded.config.data_dir)
         .map_err(|error| Failure::of(error.class(), &error))?;
     let credentials = Credentials::open(&loaded.config)?;
-    if credentials.has_secrets() || loaded.config.collector.sign_in.oidc.is_some() || loaded.config.collector.bucket.is_some() {
+    if credentials.has_secrets()
+        || loaded.config.collector.sign_in.oidc.is_some()
+        || loaded.config.collector.bucket.is_some()
+    {
         forbid_core_dumps();
     }
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("outrigger").build();

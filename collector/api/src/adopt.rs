@@ -75,8 +75,9 @@ async fn by_post(State(state): State<ApiState>, access: Access, body: Bytes) -> 
     let Some(adopter) = &state.adopter else {
         return Err(ApiError::new(ErrorClass::NotFound, "this process publishes to no bucket, so it cannot adopt"));
     };
-    let AdoptParams { name, force } = serde_json::from_slice(&body)
-        .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not {{\"name\": \"NAME\"}}: {error}")))?;
+    let AdoptParams { name, force } = serde_json::from_slice(&body).map_err(|error| {
+        ApiError::new(ErrorClass::Invalid, format!("the body is not {{\"name\": \"NAME\"}}: {error}"))
+    })?;
     let adopted = adopter.adopt(&name, force).await.map_err(|(class, message)| ApiError::new(class, message))?;
     tracing::info!(target: AUDIT_TARGET, caller = access.name(), collector = name.as_str(), force, "collector adopted");
     let AdoptedCollector { parts, requests, lost_since, lost_objects } = adopted;

@@ -266,7 +266,8 @@ fn answer(question: &Question<'_>, (viewer, params): (Viewer, AlertingParams)) -
         if *count <= limit || is_open {
             alerts.push(ShownAlert {
                 link: one.rule.1.rule.link(one.alert, silences.now_ms).filter(|_| is_open),
-                deliveries: (is_open && !book.is_standby()).then(|| state.alert_receivers.deliveries(&one.labels, viewer.is_admin)),
+                deliveries: (is_open && !book.is_standby())
+                    .then(|| state.alert_receivers.deliveries(&one.labels, viewer.is_admin)),
                 ..shown_alert(one, name)
             });
         }

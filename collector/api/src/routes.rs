@@ -4,8 +4,8 @@
 //!
 //! Start at [`tables`].
 
-use crate::alert_sender::{self, AlertReceivers};
 use crate::adopt::{self, Adopter};
+use crate::alert_sender::{self, AlertReceivers};
 use crate::collectors::{self, BucketCollectors};
 use crate::error::ApiError;
 use crate::incident::IncidentFile;

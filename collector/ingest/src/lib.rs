@@ -46,8 +46,8 @@ mod written_series;
 
 pub use admission::{Format, Ingest, IngestRequest, Receipt};
 pub use backup::{
-    BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, MetricBackupSource, RecordBackupSource, WAL_DIR,
-    PUBLISHED_FILE, seal_metrics,
+    BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, MetricBackupSource, PUBLISHED_FILE,
+    RecordBackupSource, WAL_DIR, seal_metrics,
 };
 pub use collector_id::{open_collector_id, read_collector_id, write_collector_id};
 pub use entry::{EntryError, IngestEntry, LeftOut, entry_kind};

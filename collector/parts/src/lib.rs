@@ -47,13 +47,13 @@ pub use part::{
     TableWriter, WrittenPart, write_part,
 };
 pub use peer::{Missing, MissingData, Peer, ReplicaList, Replicas};
-pub use store::{HeldPart, HeldStore, evicted_files};
 pub use store::{
     DeletedRecords, DeletedSeries, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport,
-    MergedPart, PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts, SealReport, SealWriter,
-    SeriesTombstones, SideFiles, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot, TenantView, orphan_tombstones,
-    prepare_tombstones, tombstone_files,
+    MergedPart, PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts,
+    SealReport, SealWriter, SeriesTombstones, SideFiles, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot,
+    TenantView, orphan_tombstones, prepare_tombstones, tombstone_files,
 };
+pub use store::{HeldPart, HeldStore, evicted_files};
 
 #[cfg(test)]
 mod tests;

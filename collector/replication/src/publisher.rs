@@ -204,17 +204,16 @@ impl Publisher {
     pub fn run_log(&self) -> Result<(), PublishError> {
         let shared = &*self.0;
         let expire_waiters = async {
-            while shared.settings.senders_wait {
+            loop {
                 tokio::time::sleep(WAITERS_CHECK_INTERVAL).await;
                 shared.outbox.expire_waiters();
             }
-            std::future::pending().await
         };
         let outcome = shared.bucket.wait(async {
             tokio::select! {
                 biased;
                 () = shared.aborted.requested() => Ok(()),
-                () = expire_waiters => Ok(()),
+                () = expire_waiters, if shared.settings.senders_wait => Ok(()),
                 outcome = log::run(shared) => outcome,
             }
         });

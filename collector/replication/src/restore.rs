@@ -92,7 +92,10 @@ impl Adoption<'_> {
         }
         let Some(end) = find_end(bucket, folder).await? else {
             let known = bucket.folders(&keys::collectors()).await?.join(", ");
-            return Err(PublishError::Unknown { name, known: if known.is_empty() { "none".to_owned() } else { known } });
+            return Err(PublishError::Unknown {
+                name,
+                known: if known.is_empty() { "none".to_owned() } else { known },
+            });
         };
         // A hosted collector takes no requests, so a machine of its own may take it back at any time.
         let may_interrupt = self.is_forced || (end.state.adopter.is_some() && self.adopter.is_none());

@@ -28,7 +28,8 @@ pub use assemble::{NewRecords, batches_of, first_sequence_of};
 pub use columns::{AddedColumn, RecordColumns, SpanView};
 pub use parts::retention::{DaysLeft, RetentionRule, RetentionRules, RetentionSettings};
 pub use parts::{
-    LivePart, Missing, MissingData, Peer, PartId, PartSettings, PartStats, RebuildReport, SealReport, StoreBackup, StoreCheck, StoreError,
+    LivePart, Missing, MissingData, PartId, PartSettings, PartStats, Peer, RebuildReport, SealReport, StoreBackup,
+    StoreCheck, StoreError,
 };
 pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, message_of};
 pub use snapshot::{CollectorView, Snapshot};

@@ -167,7 +167,9 @@ impl AdoptedCollectors {
         let refusal = match () {
             () if name == self.own_name => Some(format!("{name} cannot adopt itself; ask another collector")),
             () if hosted.contains(&folder) => Some(format!("this collector has adopted {name} already")),
-            () if hosted.len() >= ADOPTED_MAX => Some(format!("this collector hosts {ADOPTED_MAX} others; ask another")),
+            () if hosted.len() >= ADOPTED_MAX => {
+                Some(format!("this collector hosts {ADOPTED_MAX} others; ask another"))
+            }
             () => None,
         };
         refusal.map_or(Ok(()), |refusal| Err((ErrorClass::Invalid, refusal)))?;
@@ -183,7 +185,8 @@ impl AdoptedCollectors {
     async fn run(&self, folder: &Folder, request: Option<AdoptionRequest>) {
         let (disk, dir) = (&self.environment.disk, &self.dir_of(folder));
         if let Some(AdoptionRequest { is_forced, answer }) = request {
-            let (bucket, clock, adopter) = (&self.open.bucket, &*self.environment.clock, Some(self.own_name.to_string()));
+            let (bucket, clock, adopter) =
+                (&self.open.bucket, &*self.environment.clock, Some(self.own_name.to_string()));
             let adoption = Adoption { bucket, folder, disk, dir, clock, adopter, is_forced };
             let Some(outcome) = self.unless_stopped(adoption.run()).await else { return };
             let is_adopted = outcome.as_ref().map(|adopted| log_adoption(folder, adopted)).is_ok();
@@ -200,7 +203,10 @@ impl AdoptedCollectors {
             match self.host(folder).await {
                 Ok(HostingEnd::Shutdown) => return,
                 Ok(HostingEnd::Expired) => {
-                    tracing::info!(collector, "all data of an adopted collector has expired, and it has left the bucket");
+                    tracing::info!(
+                        collector,
+                        "all data of an adopted collector has expired, and it has left the bucket"
+                    );
                     return self.forget(folder);
                 }
                 Err(CollectorError::Publish(error)) if error.has_lost_name() => {
@@ -208,7 +214,11 @@ impl AdoptedCollectors {
                     return self.forget(folder);
                 }
                 Err(error) => {
-                    tracing::error!(collector, error = error_chain(&error), "an adopted collector has failed; retrying");
+                    tracing::error!(
+                        collector,
+                        error = error_chain(&error),
+                        "an adopted collector has failed; retrying"
+                    );
                 }
             }
             if self.unless_stopped(tokio::time::sleep(RESTART_PAUSE)).await.is_none() {
@@ -323,7 +333,8 @@ impl Adopter for AdoptedCollectors {
         };
         Box::pin(async move {
             spawned?;
-            let outcome = answered.await.map_err(|_| (ErrorClass::Overloaded, "the collector is stopping".to_owned()))?;
+            let outcome =
+                answered.await.map_err(|_| (ErrorClass::Overloaded, "the collector is stopping".to_owned()))?;
             let Adopted { parts, requests, lost_since, lost_objects } = outcome.map_err(|error| refusal(&error))?;
             Ok(AdoptedCollector { parts, requests, lost_since, lost_objects })
         })

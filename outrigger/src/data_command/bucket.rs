@@ -57,7 +57,9 @@ pub(crate) async fn adopt(args: AdoptArgs) -> Result<(), Failure> {
         let answer = client.ask(&json!({ "name": name, "force": args.force }), "").await?;
         let (url, parts, requests) = (&connection.url, &answer["parts"], &answer["requests"]);
         warn_of_loss(name, answer["lost_since"].as_str().map(escaped), answer["lost_objects"].as_u64().unwrap_or(0));
-        return crate::print(&format!("{url} has adopted {name}: {parts} parts, and {requests} requests not yet in parts\n"));
+        return crate::print(&format!(
+            "{url} has adopted {name}: {parts} parts, and {requests} requests not yet in parts\n"
+        ));
     }
     let bucket = bucket_config(args.bucket.as_deref(), &args.config)?;
     let dir = match args.data_dir {
@@ -79,7 +81,8 @@ pub(crate) async fn fetch(args: FetchArgs) -> Result<(), Failure> {
     let bucket = bucket_config(args.bucket.as_deref(), &args.config)?;
     let dir = data_dir(args.dir.as_ref(), &args.config)?;
     let (_lock, disk) = lock(&dir)?;
-    let (Fetched { files, bytes, missing }, others) = collector::fetch_evicted(&bucket, &disk, &dir).await.map_err(failure)?;
+    let (Fetched { files, bytes, missing }, others) =
+        collector::fetch_evicted(&bucket, &disk, &dir).await.map_err(failure)?;
     crate::print(&format!("fetched {files} files with {bytes} bytes\n"))?;
     if let Some(first) = missing.first() {
         return Err(Failure::corrupt(format!(
@@ -97,7 +100,7 @@ pub(crate) async fn fetch(args: FetchArgs) -> Result<(), Failure> {
 
 fn warn_of_loss(name: &str, since: Option<String>, objects: u64) {
     if let Some(since) = since {
-        eprintln!("warning: what {name} acknowledged after {since} had not reached the bucket, and is not included");
+        eprintln!("warning: what {name} acknowledged after {since} may not have reached the bucket, and is then lost");
     }
     if objects > 0 {
         eprintln!("warning: {objects} log objects of {name} could not be read, and their requests are not included");

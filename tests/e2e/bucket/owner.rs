@@ -8,13 +8,14 @@ use std::process::Output;
 use std::time::Duration;
 use testkit::http_client::HttpConnection;
 use testkit::log_load::LogLoad;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess};
+use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
 use testkit::s3::{Lie, Requests};
 use tests::environment::{is_soak, rounds};
 use tests::oracle::check_kept;
 use tests::senders::{History, LoadPlan, Outcome, Senders, start_time};
 
 const WAIT: &str = "wait: true";
+const WAIT_AND_CLEAN_UP: &str = "wait: true, delete_after: 1s";
 /// The pause between the requests of a light load.
 const PAUSE: Duration = Duration::from_millis(20);
 
@@ -59,6 +60,39 @@ fn adopt_into(fleet: &Fleet, name: &str, machine: &str) {
     let adopted = fleet.run(&["data", "adopt", name, "--force", "--bucket", &url, "--data-dir", &into]);
     printed(&adopted);
     assert!(!String::from_utf8_lossy(&adopted.stderr).contains("could not be read"), "{adopted:?}");
+}
+
+/// The plan of the collector `a` on a machine, which seals records and deletes objects within seconds.
+fn hasty_plan(fleet: &Fleet, machine: &str) -> ProcessPlan {
+    let mut plan = fleet.plan_on(machine, "a", WAIT_AND_CLEAN_UP).with_small_heads();
+    plan.collector_yaml.push_str("  traces: { head_size: 1MiB, head_age: 1s }\n");
+    plan
+}
+
+fn newest_log_object(fleet: &Fleet) -> String {
+    fleet.bucket.keys("fleet/collectors/a/log/").pop().unwrap()
+}
+
+/// Restarts the collector `a` until it has deleted the log object `old`. That is kept until all signals in it are sealed, and only
+/// a stop seals metrics early.
+#[track_caller]
+fn restart_and_clean_up(
+    fleet: &Fleet,
+    mut process: OutriggerProcess,
+    plan: &ProcessPlan,
+    old: &str,
+) -> OutriggerProcess {
+    let has_spans = || !fleet.bucket.keys("fleet/collectors/a/files/spans-").is_empty();
+    eventually(&process, "uploaded parts", || has_spans() && has_uploaded_logs(fleet, "a"));
+    for seconds in [4, 8, 16, 32] {
+        stopped_cleanly(process);
+        process = start(plan);
+        let is_deleted = || Ok(fleet.bucket.object(old).is_none());
+        if process.wait_until("deleted it", Duration::from_secs(seconds), is_deleted).is_ok() {
+            return process;
+        }
+    }
+    panic!("{old} is never deleted\n{}", process.printed());
 }
 
 /// True when the bucket has a part of the collector's logs.
@@ -116,7 +150,7 @@ fn a_read_only_process_answers_from_the_bucket_alone_and_changes_nothing() {
 #[test]
 fn every_yes_is_found_once_on_every_collector_after_kills_a_cut_link_and_a_lost_disk() {
     let fleet = Fleet::new();
-    let plans = ["a", "b", "c"].map(|name| fleet.plan(name, "wait: true, delete_after: 1s").with_small_heads());
+    let plans = ["a", "b", "c"].map(|name| fleet.plan(name, WAIT_AND_CLEAN_UP).with_small_heads());
     let [mut a, b, c] = plans.each_ref().map(start);
     let on_b = fleet.load(&b, u64::MAX, 5 * PAUSE);
     let on_c = fleet.load(&c, u64::MAX, 5 * PAUSE);
@@ -149,8 +183,11 @@ fn every_yes_is_found_once_on_every_collector_after_kills_a_cut_link_and_a_lost_
 #[test]
 fn lost_replies_and_the_clean_up_of_old_objects_lose_and_double_nothing() {
     let fleet = Fleet::new();
-    let owner = start(&fleet.plan("a", "wait: true, delete_after: 1s").with_small_heads());
+    let plan = hasty_plan(&fleet, "a");
+    let owner = start(&plan);
     let trace = send_trace_and_gauge(&owner);
+    fleet.send(&owner, 2);
+    let owner = restart_and_clean_up(&fleet, owner, &plan, &newest_log_object(&fleet));
     let load = fleet.load(&owner, u64::MAX, PAUSE);
     for lie in
         [Lie::LoseReply, Lie::Twice, Lie::Late, Lie::Refuse(503, "SlowDown"), Lie::Refuse(409, "OperationAborted")]
@@ -239,19 +276,54 @@ fn a_collector_works_while_the_bucket_is_away_and_publishes_all_when_it_is_back(
 }
 
 #[test]
+fn a_log_that_fills_while_the_bucket_is_silent_refuses_senders_until_it_is_published() {
+    let fleet = Fleet::new();
+    let mut plan = fleet.plan("a", "").with_small_heads();
+    plan.collector_yaml.push_str("  wal: { segment_size: 1MiB, budget: 16MiB }\n");
+    let owner = start(&plan);
+    let mut number = 0;
+    let mut send = || {
+        number += 1;
+        let body = json!({ "stringValue": format!("large {number}") });
+        let record = json!({ "timeUnixNano": start_time().0.to_string(), "body": body });
+        let request = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [record] }] }] });
+        // The log keeps a request as it arrived, so spaces fill it at little cost.
+        let request = format!("{request}{}", " ".repeat(500_000));
+        let mut connection = HttpConnection::connect(owner.otlp_http, NETWORK_DEADLINE).unwrap();
+        connection
+            .request("POST", "/v1/logs", &[("content-type", "application/json")], request.as_bytes())
+            .unwrap()
+            .status
+    };
+    fleet.bucket.lie_to(Requests::of("a"), Lie::Silent);
+    let taken = (0..100).take_while(|_| send() == 200).count();
+    assert!((10..40).contains(&taken), "{taken}\n{}", owner.printed());
+    eventually(&owner, "sealed", || local_parts(&fleet, "a") > 0);
+    assert_eq!(send(), 503, "a seal does not free what is unpublished");
+    fleet.mend("a");
+    eventually(&owner, "taken a request again", || send() == 200);
+    let reader = fleet.start_reader("reader");
+    eventually(&reader, "shown every record once", || count(&reader, "large") == taken + 1);
+    fleet.bucket.lie_to(Requests::of("a"), Lie::Silent);
+    stopped_cleanly(owner);
+}
+
+#[test]
 fn a_second_process_of_one_name_is_refused_and_one_that_lost_its_name_says_no_more_yes() {
     let fleet = Fleet::new();
     let first = fleet.start("a", WAIT);
     fleet.send(&first, 2);
-    let second = fleet.plan_on("second", "a", WAIT);
+    let trace = send_trace_and_gauge(&first);
+    let second = hasty_plan(&fleet, "second");
     let said = ends_with_error(OutriggerProcess::start(&second).unwrap());
     assert!(said.contains("a is running and publishes to the bucket"), "{said}");
     fleet.send(&first, 1);
+    let old = newest_log_object(&fleet);
 
-    // The first does not learn that it was replaced until its link is back.
+    // The first does not learn that it was replaced until its link is back, when the log has long moved on.
     fleet.cut("a");
     adopt_into(&fleet, "a", "second");
-    let second = start(&second);
+    let mut second = restart_and_clean_up(&fleet, start(&second), &second, &old);
     let late = send_unpublished(&fleet, &first);
     fleet.mend("a");
     late.join();
@@ -262,6 +334,7 @@ fn a_second_process_of_one_name_is_refused_and_one_that_lost_its_name_says_no_mo
     assert!(said.contains("this data directory is older than what a has published"), "{said}");
     fleet.send(&second, 1);
     fleet.shows_all(&second);
+    shows_trace_and_gauge(&mut second, &trace);
     stopped_cleanly(second);
 }
 

@@ -209,7 +209,10 @@ async fn run(state: &ApiState, access: &Access, deletion: Deletion) -> Result<(M
     let now_ms = state.clock.now().0.div_euclid(1_000_000);
     if !deletion.dry_run {
         state.require_writable()?;
-        if state.lacks(TimeRange::ALL).0.iter().any(|missing| missing.collector.is_none()) {
+        // The delete is sent only to the collectors that have a replica here.
+        let (lacks, owners) = (state.lacks(TimeRange::ALL), state.store.replicas().all());
+        let is_known = |name: &str| owners.iter().any(|(peer, _)| *peer.name == *name);
+        if !lacks.0.iter().all(|missing| missing.collector.as_deref().is_some_and(is_known)) {
             let message =
                 "no samples were deleted: the other collectors are not known yet; try again when the bucket answers";
             return Err(ApiError::new(ErrorClass::Unavailable, message));

@@ -72,7 +72,8 @@ impl<K: PartKind> Store<K> {
     /// Removes the local files of those of these parts that were copied. Readers continue through [`Store::read_through`].
     pub fn evict(&self, parts: &BTreeSet<PartId>) {
         let Some(dir) = self.dir().filter(|dir| dir.remote.get().is_some()) else { return };
-        let is_evicted = |part: &&Arc<LivePart<_>>| parts.contains(&part.id()) && part.is_copied.load(Ordering::Acquire);
+        let is_evicted =
+            |part: &&Arc<LivePart<_>>| parts.contains(&part.id()) && part.is_copied.load(Ordering::Acquire);
         let evicted: Vec<PartId> = self.view().all_parts().filter(is_evicted).map(|part| part.id()).collect();
         evicted.into_iter().for_each(|id| dir.remove_part(id));
     }

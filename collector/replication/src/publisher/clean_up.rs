@@ -38,9 +38,8 @@ impl CleanUp {
             for object in listed {
                 let number = keys::number_of(&object.name);
                 let is_unnamed = match section {
-                    Section::State => {
-                        keys::state_name_of(&object.name).is_some_and(|other| other != name && other.number <= name.number)
-                    }
+                    Section::State => keys::state_name_of(&object.name)
+                        .is_some_and(|other| other != name && other.number <= name.number),
                     Section::Log => number.is_some_and(|log| log < state.first_log && !state.fences.contains(&log)),
                     // The last one stays, so that a list shows where the numbers continue.
                     Section::Inbox => number.is_some_and(|number| number < state.inbox_next.saturating_sub(1)),
@@ -62,13 +61,18 @@ impl CleanUp {
     }
 
     /// Deletes what the last list found unnamed for long enough, and removes those files from `uploaded`.
-    pub(super) async fn delete(&mut self, shared: &Shared, uploaded: &mut BTreeSet<String>) -> Result<(), PublishError> {
+    pub(super) async fn delete(
+        &mut self,
+        shared: &Shared,
+        uploaded: &mut BTreeSet<String>,
+    ) -> Result<(), PublishError> {
         for section in Section::ALL {
             let (now, owned_at) = (shared.data.clock.monotonic(), shared.progress().owned_at);
             if now.saturating_sub(owned_at) >= SILENT_AFTER {
                 break;
             }
-            let is_due = |since: Duration| since < owned_at && now.saturating_sub(since) >= shared.settings.delete_after;
+            let is_due =
+                |since: Duration| since < owned_at && now.saturating_sub(since) >= shared.settings.delete_after;
             let due = self.unnamed.iter().filter(|((of, _), since)| *of == section && is_due(**since));
             let names: Vec<&String> = due.map(|((_, name), _)| name).collect();
             // Before the requests, whose outcome may stay unknown.

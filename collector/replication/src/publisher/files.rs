@@ -155,7 +155,8 @@ impl Uploader<'_> {
 
     /// True when the bucket has both files of the part, which is then told so.
     fn has(&self, signal: Telemetry, part: &dyn HeldPart) -> bool {
-        let has_both = part.files().iter().all(|(file, _)| self.uploaded.borrow().contains(&part_file_name(signal, file)));
+        let has_both =
+            part.files().iter().all(|(file, _)| self.uploaded.borrow().contains(&part_file_name(signal, file)));
         if has_both {
             part.note_copied();
         }
@@ -262,7 +263,8 @@ impl Uploader<'_> {
 
 impl Offer {
     fn differs_from(&self, state: &State) -> bool {
-        (self.first_position, self.inbox_next, self.is_partial) != (state.first_position, state.inbox_next, state.is_partial)
+        (self.first_position, self.inbox_next, self.is_partial)
+            != (state.first_position, state.inbox_next, state.is_partial)
             || self.stores != state.stores
     }
 }

@@ -54,8 +54,11 @@ pub(super) async fn run(shared: &Shared) -> Result<(), PublishError> {
     shared.outbox.confirm(last.positions.end);
     tracing::info!(collector = &**shared.folder.name(), number, "publishing to the bucket");
     // The objects of earlier runs count as one.
-    let earlier =
-        KeptObject { number: state.first_log, positions_end: last.positions.end, samples_base: Some(last.samples_base) };
+    let earlier = KeptObject {
+        number: state.first_log,
+        positions_end: last.positions.end,
+        samples_base: Some(last.samples_base),
+    };
     let inbox_next = state.inbox_next;
     let mut writer = LogWriter {
         shared,
@@ -138,7 +141,8 @@ impl LogWriter<'_> {
         self.begun = data.clock.monotonic();
         let ready_end = outbox.ready().end;
         let (bytes_max, _memory) = self.reserve();
-        let OutboxEntries { positions, entries } = shared.retry(Work::Log, async || Ok(outbox.read(bytes_max)?)).await?;
+        let OutboxEntries { positions, entries } =
+            shared.retry(Work::Log, async || Ok(outbox.read(bytes_max)?)).await?;
         // After the entries, so that their samples and their tenants are included.
         self.take_samples();
         let samples = std::mem::replace(&mut self.samples, Changes { is_only_own: true, ..Changes::default() });
@@ -195,7 +199,9 @@ impl LogWriter<'_> {
         let samples_base = (!samples.bytes.is_empty()).then_some(samples.base);
         let is_full = self.kept.len() >= KEPT_OBJECTS_MAX;
         match self.kept.back_mut().filter(|_| is_full) {
-            Some(last) => (last.positions_end, last.samples_base) = (positions_end, last.samples_base.max(samples_base)),
+            Some(last) => {
+                (last.positions_end, last.samples_base) = (positions_end, last.samples_base.max(samples_base))
+            }
             None => self.kept.push_back(KeptObject { number, positions_end, samples_base }),
         }
     }

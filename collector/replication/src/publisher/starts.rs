@@ -61,7 +61,8 @@ pub fn note_start_without_bucket(data: &PublishedData) -> Result<(), PublishErro
 
 impl Start {
     pub(super) fn of(run: u64, data: &PublishedData) -> Start {
-        let commits = data.stores().iter().map(|(_, store)| store.manifest().commit_number()).fold(0, u64::saturating_add);
+        let commits =
+            data.stores().iter().map(|(_, store)| store.manifest().commit_number()).fold(0, u64::saturating_add);
         Start { run, next: data.ingest.log().kept().end, commits }
     }
 }

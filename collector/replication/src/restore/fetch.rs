@@ -31,13 +31,19 @@ pub fn evicted_parts(disk: &Arc<dyn Disk>, dir: &Path, signal: Telemetry) -> Res
 }
 
 /// Downloads every file that a live part lacks. A repeated call continues an interrupted one.
-pub async fn fetch(bucket: &Bucket, folder: &Folder, disk: &Arc<dyn Disk>, dir: &Path) -> Result<Fetched, PublishError> {
+pub async fn fetch(
+    bucket: &Bucket,
+    folder: &Folder,
+    disk: &Arc<dyn Disk>,
+    dir: &Path,
+) -> Result<Fetched, PublishError> {
     let mut fetched = Fetched::default();
     for signal in Telemetry::ALL {
         let download = |(file, path): (RemoteFile, PathBuf)| async move {
             download(bucket, &folder.part_file(signal, &file), file.bytes, &**disk, &path).await.map(|()| file.bytes)
         };
-        let mut downloads = stream::iter(evicted_files(disk, dir, signal)?).map(download).buffer_unordered(PARTS_AT_ONCE);
+        let mut downloads =
+            stream::iter(evicted_files(disk, dir, signal)?).map(download).buffer_unordered(PARTS_AT_ONCE);
         while let Some(downloaded) = downloads.next().await {
             match downloaded {
                 Ok(bytes) => (fetched.files, fetched.bytes) = (fetched.files + 1, fetched.bytes + bytes),
