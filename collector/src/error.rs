@@ -87,6 +87,16 @@ pub enum CollectorError {
     /// An empty data directory may have to be restored from the bucket, which cannot be read.
     #[error("the first start needs the bucket, to see whether it has the data of a collector of this name")]
     FirstStart(#[source] replication::ReadError),
+    /// The data directory holds a part of a collector from a bucket.
+    #[error(
+        "the restore of a collector into {} was interrupted; start with the same bucket and name to repeat it, or move \
+         the directory away",
+        data_dir.display()
+    )]
+    HalfRestored {
+        /// The directory.
+        data_dir: std::path::PathBuf,
+    },
     /// A read-only process was started without a bucket.
     #[error("--read-only shows the data in a bucket; name it with --bucket s3://BUCKET/PREFIX or collector.bucket.url")]
     NoBucket,
@@ -147,6 +157,7 @@ impl CollectorError {
             CollectorError::Bucket(error) => error.class(),
             CollectorError::Publish(error) => error.class(),
             CollectorError::Renamed { .. } | CollectorError::Name { .. } => ErrorClass::Invalid,
+            CollectorError::HalfRestored { .. } => ErrorClass::Invalid,
             CollectorError::FirstStart(_) => ErrorClass::Unavailable,
             CollectorError::NoBucket | CollectorError::NotACache { .. } => ErrorClass::Invalid,
             CollectorError::Cache { .. } => ErrorClass::Unavailable,

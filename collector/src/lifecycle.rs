@@ -180,6 +180,10 @@ impl Collector {
             Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
         let (mut components, mut workers) =
             components::open(config.component_settings(environment.data_dir.clone())?, resources)?;
+        // Only an interrupted restore leaves an open directory vacant. The next restore would delete what it took in.
+        if replication::is_vacant(&**disk, &environment.data_dir) {
+            return Err(CollectorError::HalfRestored { data_dir: environment.data_dir.clone() });
+        }
         log_recovery(&workers.recovery);
         let mut follower = None;
         if let Some((folder, open)) = &place {
