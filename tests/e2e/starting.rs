@@ -155,6 +155,15 @@ fn a_wrong_command_line_ends_with_64() {
 }
 
 #[test]
+fn a_data_directory_whose_restore_was_interrupted_takes_no_data() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = ProcessPlan::in_dir(dir.path());
+    fs::create_dir_all(&plan.data_dir).unwrap();
+    fs::write(plan.data_dir.join("restoring"), "").unwrap();
+    check_refusal(&plan, 78, &["was interrupted", "start with the same bucket and name"]);
+}
+
+#[test]
 fn a_data_directory_with_a_log_for_each_signal_is_refused_and_left_untouched() {
     let dir = tempfile::tempdir().unwrap();
     let old_log = dir.path().join("data/wal/logs");
