@@ -66,7 +66,7 @@ pub enum CollectorError {
     Bucket(#[from] bucket::BucketError),
     /// The data directory cannot be published, or restored from the bucket.
     #[error(transparent)]
-    Publish(#[from] replication::PublishError),
+    Publish(Box<replication::PublishError>),
     /// `collector.bucket.name` is not the name that the data directory has in the bucket.
     #[error(
         "this data directory is the collector {known} in the bucket, but collector.bucket.name is {configured}; set it to \
@@ -86,7 +86,7 @@ pub enum CollectorError {
     },
     /// An empty data directory may have to be restored from the bucket, which cannot be read.
     #[error("the first start needs the bucket, to see whether it has the data of a collector of this name")]
-    FirstStart(#[source] replication::ReadError),
+    FirstStart(#[source] Box<replication::ReadError>),
     /// The data directory holds a part of a collector from a bucket.
     #[error(
         "the restore of a collector into {} was interrupted; start with the same bucket and name to repeat it, or move \
@@ -138,6 +138,12 @@ pub enum CollectorError {
     /// The write-ahead log cannot be replayed. The next start tries again.
     #[error("cannot replay the write-ahead log")]
     Replay(#[source] wal::WalError),
+}
+
+impl From<replication::PublishError> for CollectorError {
+    fn from(error: replication::PublishError) -> CollectorError {
+        CollectorError::Publish(Box::new(error))
+    }
 }
 
 impl CollectorError {

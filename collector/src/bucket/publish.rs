@@ -35,7 +35,7 @@ pub(crate) async fn prepare(open: &OpenBucket, environment: &Environment) -> Res
     match (Adoption { bucket, folder: &folder, disk, dir, clock, adopter: None, is_forced: false }).run().await {
         Ok(adopted) => super::adopt::log_adoption(&folder, &adopted),
         Err(PublishError::Unknown { .. }) => {}
-        Err(PublishError::Read(source)) => return Err(CollectorError::FirstStart(source)),
+        Err(PublishError::Read(source)) => return Err(CollectorError::FirstStart(Box::new(source))),
         Err(error) => return Err(error.into()),
     }
     Ok(folder)
