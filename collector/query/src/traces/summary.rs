@@ -78,13 +78,15 @@ struct Rank {
     may_be_child: bool,
     start: i64,
     duration: Reverse<i64>,
+    /// Decides between equals, so that the name does not depend on the order of reading.
+    id: Option<SpanId>,
 }
 
 impl Rank {
     fn of(span: &Outline) -> Rank {
         let has_parent = span.parent.is_some();
         let may_be_child = has_parent || !span.kind.is_call();
-        Rank { has_parent, may_be_child, start: span.start, duration: Reverse(span.duration) }
+        Rank { has_parent, may_be_child, start: span.start, duration: Reverse(span.duration), id: span.id }
     }
 }
 
