@@ -16,8 +16,9 @@ fn main() -> io::Result<()> {
     names.sort();
     let mut list = String::from("&[\n");
     for name in &names {
-        let path = folder.join(name);
-        writeln!(list, "    ({name:?}, include_bytes!({path:?})),").map_err(io::Error::other)?;
+        // The generated code holds no absolute path, so that a release does not depend on the folder it is built in.
+        let path = format!(r#"concat!(env!("CARGO_MANIFEST_DIR"), "/dist/", {name:?})"#);
+        writeln!(list, "    ({name:?}, include_bytes!({path})),").map_err(io::Error::other)?;
     }
     list.push_str("]\n");
     fs::write(Path::new(&variable("OUT_DIR")?).join("files.rs"), list)

@@ -27,7 +27,7 @@ use std::path::PathBuf;
 ///
 /// Without a subcommand everything is started, on loopback and without any configuration.
 #[derive(Debug, Parser)]
-#[command(name = "outrigger", version, args_conflicts_with_subcommands = true, max_term_width = 100)]
+#[command(name = "outrigger", version = crate::VERSION, args_conflicts_with_subcommands = true, max_term_width = 100)]
 pub(crate) struct CommandLine {
     #[command(flatten)]
     pub(crate) start: StartArgs,

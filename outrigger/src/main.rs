@@ -42,6 +42,12 @@ use service::ExitCode;
 use services::ServiceSelection;
 use std::io::Write;
 
+/// `cargo xtask release --version` sets the variable. Only this crate reads it, so the other crates are not compiled again.
+const VERSION: &str = match option_env!("OUTRIGGER_VERSION") {
+    Some(version) => version,
+    None => env!("CARGO_PKG_VERSION"),
+};
+
 fn main() -> std::process::ExitCode {
     without_huge_pages();
     service::tls::install_crypto_provider();
