@@ -1,3 +1,4 @@
+# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
 # One address for the cache of every service. With the embedded cache run one replica; in front of a Redis or Valkey
 # (`cache.backend` in config/cache-proxy.yaml) as many as you like.
 apiVersion: apps/v1
@@ -7,12 +8,15 @@ metadata:
   labels: { app.kubernetes.io/name: cache-proxy, app.kubernetes.io/part-of: outrigger }
 spec:
   replicas: 1
+  # The default, written out: a server-side apply can replace it with Recreate only if it has set these fields itself.
+  strategy: { type: RollingUpdate, rollingUpdate: { maxSurge: 25%, maxUnavailable: 25% } }
   selector:
     matchLabels: { app.kubernetes.io/name: cache-proxy }
   template:
     metadata:
       labels: { app.kubernetes.io/name: cache-proxy, app.kubernetes.io/part-of: outrigger }
     spec:
+      # The drain on SIGTERM has its own deadline, which is shorter.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       securityContext:
@@ -22,7 +26,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: cache-proxy
-          image: outrigger
+          image: outrigger:0.1.0
           args: [cache-proxy, --config, /etc/outrigger/cache-proxy.yaml]
           ports:
             - { name: redis, containerPort: 6380 }
@@ -35,8 +39,11 @@ spec:
             periodSeconds: 10
             failureThreshold: 6
           resources:
-            requests: { cpu: 500m, memory: 512Mi }
-            limits: { memory: 1Gi }
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -1,4 +1,5 @@
-# Telemetry in, searches out. One process owns the data; if one machine is not enough, see bucket/.
+# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
+# Telemetry in, searches out. One process owns the data; if one machine is not enough, several can share a bucket.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -23,7 +24,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: collector
-          image: outrigger
+          image: outrigger:0.1.0
           args: [collector, --config, /etc/outrigger/collector.yaml]
           ports:
             - { name: otlp-grpc, containerPort: 4317 }
@@ -36,10 +37,13 @@ spec:
             httpGet: { path: /healthz, port: web }
             periodSeconds: 10
             failureThreshold: 6
+          # Outrigger takes half of the memory limit for requests, recent records and searches.
           resources:
-            requests: { cpu: "1", memory: 2Gi }
-            # Outrigger takes half of it for requests, recent records and searches.
-            limits: { memory: 4Gi }
+            limits:
+              memory: 4Gi
+            requests:
+              cpu: "1"
+              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

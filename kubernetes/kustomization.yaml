@@ -23,7 +23,6 @@ secretGenerator:
       - secrets/tokens.yaml
       - secrets/token
 images:
-  # Where your cluster finds the image of the Dockerfile.
+  # Where you have pushed the image. Its tag is the version, unless you add `newTag`.
   - name: outrigger
     newName: registry.example/outrigger
-    newTag: 0.1.0

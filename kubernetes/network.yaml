@@ -1,3 +1,4 @@
+# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
 # Who may reach what: telemetry, cache and queue from every pod of the cluster, the collector's page and API from this namespace and
 # from those that are labelled for it. Every caller also needs a token.
 apiVersion: networking.k8s.io/v1

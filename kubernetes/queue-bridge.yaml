@@ -1,3 +1,4 @@
+# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
 # One address for the messages of every service. Its volume holds the messages or, with RabbitMQ, those not forwarded yet.
 apiVersion: apps/v1
 kind: Deployment
@@ -14,6 +15,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: queue-bridge, app.kubernetes.io/part-of: outrigger }
     spec:
+      # The drain on SIGTERM has its own deadline, which is shorter.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       securityContext:
@@ -23,7 +25,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: queue-bridge
-          image: outrigger
+          image: outrigger:0.1.0
           args: [queue-bridge, --config, /etc/outrigger/queue-bridge.yaml]
           ports:
             - { name: http, containerPort: 7072 }
@@ -35,8 +37,11 @@ spec:
             periodSeconds: 10
             failureThreshold: 6
           resources:
-            requests: { cpu: 500m, memory: 512Mi }
-            limits: { memory: 1Gi }
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -58,6 +63,8 @@ kind: PersistentVolumeClaim
 metadata:
   name: queue-data
   labels: { app.kubernetes.io/name: queue-bridge, app.kubernetes.io/part-of: outrigger }
+  # `helm uninstall` keeps the data.
+  annotations: { helm.sh/resource-policy: keep }
 spec:
   accessModes: [ReadWriteOnce]
   resources:

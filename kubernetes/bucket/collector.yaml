@@ -1,3 +1,4 @@
+# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
 # Changes to ../collector.yaml. The name of a pod is the name of its collector in the bucket.
 apiVersion: apps/v1
 kind: StatefulSet

@@ -1,3 +1,4 @@
+# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
 # Draining nodes stops one collector at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

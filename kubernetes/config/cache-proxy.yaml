@@ -1,3 +1,4 @@
+# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
 # Callers send a token with the scope `cache`: as the password of Redis, or as a bearer token over HTTP. The keys are in this process;
 # with `backend: { url: "redis://valkey:6379" }` they are in a Redis or Valkey.
 data_dir: /var/lib/outrigger/data

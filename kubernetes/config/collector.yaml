@@ -1,3 +1,4 @@
+# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
 # Configuration inside the container. A container listens beyond its own loopback, so callers must present a token.
 data_dir: /var/lib/outrigger/data
 security:

@@ -1,11 +1,12 @@
-//! `kubernetes/`: every port, path, name and key fits the others and the program, and a real API server accepts each
-//! manifest. No container is run.
+//! `kubernetes/` and the Helm chart that it is generated from: every port, path, name and key fits the others and the
+//! program, and a real API server accepts each manifest. No container is run.
 
 use crate::compose::{check_arguments, file, in_image, listening, texts, yaml, yaml_documents};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write;
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use testkit::outrigger_process::binary_path;
 use tests::environment::{is_not_run, missing_api_server, real_input_dir, repository};
@@ -28,14 +29,114 @@ fn one<'a>(objects: &'a [Value], kinds: &[&str], name: &str) -> &'a Value {
     objects.iter().find(is_meant).unwrap_or_else(|| panic!("there is no {kinds:?} {name}"))
 }
 
+/// Values that differ from the chart's defaults: the first file sets all that it can, and the second switches off all that it can.
+const VALUES: [&str; 2] = ["tests/real-input/kubernetes/full.yaml", "tests/real-input/kubernetes/least.yaml"];
+
+fn helm() -> PathBuf {
+    real_input_dir().join("packaging/bin/helm")
+}
+
+fn missing_helm() -> Option<&'static str> {
+    (!helm().is_file()).then_some("helm is not installed; `cargo xtask ready` needs micromamba for it")
+}
+
+/// Returns the chart's objects, or helm's complaint.
+fn render(arguments: &[&str]) -> Result<Vec<Value>, String> {
+    let mut command = Command::new(helm());
+    let output =
+        command.current_dir(repository()).args(["template", "packaging/chart"]).args(arguments).output().unwrap();
+    if !output.status.success() {
+        return Err(String::from_utf8_lossy(&output.stderr).into_owned());
+    }
+    Ok(yaml_documents(&String::from_utf8_lossy(&output.stdout)))
+}
+
+/// Fails unless the program accepts a container's configuration.
+fn check_configuration(name: &str, text: &str) {
+    let dir = tempfile::tempdir().unwrap();
+    let made = Command::new(binary_path()).args(["token", "new", "fleet"]).output().unwrap();
+    fs::write(dir.path().join("tokens.yaml"), &made.stderr).unwrap();
+    fs::write(dir.path().join("token"), &made.stdout).unwrap();
+    let (here, path) = (dir.path().display().to_string(), dir.path().join("outrigger.yaml"));
+    fs::write(&path, text.replace("/run/secrets", &here).replace("/var/lib/outrigger", &here)).unwrap();
+    let checked = Command::new(binary_path()).args(["check", "--config"]).arg(&path).output().unwrap();
+    assert!(checked.status.success(), "{name}: {}", String::from_utf8_lossy(&checked.stderr));
+}
+
+#[test]
+fn the_chart_follows_its_values() {
+    if is_not_run(missing_helm()) {
+        return;
+    }
+    let [full, least] = VALUES.map(|values| render(&["--values", values]).unwrap());
+    check_schemas([full.clone(), least.clone()].concat());
+    let configurations = |objects: &[Value]| one(objects, &["ConfigMap"], "outrigger-config")["data"].clone();
+    for files in [configurations(&full), configurations(&least)] {
+        files.as_object().unwrap().iter().for_each(|(name, text)| check_configuration(name, text.as_str().unwrap()));
+    }
+
+    let kinds: Vec<&Value> = least.iter().map(|object| &object["kind"]).collect();
+    assert_eq!(kinds, ["ConfigMap", "Service", "StatefulSet"]);
+    assert!(yaml(configurations(&least)["collector.yaml"].as_str().unwrap())["collector"]["bridges"].is_null());
+
+    let merged = yaml(configurations(&full)["cache-proxy.yaml"].as_str().unwrap());
+    assert_eq!((&merged["cache"]["durable_databases"], &merged["cache"]["memory"]), (&json!([1]), &json!("40%")));
+    let collector = &one(&full, &["StatefulSet"], "collector")["spec"];
+    let (claim, pod) = (&collector["volumeClaimTemplates"][0]["spec"], &collector["template"]["spec"]);
+    let cache = &one(&full, &["Deployment"], "cache-proxy")["spec"];
+    for (rendered, wanted) in [
+        (&collector["replicas"], json!(5)),
+        (&claim["resources"]["requests"]["storage"], json!("1Ti")),
+        (&claim["storageClassName"], json!("fast")),
+        (&pod["containers"][0]["image"], json!("registry.example/outrigger:1.2.3")),
+        (&pod["containers"][0]["resources"]["limits"]["memory"], json!("16Gi")),
+        (&pod["containers"][0]["env"][1]["name"], json!("AWS_REGION")),
+        (&pod["containers"][0]["envFrom"][0]["secretRef"]["name"], json!("our-bucket")),
+        (&pod["volumes"][1]["secret"]["secretName"], json!("our-tokens")),
+        (&pod["nodeSelector"], json!({ "disk": "ssd" })),
+        (&cache["template"]["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"], json!("cache-data")),
+        (&cache["strategy"]["type"], json!("Recreate")),
+    ] {
+        assert_eq!(*rendered, wanted);
+    }
+    let checksum = |objects: &[Value]| {
+        one(objects, &["StatefulSet"], "collector")["spec"]["template"]["metadata"]["annotations"]["checksum/config"]
+            .clone()
+    };
+    assert_ne!(checksum(&full), checksum(&least), "a new configuration restarts the pod");
+}
+
+#[test]
+fn the_chart_refuses_values_that_cannot_work() {
+    if is_not_run(missing_helm()) {
+        return;
+    }
+    for (value, complaint) in [
+        ("image.repository=", "set image.repository"),
+        ("colector.storage.size=1Gi", "colector"),
+        ("queue.replicas=2", "replicas"),
+        ("collector.storage.size=100GB", "size"),
+        ("bucket.collectors=0", "collectors"),
+        ("cache.replicas=2", "needs cache.config.cache.backend"),
+        ("cache.config.cache.durable_databases={1}", "set cache.storage.size"),
+    ] {
+        let said = render(&["--set", "image.repository=outrigger", "--set", value]).expect_err(value);
+        assert!(said.contains(complaint), "{value}: {said}");
+    }
+}
+
 #[test]
 fn manifests_keep_to_the_schemas_of_kubernetes() {
+    check_schemas(manifests());
+}
+
+fn check_schemas(objects: Vec<Value>) {
     let dir = real_input_dir().join("kubernetes");
     assert!(dir.join("prepared").is_file(), "the schemas of Kubernetes are not installed; run `cargo xtask ready`");
     let mut node = Command::new("node");
     let mut node =
         node.arg("check.mjs").current_dir(&dir).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-    node.stdin.take().unwrap().write_all(Value::from(manifests()).to_string().as_bytes()).unwrap();
+    node.stdin.take().unwrap().write_all(Value::from(objects).to_string().as_bytes()).unwrap();
     let output = node.wait_with_output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
 }
@@ -45,16 +146,15 @@ fn each_container_is_the_program_with_a_configuration_that_it_takes() {
     let objects = manifests();
     let kustomization = yaml(&file("kubernetes/kustomization.yaml"));
     let configs: Vec<&str> = texts(&kustomization["configMapGenerator"][0]["files"]);
-    let dir = tempfile::tempdir().unwrap();
-    let made = Command::new(binary_path()).args(["token", "new", "fleet"]).output().unwrap();
-    fs::write(dir.path().join("tokens.yaml"), &made.stderr).unwrap();
-    fs::write(dir.path().join("token"), &made.stdout).unwrap();
     for name in SERVICES {
         let pod = &one(&objects, &["StatefulSet", "Deployment"], name)["spec"]["template"]["spec"];
         let container = &pod["containers"][0];
         let arguments = texts(&container["args"]);
         let [subcommand, "--config", path] = arguments[..] else { panic!("{name}: {arguments:?}") };
-        assert_eq!((subcommand, &container["image"]), (name, &Value::from("outrigger")));
+        assert_eq!(
+            (subcommand, &container["image"]),
+            (name, &Value::from(concat!("outrigger:", env!("CARGO_PKG_VERSION"))))
+        );
         let mounts = container["volumeMounts"].as_array().unwrap();
         let mounted = |place: &str| mounts.iter().any(|mount| mount["mountPath"] == place);
         assert!(mounted("/etc/outrigger") && mounted("/run/secrets") && mounted("/var/lib/outrigger"), "{name}");
@@ -73,12 +173,7 @@ fn each_container_is_the_program_with_a_configuration_that_it_takes() {
             let port = &container[probe]["httpGet"]["port"];
             assert!(container["ports"].as_array().unwrap().iter().any(|one| one["name"] == *port), "{name}: {probe}");
         }
-
-        let here = dir.path().display().to_string();
-        let path = dir.path().join("outrigger.yaml");
-        fs::write(&path, text.replace("/run/secrets", &here).replace("/var/lib/outrigger", &here)).unwrap();
-        let checked = Command::new(binary_path()).args(["check", "--config"]).arg(&path).output().unwrap();
-        assert!(checked.status.success(), "{name}: {}", String::from_utf8_lossy(&checked.stderr));
+        check_configuration(name, &text);
     }
     // The image runs as this user, who owns the data.
     let user =
@@ -86,6 +181,11 @@ fn each_container_is_the_program_with_a_configuration_that_it_takes() {
     assert!(file("Dockerfile").contains(&format!("--uid {user} ")), "{user}");
     assert_eq!(in_image("/etc/outrigger/outrigger.yaml"), "docker/outrigger.yaml");
     assert!(!repository().join("kubernetes/secrets").exists(), "a token belongs into no repository");
+}
+
+#[test]
+fn the_program_takes_the_configuration_of_the_debian_package() {
+    check_configuration("the package", &file("packaging/deb/outrigger.yaml"));
 }
 
 /// `an_api_server_accepts_the_manifests_and_their_pods` applies the component.
@@ -128,13 +228,14 @@ fn the_readme_creates_the_secret_that_it_uses_and_enlarges_the_volume_that_exist
 
 #[test]
 fn an_api_server_accepts_the_manifests_and_their_pods() {
-    if is_not_run(missing_api_server()) {
+    if is_not_run(missing_api_server().or(missing_helm())) {
         return;
     }
     let mut python = Command::new("/usr/bin/python3");
     python
         .arg(repository().join("tests/real-input/kubernetes/cluster.py"))
-        .arg(real_input_dir().join("kubernetes-server/bin"));
+        .arg(real_input_dir().join("kubernetes-server/bin"))
+        .arg(helm());
     let output = python.output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
@@ -144,7 +245,7 @@ fn agents_and_proxies_send_to_a_port_that_is_open_to_them() {
     let objects = manifests();
     let ports = one(&objects, &["Service"], "collector")["spec"]["ports"].as_array().unwrap();
     let rule = &one(&objects, &["NetworkPolicy"], "collector")["spec"]["ingress"][0];
-    assert_eq!(rule["from"], serde_json::json!([{ "namespaceSelector": {} }]));
+    assert_eq!(rule["from"], json!([{ "namespaceSelector": {} }]));
     let open = |name: &str| {
         assert!(rule["ports"].as_array().unwrap().iter().any(|port| port["port"] == name), "{name}");
         &ports.iter().find(|port| port["name"] == name).unwrap()["port"]

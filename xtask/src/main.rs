@@ -13,6 +13,7 @@ mod judging;
 mod not_run;
 mod page;
 mod ready;
+mod release;
 mod size;
 mod stage;
 mod test_command;
@@ -73,7 +74,7 @@ const COMMANDS: &[Command] = &[
     Command {
         name: "soak",
         arguments: "[TEST ...]",
-        summary: "the long forms of the crash proofs and of the properties; `soak neighbours`: who can hold up whom",
+        summary: "the long forms of the crash proofs and of the properties; `soak neighbours`: who can hold up whom; `soak bucket`: collectors on real object stores",
         run: benching::soak,
     },
     Command {
@@ -81,6 +82,12 @@ const COMMANDS: &[Command] = &[
         arguments: "TARGET [--seconds N]",
         summary: "lets libFuzzer look for input that breaks a decoder",
         run: fuzzing::run,
+    },
+    Command {
+        name: "release",
+        arguments: "[prove|manifests]",
+        summary: "makes the archives, packages, image and chart of a version; `release --help` says more",
+        run: release::run,
     },
 ];
 

@@ -13,7 +13,8 @@ use std::process::Command;
 use crate::failure::Failure;
 use crate::stage;
 
-const VARIABLE: &str = "OUTRIGGER_NOT_RUN";
+/// Names the file, in the environment of the tests.
+pub(crate) const VARIABLE: &str = "OUTRIGGER_NOT_RUN";
 
 /// The file that tests write to.
 pub(crate) struct NotRun {

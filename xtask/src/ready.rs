@@ -31,6 +31,7 @@ const PACKAGES: &[Package] = &[
     package("libc6-dev", Proof::Succeeds("sh", &["-c", "echo '#include <stdio.h>' | cc -E -"]), "the C parts"),
     package("ca-certificates", Proof::Succeeds("test", &["-d", "/etc/ssl/certs"]), "downloads over HTTPS"),
     package("curl", Proof::Program("curl"), "the commands of the README"),
+    package("git", Proof::Program("git"), "which files belong to a release"),
     package("procps", Proof::Program("ps"), "looking at processes that a test started"),
     package("python3", Proof::Succeeds(PYTHON, &["--version"]), "the Python service of the real-input tests"),
     package("python3-venv", Proof::Succeeds(PYTHON, &["-c", "import ensurepip, venv"]), "its packages"),
@@ -40,13 +41,14 @@ const PACKAGES: &[Package] = &[
     package("maven", Proof::Program("mvn"), "its packages"),
     package("chromium", Proof::Program("chromium"), "the page as people see it"),
     package("fonts-noto-cjk", Proof::Succeeds("test", &["-d", "/usr/share/fonts/opentype/noto"]), "Korean text in it"),
-    package("iproute2", Proof::Program("ip"), "a network of their own for the commands of the README"),
+    package("iproute2", Proof::Program("ip"), "private networks for the README's commands and for collectors"),
     package("prometheus", Proof::Program("promtool"), "scraping the metrics of the fleet"),
     package("prometheus-alertmanager", Proof::Program("prometheus-alertmanager"), "hearing of alerts"),
     package("docker-compose", Proof::Program("docker-compose"), "checking docker-compose.yml; nothing is run by it"),
     package("rabbitmq-server", Proof::Program("rabbitmq-server"), "the broker behind the queue-bridge"),
     package("redis-server", Proof::Program("redis-server"), "the server behind the cache-proxy"),
     package("ruby-sidekiq", Proof::Program("sidekiq"), "a job queue on the cache"),
+    package("libfaketime", Proof::Succeeds("sh", &["-c", "test -d /usr/lib/*/faketime"]), "a clock that jumps"),
     package("strace", Proof::Program("strace"), "system calls that fail"),
     package("xfsprogs", Proof::Program("mkfs.xfs"), "power cuts: a file system with snapshots of files"),
     package("e2fsprogs", Proof::Program("mkfs.ext4"), "power cuts: the file system that is cut"),
@@ -79,6 +81,7 @@ const SHOP: &str = "examples/shop/prepare.sh";
 pub(crate) fn run(_arguments: &[String]) -> Result<(), Failure> {
     ready_packages()?;
     ready_cargo_tools()?;
+    crate::release::ready()?;
     stage::run(&mut stage::program("sh", &[CACHE_CLIENTS]))?;
     stage::run(&mut stage::program("sh", &[QUEUE_CLIENTS]))?;
     stage::run(&mut stage::program("sh", &[MCP_CLIENTS]))?;

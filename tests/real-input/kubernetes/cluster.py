@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Applies the manifests of kubernetes/ to a real API server, and fails on any error or warning.
+"""Applies the manifests of kubernetes/ and the Helm chart to a real API server, and fails on any error or warning.
 
-    cluster.py BIN
+    cluster.py BIN HELM
 
 BIN holds etcd, kube-apiserver and kubectl. There is no kubelet, so no container runs.
 """
@@ -18,6 +18,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 MANIFESTS = Path(__file__).resolve().parents[3] / "kubernetes"
+CHART = MANIFESTS.parent / "packaging/chart"
 AGENTS = ["opentelemetry", "fluent-bit"]
 
 
@@ -151,6 +152,44 @@ def check_bucket(cluster, root):
     cluster.kubectl("diff", "--kustomize", root)
 
 
+def check_chart(cluster, program):
+    """Installs the chart and upgrades it with other values. Needs the manifests applied with the bucket."""
+    def helm(*arguments):
+        done = subprocess.run([program, f"--kubeconfig={cluster.folder}/admin.kubeconfig", *arguments], capture_output=True, text=True,
+                              env={"HOME": str(cluster.folder)})
+        assert done.returncode == 0, done.stdout + done.stderr
+
+    def kubectl(*arguments):
+        return cluster.kubectl("--namespace=charted", *arguments)
+
+    cluster.kubectl("create", "namespace", "charted")
+    cluster.kubectl("label", "namespace", "charted", "pod-security.kubernetes.io/enforce=restricted")
+    for account in ["default", "writer"]:
+        kubectl("create", "serviceaccount", account)
+    for secret in ["outrigger-bucket", "our-bucket"]:
+        kubectl("create", "secret", "generic", secret, "--from-literal=BUCKET_URL=s3://test")
+    release = ["outrigger", CHART, "--namespace=charted"]
+    same_storage = "--set=collector.storage.size=1Ti,collector.storage.className=fast,queue.storage.size=5Gi"
+    helm("install", *release, "--set=image.repository=registry.example/outrigger,bucket.enabled=true", same_storage)
+
+    # The patch in kubernetes/bucket gives the same pods as the chart. Only the names that kustomize has generated differ.
+    objects = list_objects(cluster, "statefulsets")
+    patched, charted = ({**objects["StatefulSet", name, "collector"]["spec"]["template"]["spec"], "volumes": None} for name in ["outrigger", "charted"])
+    assert patched == charted, (patched, charted)
+
+    for values, count in [("full.yaml", 3), ("least.yaml", 1)]:
+        helm("upgrade", *release, f"--values={Path(__file__).parent / values}", same_storage)
+        objects = list_objects(cluster, "statefulsets,deployments,configmaps,secrets")
+        workloads = [one for (_, namespace, _), one in objects.items() if namespace == "charted" and "spec" in one]
+        assert len(workloads) == count, list(objects)
+        for workload in workloads:
+            check_pod(cluster, workload, objects)
+    helm("uninstall", "outrigger", "--namespace=charted")
+    claims = json.loads(kubectl("get", "persistentvolumeclaims", "--output=json"))["items"]
+    assert [claim["metadata"]["name"] for claim in claims if "deletionTimestamp" not in claim["metadata"]] == ["cache-data", "queue-data"], claims
+
+
 if __name__ == "__main__":
     with running(Path(sys.argv[1]).resolve()) as started:
         check(started)
+        check_chart(started, Path(sys.argv[2]).resolve())

@@ -1,0 +1,62 @@
+# For a tag such as v0.1.0: tests, builds twice, proves, and makes a draft that a maintainer publishes. It pushes no image.
+# This file passes actionlint, and has not run on GitHub yet.
+name: release
+
+on:
+  push:
+    tags: ["v[0-9]+.[0-9]+.[0-9]+"]
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: rust:1.95-bookworm
+      # The proof mounts its roots.
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Prepare
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          grep --quiet --line-regexp --fixed-strings "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml || { echo "the tag is not the version in Cargo.toml"; exit 1; }
+          apt-get update
+          apt-get install --yes --no-install-recommends python3-venv debootstrap skopeo umoci qemu-user-static iproute2 procps
+      - run: cargo xtask release --twice --out target/packages/tagged
+      - name: Prove, with an upgrade to a build that calls itself newer
+        run: |
+          cargo xtask release --version 999.0.0 --out target/packages/newer
+          cargo xtask release prove --from target/packages/tagged --next target/packages/newer
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: target/packages/tagged
+          if-no-files-found: error
+
+  draft:
+    needs: [test, build]
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          name: release
+      - name: Make the draft
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          sha256sum --check SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --verify-tag --draft --title "Outrigger ${GITHUB_REF_NAME#v}" --notes "See CHANGELOG.md." ./*

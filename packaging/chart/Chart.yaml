@@ -1,0 +1,6 @@
+apiVersion: v2
+name: outrigger
+description: Logs, traces and metrics of a fleet of services, and one address for their cache and their messages
+type: application
+version: 0.1.0
+appVersion: "0.1.0"

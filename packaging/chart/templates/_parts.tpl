@@ -1,0 +1,95 @@
+{{/* What the three services share. `root` is the chart, `name` the service, and `own` its values. */}}
+
+{{- define "outrigger.labels" -}}
+{ app.kubernetes.io/name: {{ . }}, app.kubernetes.io/part-of: outrigger }
+{{- end }}
+
+{{- define "outrigger.image" -}}
+{{ required "set image.repository to where you have pushed the image" .Values.image.repository }}
+{{- if .Values.image.digest }}@{{ .Values.image.digest }}{{ else }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ end }}
+{{- end }}
+
+{{/* The configuration file. It keeps its comments unless something is merged into it. */}}
+{{- define "outrigger.config" -}}
+{{- $text := tpl (.root.Files.Get (printf "config/%s.yaml" .name)) .root }}
+{{- if .own.config }}{{ mergeOverwrite (fromYaml $text) (deepCopy .own.config) | toYaml }}{{ else }}{{ trim $text }}{{ end }}
+{{- end }}
+
+{{/* A pod's template, up to its containers. The checksum restarts the pod when its configuration changes. */}}
+{{- define "outrigger.pod" -}}
+metadata:
+  labels: {{ include "outrigger.labels" .name }}
+  annotations: {{ merge (dict "checksum/config" (include "outrigger.config" . | sha256sum)) (.own.podAnnotations | default dict) | toJson }}
+spec:
+  # The drain on SIGTERM has its own deadline, which is shorter.
+  terminationGracePeriodSeconds: 60
+  automountServiceAccountToken: false
+  {{- range $key, $value := pick .own "serviceAccountName" "nodeSelector" "tolerations" }}
+  {{ $key }}: {{ toJson $value }}
+  {{- end }}
+  {{- with .root.Values.image.pullSecrets }}
+  imagePullSecrets:
+    {{- range . }}
+    - name: {{ . }}
+    {{- end }}
+  {{- end }}
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 10001
+    fsGroup: 10001
+    seccompProfile: { type: RuntimeDefault }
+{{- end }}
+
+{{/* The end of a container: probes on the port named `port`, resources and mounts. */}}
+{{- define "outrigger.container" -}}
+readinessProbe:
+  httpGet: { path: /readyz, port: {{ .port }} }
+  periodSeconds: 5
+livenessProbe:
+  httpGet: { path: /healthz, port: {{ .port }} }
+  periodSeconds: 10
+  failureThreshold: 6
+{{- with .comment }}
+# {{ . }}
+{{- end }}
+resources:
+  {{- toYaml .own.resources | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+volumeMounts:
+  - { name: data, mountPath: /var/lib/outrigger }
+  - { name: config, mountPath: /etc/outrigger, readOnly: true }
+  - { name: tokens, mountPath: /run/secrets, readOnly: true }
+{{- end }}
+
+{{- define "outrigger.volumes" -}}
+- name: config
+  configMap: { name: outrigger-config }
+- name: tokens
+  secret: { secretName: {{ .Values.tokens.existingSecret }} }
+{{- end }}
+
+{{/* The spec of a claim for the values of `storage`. */}}
+{{- define "outrigger.storage" -}}
+accessModes: [ReadWriteOnce]
+{{- with .className }}
+storageClassName: {{ . }}
+{{- end }}
+resources:
+  requests: { storage: {{ .size }} }
+{{- end }}
+
+{{/* The claim of a Deployment, named `claim`. */}}
+{{- define "outrigger.claim" -}}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ .claim }}
+  labels: {{ include "outrigger.labels" .name }}
+  # `helm uninstall` keeps the data.
+  annotations: { helm.sh/resource-policy: keep }
+spec:
+  {{- include "outrigger.storage" .own.storage | nindent 2 }}
+{{- end }}

@@ -1,0 +1,74 @@
+{{- $service := dict "root" . "name" "collector" "own" .Values.collector "port" "web" }}
+{{- $_ := set $service "comment" "Outrigger takes half of the memory limit for requests, recent records and searches." }}
+{{- $bucket := .Values.bucket -}}
+# Telemetry in, searches out. One process owns the data; if one machine is not enough, several can share a bucket.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: collector
+  labels: {{ include "outrigger.labels" "collector" }}
+spec:
+  serviceName: collector
+  replicas: {{ ternary $bucket.collectors 1 $bucket.enabled }}
+  selector:
+    matchLabels: { app.kubernetes.io/name: collector }
+  template:
+    {{- include "outrigger.pod" $service | nindent 4 }}
+      {{- if $bucket.enabled }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app.kubernetes.io/name: collector }
+      {{- end }}
+      containers:
+        - name: collector
+          image: {{ include "outrigger.image" . }}
+          {{- if $bucket.enabled }}
+          args: [collector, --bucket, $(BUCKET_URL), --config, /etc/outrigger/collector.yaml]
+          env:
+            - { name: BUCKET_URL, valueFrom: { secretKeyRef: { name: {{ $bucket.existingSecret }}, key: BUCKET_URL } } }
+            {{- range .Values.collector.env }}
+            - {{ toJson . }}
+            {{- end }}
+          # The variables of AWS: key, region and endpoint.
+          envFrom:
+            - secretRef: { name: {{ $bucket.existingSecret }} }
+          {{- else }}
+          args: [collector, --config, /etc/outrigger/collector.yaml]
+          {{- with .Values.collector.env }}
+          env: {{ toJson . }}
+          {{- end }}
+          {{- end }}
+          ports:
+            - { name: otlp-grpc, containerPort: 4317 }
+            - { name: otlp-http, containerPort: 4318 }
+            - { name: web, containerPort: 7070 }
+          {{- include "outrigger.container" $service | nindent 10 }}
+      volumes:
+        {{- include "outrigger.volumes" . | nindent 8 }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        {{- include "outrigger.storage" .Values.collector.storage | nindent 8 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: collector
+  labels: {{ include "outrigger.labels" "collector" }}
+spec:
+  selector: { app.kubernetes.io/name: collector }
+  {{- if $bucket.enabled }}
+  # A session of the page is known to one collector only. A sender's retry also returns to the collector that can recognise it at once.
+  sessionAffinity: ClientIP
+  {{- end }}
+  ports:
+    # gRPC connections are long-lived: with more than one collector a client would stay with its first.
+    - { name: otlp-grpc, port: 4317, targetPort: otlp-grpc, appProtocol: grpc }
+    - { name: otlp-http, port: 4318, targetPort: otlp-http }
+    - { name: web, port: 7070, targetPort: web }

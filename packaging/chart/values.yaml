@@ -1,0 +1,54 @@
+# values.schema.json refuses unknown keys. Objects have fixed names, so install one release per namespace.
+
+image:
+  # Required: where you have pushed the image.
+  repository: ""
+  # The default is the chart's version. A digest (sha256:…) replaces the tag.
+  tag: ""
+  digest: ""
+  # Names of secrets for the registry.
+  pullSecrets: []
+
+tokens:
+  # A secret that you create. Its key `tokens.yaml` has the hashes that `outrigger token new` prints. Its key `token` has the token with
+  # which the cache-proxy and the queue-bridge report to the collector. All its keys are files in /run/secrets.
+  existingSecret: outrigger-tokens
+
+# Each service below also takes `env`, `podAnnotations`, `nodeSelector`, `tolerations` and `serviceAccountName`, as a pod does.
+# Its `config` is merged into the file of the same service in the chart's folder config/.
+collector:
+  resources:
+    requests: { cpu: "1", memory: 2Gi }
+    limits: { memory: 4Gi }
+  # Kubernetes refuses to change these later. `className` chooses a storage class other than the default.
+  storage: { size: 100Gi }
+  config: {}
+
+# Several collectors that share an S3 bucket.
+bucket:
+  enabled: false
+  collectors: 3
+  # A secret that you create, with BUCKET_URL and the variables of AWS.
+  existingSecret: outrigger-bucket
+
+cache:
+  enabled: true
+  # More than one needs a Redis or Valkey behind them: config.cache.backend.
+  replicas: 1
+  resources:
+    requests: { cpu: 500m, memory: 512Mi }
+    limits: { memory: 1Gi }
+  # A `size` gives it a volume, which config.cache.durable_databases needs.
+  storage: {}
+  config: {}
+
+queue:
+  enabled: true
+  resources:
+    requests: { cpu: 500m, memory: 512Mi }
+    limits: { memory: 1Gi }
+  storage: { size: 20Gi }
+  config: {}
+
+networkPolicy:
+  enabled: true

@@ -1,0 +1,21 @@
+# Values for the Helm chart that leave few of its defaults.
+image: { repository: registry.example/outrigger, tag: 1.2.3, pullSecrets: [registry] }
+tokens: { existingSecret: our-tokens }
+bucket: { enabled: true, collectors: 5, existingSecret: our-bucket }
+collector:
+  resources: { limits: { memory: 16Gi } }
+  storage: { size: 1Ti, className: fast }
+  config: { collector: { mask: { presets: [tokens, passwords] } } }
+  env: [{ name: AWS_REGION, value: ap-northeast-2 }]
+  podAnnotations: { sidecar.istio.io/inject: "false" }
+  nodeSelector: { disk: ssd }
+  tolerations: [{ key: telemetry, operator: Exists }]
+  serviceAccountName: writer
+cache:
+  storage: { size: 2Gi }
+  config: { cache: { durable_databases: [1] } }
+  env: [{ name: TZ, value: UTC }]
+queue:
+  storage: { size: 5Gi }
+  config: { queue: { webhooks: { allow_private: true } } }
+  env: [{ name: TZ, value: UTC }]

@@ -1,0 +1,180 @@
+//! `cargo xtask release`: makes every file that a version is published as, without Docker.
+//!
+//! Always true:
+//! - each architecture has one binary, and its archive, package and image hold the same bytes of it;
+//! - the files depend on the commit, on packaging/pins.txt and on the versions of tar, gzip and dpkg-deb. They do not
+//!   depend on the time, the user or the folder.
+//!
+//! Start at [`make`].
+
+mod architecture;
+mod archive;
+mod binary;
+mod chart;
+mod checkout;
+mod contents;
+mod deb;
+mod files;
+mod image;
+mod manifests;
+mod notices;
+mod pins;
+mod prove;
+mod request;
+mod sbom;
+mod tools;
+
+use std::path::{Path, PathBuf};
+
+use crate::failure::Failure;
+use crate::stage;
+use architecture::Architecture;
+use checkout::Checkout;
+use request::Request;
+use tools::Tools;
+
+/// The largest archive or package that a user has to download. A larger one fails the release.
+const DOWNLOAD_BYTES_MAX: u64 = 20_000_000;
+const CHECKSUMS: &str = "SHA256SUMS";
+
+/// What every artefact of one run is made from.
+struct Release<'a> {
+    checkout: &'a Checkout,
+    version: &'a str,
+    tools: &'a Tools,
+    /// A folder for intermediate files, empty at the start.
+    work: PathBuf,
+    out: PathBuf,
+}
+
+/// What the artefacts of one architecture share.
+struct Program {
+    architecture: &'static Architecture,
+    binary: PathBuf,
+    /// A folder with the README and all licences.
+    documents: PathBuf,
+}
+
+/// Makes a release, or runs one of the subcommands.
+pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
+    match arguments.split_first() {
+        Some((first, rest)) if first == "prove" => prove::run(rest),
+        Some((first, [])) if first == "manifests" => manifests::write(),
+        Some((first, [])) if first == "--help" => {
+            print!("{}", request::USAGE);
+            Ok(())
+        }
+        _ => release(&Request::parse(arguments)?),
+    }
+}
+
+/// Installs helm and actionlint for the tests. Without them, those tests report that they were not run.
+pub(crate) fn ready() -> Result<(), Failure> {
+    if let Err(failure) = Tools::new()?.checkers() {
+        println!("ready: the chart and the workflows will not be tested: {failure}");
+    }
+    Ok(())
+}
+
+fn release(request: &Request) -> Result<(), Failure> {
+    let checkout = Checkout::read(crate::repository())?;
+    if !request.allows_changes {
+        checkout.require_clean()?;
+    }
+    let tools = Tools::new()?;
+    let version = request.version.as_ref().unwrap_or(&checkout.version);
+    let out = request.out.clone().unwrap_or_else(|| default_out(version));
+    require_no_foreign_files(&out)?;
+    let first = Release { checkout: &checkout, version, tools: &tools, work: work_folder("first"), out };
+    let checksums = make(&first, request)?;
+    if request.is_twice {
+        let second = work_folder("second");
+        files::empty_folder(&second)?;
+        let copy = checkout.copy_to(&second)?;
+        let again = Release { checkout: &copy, work: second.join("work"), out: second.join("out"), ..first };
+        compare(&checksums, &make(&again, request)?, &again.out)?;
+    }
+    println!("\nrelease {version} is in {}", first.out.display());
+    for (checksum, name) in checksums.lines().filter_map(|line| line.split_once("  ")) {
+        println!("{:>10} {checksum} {name}", files::size(&first.out.join(name))?);
+    }
+    Ok(())
+}
+
+/// Makes all artefacts, and returns the text of their checksum file.
+fn make(release: &Release<'_>, request: &Request) -> Result<String, Failure> {
+    files::empty_folder(&release.work)?;
+    files::empty_folder(&release.out)?;
+    // Everything that can fail quickly comes before the long build.
+    chart::package(release)?;
+    for architecture in &request.architectures {
+        image::fetch_packages(release, architecture)?;
+    }
+    let mut programs = Vec::new();
+    for &architecture in &request.architectures {
+        let libraries = contents::list(release, architecture)?;
+        let documents = notices::documents(release, architecture, &libraries)?;
+        let given = request.binary_for(architecture);
+        let binary = given.map_or_else(|| binary::build(release, architecture), Ok)?;
+        binary::check(release, architecture, &binary, request.glibc)?;
+        let program = Program { architecture, binary, documents };
+        sbom::write(release, &program, &libraries)?;
+        programs.push(program);
+    }
+    let completions = binary::completions(release, &programs)?;
+    let mut downloads = Vec::new();
+    for program in &programs {
+        downloads.push(archive::make(release, program, &completions)?);
+        downloads.push(deb::make(release, program, &completions)?);
+    }
+    image::make(release, &programs)?;
+    let names = files::below(&release.out)?;
+    let checksums = files::output(stage::program("sha256sum", &[]).args(names).current_dir(&release.out))?;
+    files::write(&release.out.join(CHECKSUMS), &checksums)?;
+    downloads.iter().try_for_each(|download| require_small(download))?;
+    Ok(checksums)
+}
+
+/// The output folder is emptied, so it may hold only an earlier release.
+fn require_no_foreign_files(out: &Path) -> Result<(), Failure> {
+    let names = if out.exists() { files::below(out)? } else { Vec::new() };
+    match names.iter().find(|name| !is_artefact(name)) {
+        Some(name) => Err(Failure::Refused(format!("{} holds `{name}`; give --out an empty folder", out.display()))),
+        None => Ok(()),
+    }
+}
+
+fn is_artefact(name: &str) -> bool {
+    let has_ending = [".tar.gz", ".deb", ".tgz", ".oci.tar", ".cdx.json"].iter().any(|ending| name.ends_with(ending));
+    name == CHECKSUMS || (name.starts_with("outrigger") && has_ending && !name.contains('/'))
+}
+
+fn require_small(download: &Path) -> Result<(), Failure> {
+    let bytes = files::size(download)?;
+    if bytes > DOWNLOAD_BYTES_MAX {
+        let file = download.display();
+        return Err(Failure::Refused(format!("{file} has {bytes} bytes; a download may have {DOWNLOAD_BYTES_MAX}")));
+    }
+    Ok(())
+}
+
+fn compare(first: &str, second: &str, second_out: &Path) -> Result<(), Failure> {
+    if first == second {
+        println!("a second build in another folder gave the same bytes");
+        return Ok(());
+    }
+    let changed = first.lines().filter(|line| !second.contains(line)).filter_map(|line| line.split_once("  "));
+    let names: Vec<&str> = changed.map(|(_, name)| name).collect();
+    Err(Failure::Refused(format!("the second build, in {}, differs in {}", second_out.display(), names.join(", "))))
+}
+
+fn default_out(version: &str) -> PathBuf {
+    stage::target_folder().join("packages").join(version)
+}
+
+fn work_folder(name: &str) -> PathBuf {
+    stage::target_folder().join("packaging").join(name)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,106 @@
+//! Lists the outside code in the binary, for the licence notices and for the list of contents.
+//!
+//! That is the crates that are linked, without macros, build scripts and tests; the Lua that a build script compiles;
+//! and the packages that are bundled into the page.
+
+use std::path::PathBuf;
+
+use super::architecture::Architecture;
+use super::{Release, binary, files};
+use crate::failure::Failure;
+
+/// Cargo treats these as tools of the build, but their C code is linked. Each comes with the crate that builds it.
+const BUILT_IN: &[(&str, &str)] = &[("lua-src", "mlua-sys")];
+/// The page's bundler writes the licences of its packages here.
+pub(super) const PAGE_LICENCES: &str = "collector/ui/dist/licences.md";
+
+/// An outside package.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Package {
+    pub(super) name: String,
+    pub(super) version: String,
+    /// An SPDX expression.
+    pub(super) licence: String,
+}
+
+/// A crate from the registry.
+pub(super) struct Crate {
+    pub(super) package: Package,
+    /// The SHA-256 of its `.crate` file.
+    pub(super) checksum: String,
+    pub(super) folder: PathBuf,
+}
+
+/// All outside code of one binary.
+pub(super) struct Libraries {
+    pub(super) crates: Vec<Crate>,
+    pub(super) page: Vec<Package>,
+}
+
+/// Fetches the crates for an architecture and lists them.
+pub(super) fn list(release: &Release<'_>, architecture: &Architecture) -> Result<Libraries, Failure> {
+    let checkout = release.checkout;
+    let tree = |edges: &str| {
+        let mut cargo = binary::cargo(release, architecture)?;
+        cargo.args(["tree", "--locked", "--package", "outrigger", "--prefix", "none", "--format", "{p}|{l}"]);
+        Ok(parse_tree(&files::output(cargo.args(["--edges", edges, "--target", &architecture.rust_target()]))?))
+    };
+    files::output(binary::cargo(release, architecture)?.args(["fetch", "--locked"]))?;
+    let mut packages: Vec<Package> = tree("normal,no-proc-macro")?;
+    let mut built_in: Vec<Package> = tree("normal,build")?;
+    built_in.retain(|tool| {
+        BUILT_IN.iter().any(|(name, user)| tool.name == *name && packages.iter().any(|linked| linked.name == *user))
+    });
+    packages.extend(built_in);
+    packages.sort();
+
+    let lock = files::read(&checkout.folder.join("Cargo.lock"))?;
+    let sources = checkout.cargo_home.join("registry/src");
+    let registries = files::names(&sources)?;
+    let mut crates = Vec::new();
+    for package in packages {
+        let name = format!("{}-{}", package.name, package.version);
+        let folder = registries.iter().map(|registry| sources.join(registry).join(&name)).find(|path| path.is_dir());
+        let (Some(folder), Some(checksum)) = (folder, checksum(&lock, &package)) else {
+            return Err(Failure::Refused(format!("{name} is not from a registry, so its origin cannot be listed")));
+        };
+        if package.licence.is_empty() {
+            return Err(Failure::Refused(format!("{name} names no licence, so it cannot be shipped")));
+        }
+        crates.push(Crate { package, checksum, folder });
+    }
+    Ok(Libraries { crates, page: parse_page(&files::read(&checkout.folder.join(PAGE_LICENCES))?) })
+}
+
+/// Reads lines of `cargo tree --format '{p}|{l}'`, without repeats and without our own crates.
+pub(super) fn parse_tree(text: &str) -> Vec<Package> {
+    let lines = text.lines().filter_map(crate::cargo_output::outside_package);
+    let mut packages: Vec<Package> = lines.filter_map(|line| parse_crate(&line)).collect();
+    packages.sort();
+    packages.dedup();
+    packages
+}
+
+fn parse_crate(line: &str) -> Option<Package> {
+    let (package, licence) = line.trim_end_matches(" (*)").split_once('|')?;
+    let (name, version) = package.split_once(" v")?;
+    // Old crates separate alternatives by a slash.
+    let licence = licence.split('/').map(str::trim).collect::<Vec<_>>().join(" OR ");
+    Some(Package { name: name.to_string(), version: version.split(' ').next()?.to_string(), licence })
+}
+
+/// Reads the headings of the form `## NAME - VERSION (LICENCE)`.
+pub(super) fn parse_page(text: &str) -> Vec<Package> {
+    let heading = |line: &str| {
+        let (name, rest) = line.strip_prefix("## ")?.split_once(" - ")?;
+        let (version, licence) = rest.strip_suffix(')')?.split_once(" (")?;
+        Some(Package { name: name.to_string(), version: version.to_string(), licence: licence.to_string() })
+    };
+    text.lines().filter_map(heading).collect()
+}
+
+pub(super) fn checksum(lock: &str, package: &Package) -> Option<String> {
+    let start = format!("\nname = \"{}\"\nversion = \"{}\"\n", package.name, package.version);
+    let mut entry = lock.split_once(&start)?.1.lines().take_while(|line| !line.is_empty());
+    entry.find_map(|line| line.strip_prefix("checksum = \"")?.strip_suffix('"')).map(str::to_string)
+}

@@ -1,0 +1,52 @@
+//! `cargo xtask release prove`: fetches what the proof needs, and runs packaging/prove/prove.py for each architecture.
+
+use std::path::Path;
+
+use super::architecture::{ARCHITECTURES, Architecture};
+use super::tools::{self, Tools};
+use super::{checkout, files, request};
+use crate::failure::Failure;
+use crate::stage;
+
+const OLDEST_GLIBC_PLACE: &str = "oldest-glibc";
+
+pub(super) fn run(arguments: &[String]) -> Result<(), Failure> {
+    let mut from = super::default_out(&checkout::workspace_version(&crate::repository())?);
+    let (mut next, mut architectures, mut places) = (None, Vec::new(), Vec::new());
+    let mut arguments = arguments.iter();
+    while let Some(option) = arguments.next() {
+        let mut value = || arguments.next().ok_or_else(|| request::needs_value(option));
+        match option.as_str() {
+            "--from" => from = files::absolute(value()?)?,
+            "--next" => next = Some(files::absolute(value()?)?),
+            "--arch" => architectures.push(Architecture::named(value()?)?),
+            "--only" => places.push(value()?.as_str()),
+            _ => return Err(request::unknown(option)),
+        }
+    }
+    let released = architectures_in(&from)?;
+    let tools = Tools::new()?;
+    for architecture in if architectures.is_empty() { released } else { architectures } {
+        let mut python = stage::program("python3", &["-B", "packaging/prove/prove.py", "--arch", architecture.name]);
+        python.arg("--release").arg(&from).arg("--next").arg(next.as_ref().unwrap_or(&from));
+        python.arg("--work").arg(super::work_folder("prove"));
+        python.args(tools::debian_mirrors().iter().flat_map(|mirror| ["--mirror", mirror]));
+        python.args(places.iter().flat_map(|place| ["--only", place]));
+        if places.is_empty() || places.contains(&OLDEST_GLIBC_PLACE) {
+            python.arg("--oldest-glibc").arg(tools.oldest_glibc(architecture)?);
+        }
+        stage::run(&mut python)?;
+    }
+    Ok(())
+}
+
+fn architectures_in(release: &Path) -> Result<Vec<&'static Architecture>, Failure> {
+    let checksums = files::read(&release.join(super::CHECKSUMS)).unwrap_or_default();
+    let found: Vec<_> =
+        ARCHITECTURES.iter().filter(|one| checksums.contains(&format!("{}.tar.gz", one.name))).collect();
+    if found.is_empty() {
+        let folder = release.display();
+        return Err(Failure::Refused(format!("{folder} holds no release; run `cargo xtask release` or pass --from")));
+    }
+    Ok(found)
+}

@@ -1,0 +1,194 @@
+use std::fs::{self, File, OpenOptions};
+use std::io::Write;
+use std::os::unix::fs::PermissionsExt;
+use std::time::{Duration, SystemTime};
+
+use super::binary::Needs;
+use super::contents::{Crate, Package};
+use super::*;
+
+/// A folder that is removed at the end of the test.
+struct Scratch(PathBuf);
+
+impl Scratch {
+    fn with(name: &str, texts: &[(&str, &str)]) -> Scratch {
+        let folder = std::env::temp_dir().join(format!("xtask-release-{name}-{}", std::process::id()));
+        files::empty_folder(&folder).unwrap();
+        texts.iter().for_each(|(path, text)| files::write(&folder.join(path), text).unwrap());
+        Scratch(folder)
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        files::remove_folder(&self.0).unwrap();
+    }
+}
+
+fn file(path: &str) -> String {
+    files::read(&crate::repository().join(path)).unwrap()
+}
+
+fn package(name: &str, version: &str, licence: &str) -> Package {
+    Package { name: name.to_string(), version: version.to_string(), licence: licence.to_string() }
+}
+
+/// Returns helm or actionlint, or notes that the test is not run.
+fn checker(name: &str) -> Option<PathBuf> {
+    let folder = tools::checkers_folder();
+    if folder.join("prepared").is_file() {
+        return Some(folder.join("bin").join(name));
+    }
+    let test = std::thread::current().name().unwrap_or("a test").to_string();
+    let note = format!("{test}: this needs {name}; `cargo xtask ready` needs micromamba for it\n");
+    print!("not run: {note}");
+    if let Some(path) = std::env::var_os(crate::not_run::VARIABLE) {
+        OpenOptions::new().create(true).append(true).open(path).unwrap().write_all(note.as_bytes()).unwrap();
+    }
+    None
+}
+
+#[test]
+fn the_files_of_kubernetes_are_what_the_chart_renders() {
+    let Some(helm) = checker("helm") else { return };
+    for (path, text) in manifests::generate(&helm).unwrap() {
+        assert_eq!(file(&path), text, "{path} differs from the chart; run `cargo xtask release manifests`");
+    }
+}
+
+#[test]
+fn the_workflows_pass_actionlint() {
+    let Some(actionlint) = checker("actionlint") else { return };
+    let folder = crate::repository().join(".github/workflows");
+    // Its optional checkers are switched off, so that the result does not depend on what else is installed.
+    let mut command = files::program(&actionlint);
+    command.args(["-shellcheck=", "-pyflakes="]).args(files::names(&folder).unwrap()).current_dir(folder);
+    files::output(&mut command).unwrap();
+}
+
+#[test]
+fn the_chart_has_the_version_of_the_program() {
+    let version = checkout::workspace_version(&crate::repository()).unwrap();
+    assert!(file("packaging/chart/Chart.yaml").contains(&format!("\nversion: {version}\nappVersion: \"{version}\"\n")));
+}
+
+#[test]
+fn the_released_image_starts_like_that_of_the_dockerfile() {
+    let ports = image::PORTS.map(|port| port.to_string()).join(" ");
+    for line in [
+        format!("--uid {} ", image::USER_ID),
+        format!("\nENTRYPOINT [\"{}\"]\n", image::ENTRY_POINT),
+        format!("\nCMD {}\n", image::COMMAND),
+        format!("\nWORKDIR {0}\nVOLUME {0}\n", image::DATA_FOLDER),
+        format!("\nEXPOSE {ports}\n"),
+    ] {
+        assert!(file("Dockerfile").contains(&line), "{line}");
+    }
+}
+
+#[test]
+fn a_patch_has_the_changes_and_nothing_that_a_user_may_have_edited() {
+    let before = "kind: Pod\nmetadata:\n  name: a\n  labels: {}\nspec:\n  size: 1\n  list:\n    - name: x\n      args: [a]\n    - name: y\n      args: [b]\n";
+    let after = before.replace("[a]", "[b]\n      # Why.\n      env: []");
+    let patch = "kind: Pod\nmetadata:\n  name: a\nspec:\n  list:\n    - name: x\n      args: [b]\n      # Why.\n      env: []\n";
+    assert_eq!(manifests::patch(before, &after), patch);
+}
+
+#[test]
+fn an_archive_does_not_depend_on_times_modes_or_the_order_of_writing() {
+    let first = Scratch::with("first", &[("in/a/one", "1"), ("in/a/two", "2")]);
+    let second = Scratch::with("second", &[("in/a/two", "2"), ("in/a/one", "1")]);
+    let changed = File::open(second.0.join("in/a/one")).unwrap();
+    changed.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(5)).unwrap();
+    changed.set_permissions(fs::Permissions::from_mode(0o600)).unwrap();
+    let packed = |scratch: &Scratch| {
+        files::pack_compressed(&scratch.0.join("in"), "1000", &scratch.0.join("out")).unwrap();
+        files::sha256(&scratch.0.join("out")).unwrap()
+    };
+    assert_eq!(packed(&first), packed(&second));
+    files::write(&second.0.join("in/a/one"), "3").unwrap();
+    assert_ne!(packed(&first), packed(&second));
+}
+
+#[test]
+fn a_binary_that_needs_more_than_the_oldest_glibc_is_noticed() {
+    let lacking = |library: &str, version: &str| {
+        let text = format!(
+            " 0x01 (NEEDED) Shared library: [{library}]\n 0x01 (NEEDED) Shared library: [ld-linux-x86-64.so.2]\n\
+             0x0010: Name: GLIBC_2.3.4  Flags: none  Version: 2\n 0x0020: Name: GLIBC_{version}  Flags: none  Version: 3\n"
+        );
+        Needs::parse(&text).beyond_oldest()
+    };
+    assert!(lacking("libc.so.6", "2.17").is_empty() && lacking("libm.so.6", "2.9").is_empty());
+    assert_eq!(lacking("libgcc_s.so.1", "2.18"), ["glibc 2.18", "libgcc_s.so.1"]);
+    let ours = Needs::of(&std::env::current_exe().unwrap()).unwrap();
+    assert!(ours.glibc_version().starts_with("2.") && ours.libraries.contains(&"libc.so.6".to_string()), "{ours:?}");
+}
+
+#[test]
+fn the_contents_name_each_outside_package_once_with_its_checksum() {
+    let tree =
+        "outrigger v0.1.0 (/src/outrigger)|Apache-2.0\nb v1.0.0+c.2|MIT/Apache-2.0\na v2.0.0|MIT\na v2.0.0|MIT (*)\n";
+    let packages = contents::parse_tree(tree);
+    assert_eq!(packages, [package("a", "2.0.0", "MIT"), package("b", "1.0.0+c.2", "MIT OR Apache-2.0")]);
+    assert_eq!(sbom::purl("cargo", &packages[1]), "pkg:cargo/b@1.0.0%2Bc.2");
+    let lock = "\nname = \"a\"\nversion = \"2.0.0\"\n\n[[package]]\nname = \"b\"\nversion = \"1.0.0+c.2\"\nchecksum = \"ff\"\n";
+    let checksums: Vec<_> = packages.iter().map(|package| contents::checksum(lock, package)).collect();
+    assert_eq!(checksums, [None, Some("ff".to_string())]);
+    let page = contents::parse_page(&file(contents::PAGE_LICENCES));
+    assert!(page.iter().any(|package| sbom::purl("npm", package).starts_with("pkg:npm/%40codemirror/view@")));
+}
+
+#[test]
+fn notices_have_each_licence_text_once_and_the_authors_of_a_crate_without_one() {
+    let texts = [
+        ("a/LICENSE-MIT", "same words"),
+        ("a/c/library/COPYING", "words of the C library"),
+        ("a/tests/LICENSE", "not compiled"),
+        ("b/licence", "same words"),
+        ("c/Cargo.toml", "[package]\nauthors = [\n    \"Kim\",\n    \"Lee\",\n]\n"),
+    ];
+    let scratch = Scratch::with("notices", &texts);
+    let with = |licence: &str| {
+        let one = |name| Crate {
+            package: package(name, "1", licence),
+            checksum: String::new(),
+            folder: scratch.0.join(name),
+        };
+        notices::crate_notices(&["a", "b", "c"].map(one))
+    };
+    let notices = with("MIT").unwrap();
+    let counts = ["same words", "words of the C library", "not compiled", "Copyright Kim, Lee."];
+    assert_eq!(counts.map(|text| notices.matches(text).count()), [1, 1, 0, 1], "{notices}");
+    assert_eq!(with("Zlib").unwrap_err().to_string(), "c 1 has no text for its licence, Zlib");
+}
+
+#[test]
+fn a_release_takes_only_tracked_files_and_refuses_changes() {
+    let texts = [("Cargo.toml", "version = \"1.2.3\"\n"), (".gitignore", "token\n"), ("a/kept", ""), ("a/token", "")];
+    let scratch = Scratch::with("checkout", &texts);
+    let script =
+        "git init -q && git add . && git -c user.name=N -c user.email=n@example.org commit -q --no-gpg-sign -m m";
+    let mut shell = stage::program("sh", &["-c", script]);
+    files::output(shell.current_dir(&scratch.0).env("GIT_COMMITTER_DATE", "2026-01-02T03:04:05+09:00")).unwrap();
+    let checkout = Checkout::read(scratch.0.clone()).unwrap();
+    assert_eq!((checkout.version.as_str(), checkout.date.as_str()), ("1.2.3", "2026-01-01T18:04:05Z"));
+    checkout.require_clean().unwrap();
+    checkout.export("a/", &scratch.0.join("out")).unwrap();
+    assert_eq!(files::below(&scratch.0.join("out")).unwrap(), ["kept"]);
+    assert!(checkout.require_clean().unwrap_err().to_string().contains("--allow-dirty:\n?? out/"));
+}
+
+#[test]
+fn an_output_folder_with_other_files_is_not_emptied() {
+    let scratch = Scratch::with("out", &[("SHA256SUMS", ""), ("outrigger_0.1.0_amd64.deb", "")]);
+    require_no_foreign_files(&scratch.0).unwrap();
+    files::write(&scratch.0.join("outrigger.yaml"), "").unwrap();
+    assert!(require_no_foreign_files(&scratch.0).unwrap_err().to_string().contains("`outrigger.yaml`"));
+}
+
+#[test]
+fn a_second_build_that_differs_names_the_files() {
+    let failure = compare("aa  one\nbb  two\n", "aa  one\ncc  two\n", Path::new("second")).unwrap_err();
+    assert_eq!(failure.to_string(), "the second build, in second, differs in two");
+}
