@@ -79,8 +79,18 @@ const SHOP: &str = "examples/shop/prepare.sh";
 
 /// Installs or names what is missing.
 pub(crate) fn run(_arguments: &[String]) -> Result<(), Failure> {
+    install_tools()?;
+    download()
+}
+
+/// Installs or names the programs that are missing. A build needs these, and nothing of [`download`].
+pub(crate) fn install_tools() -> Result<(), Failure> {
     ready_packages()?;
-    ready_cargo_tools()?;
+    ready_cargo_tools()
+}
+
+/// Fetches the clients, senders and checkers that the tests run.
+pub(crate) fn download() -> Result<(), Failure> {
     crate::release::ready()?;
     stage::run(&mut stage::program("sh", &[CACHE_CLIENTS]))?;
     stage::run(&mut stage::program("sh", &[QUEUE_CLIENTS]))?;

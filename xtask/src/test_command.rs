@@ -24,6 +24,12 @@ use crate::{page, ready, stage, tidy};
 /// another, so that what fails fails again, and for the change that caused it; the soak draws new cases.
 const RANDOM_SEED: &str = "PROPTEST_RNG_SEED";
 
+/// Names a program that cargo starts instead of the compiler. A wrapper of the caller's, such as a cache, is kept.
+const COMPILER_WRAPPER: &str = "RUSTC_WRAPPER";
+
+/// How many tests run at once. End-to-end tests often wait, so the default here is one more than there are cores.
+const TEST_THREADS: &str = "RUST_TEST_THREADS";
+
 /// One part of the test command.
 struct Stage {
     name: &'static str,
@@ -32,10 +38,10 @@ struct Stage {
 
 /// All parts, cheap ones first unless they need the build.
 const STAGES: &[Stage] = &[
-    Stage { name: "ready", run: |_| ready::run(&[]) },
+    Stage { name: "ready", run: |_| ready::install_tools() },
     Stage { name: "format", run: |_| stage::run(&mut stage::cargo(&["fmt", "--all", "--check"])) },
     Stage { name: "tidy", run: |_| tidy::run(&[]) },
-    Stage { name: "build", run: |_| build_all() },
+    Stage { name: "build, downloads", run: |_| build_and_download() },
     Stage { name: "page", run: |_| page::check() },
     Stage { name: "tests", run: tests },
     Stage { name: "lints", run: |_| lints() },
@@ -106,9 +112,23 @@ fn summary(outcomes: &[Outcome], tally: &Tally, took: Duration) -> Summary {
     Summary { text, failed }
 }
 
+/// Downloads mostly wait for the network, so they run beside the build.
+fn build_and_download() -> Result<(), Failure> {
+    std::thread::scope(|scope| {
+        let downloads = scope.spawn(ready::download);
+        let built = build_all();
+        let downloaded = downloads.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        built.and(downloaded)
+    })
+}
+
 /// Builds the binary and every test program. `--tests` is what makes cargo count the features that tests add.
 pub(crate) fn build_all() -> Result<(), Failure> {
-    stage::run(&mut stage::cargo(&["build", "--release", "--locked", "--workspace", "--bins", "--tests"]))
+    let mut command = stage::cargo(&["build", "--release", "--locked", "--workspace", "--bins", "--tests"]);
+    if std::env::var_os(COMPILER_WRAPPER).is_none() {
+        command.env(COMPILER_WRAPPER, crate::repository().join("xtask/compile-test-program.sh"));
+    }
+    stage::run(&mut command)
 }
 
 fn tests(tally: &mut Tally) -> Result<(), Failure> {
@@ -118,6 +138,10 @@ fn tests(tally: &mut Tally) -> Result<(), Failure> {
     command.env("OUTRIGGER_BIN", binary);
     if std::env::var_os(RANDOM_SEED).is_none() {
         command.env(RANDOM_SEED, "1");
+    }
+    if std::env::var_os(TEST_THREADS).is_none() {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        command.env(TEST_THREADS, (cores + 1).to_string());
     }
     let ran = stage::run_reading(not_run.tell(&mut command), &mut |line| {
         println!("{line}");
