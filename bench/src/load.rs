@@ -84,6 +84,11 @@ impl OverHttp {
     pub fn to(address: SocketAddr, path: &'static str) -> io::Result<OverHttp> {
         Ok(OverHttp { connection: HttpConnection::connect(address, NETWORK_DEADLINE)?, path })
     }
+
+    /// Like [`Target::send`], but repeats a request that is refused for now.
+    pub fn send_until_taken(&mut self, body: &Bytes) -> io::Result<()> {
+        crate::day::send(&mut self.connection, self.path, body).map(drop)
+    }
 }
 
 impl Target for OverHttp {

@@ -21,6 +21,8 @@ mod live;
 mod questions;
 mod settings;
 
+pub(crate) use asking::Asker;
+pub(crate) use known::{NEWEST, Needle, needles};
 pub use settings::{Before, Compared, LogsSettings};
 
 use crate::day::{Day, DayRun, PATIENCE, SPAN, mib, now, range_of, yesterday};
@@ -28,9 +30,9 @@ use crate::figures::millis;
 use crate::fleet::{Fleet, FleetSettings};
 use crate::process::{peak_memory_kib_of, read_bytes_of, syncs_of};
 use crate::report::scratch_dir;
-use asking::{Asker, Asking, FIGURES};
+use asking::{Asking, FIGURES};
 use basics::Timestamp;
-use known::{Known, needles};
+use known::Known;
 use model::Signal;
 use questions::Questions;
 use std::io;

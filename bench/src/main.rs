@@ -20,6 +20,13 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let result = match arguments.as_slice() {
         [name] if name == "ack" => bench::ack::run(),
+        [name, rest @ ..] if name == "bucket" => match bench::bucket::BucketSettings::parse(rest) {
+            Ok(settings) => bench::bucket::run(&settings),
+            Err(mistake) => {
+                eprintln!("{mistake}");
+                return ExitCode::from(EXIT_USAGE);
+            }
+        },
         [name] if name == "cache" => bench::cache::run(),
         [name, rest @ ..] if name == "fleet" => match bench::first_page::FleetPageSettings::parse(rest) {
             Ok(settings) => bench::first_page::run(&settings),
@@ -91,7 +98,7 @@ fn main() -> ExitCode {
         },
         other => {
             eprintln!(
-                "no measurement is called {:?}; there are: ack, cache, fleet, footprint, lines, logs, metrics, metrics-out, queue, rules, spans, stdout, store, ui, versus, wal",
+                "no measurement is called {:?}; there are: ack, bucket, cache, fleet, footprint, lines, logs, metrics, metrics-out, queue, rules, spans, stdout, store, ui, versus, wal",
                 other.join(" ")
             );
             return ExitCode::from(EXIT_USAGE);

@@ -59,11 +59,14 @@ pub fn syncs_of(process: &OutriggerProcess, signal: Signal) -> io::Result<u64> {
 
 /// Records of all tenants that are not yet in parts.
 pub fn head_records_of(process: &OutriggerProcess, signal: Signal) -> io::Result<u64> {
-    let name = format!("outrigger_head_records{{signal=\"{}\"}} ", signal.name());
+    metric_of(process, &format!("outrigger_head_records{{signal=\"{}\"}}", signal.name()))
+}
+
+/// The value of one of its own series, which is named with its labels as `/metrics` writes them.
+pub fn metric_of(process: &OutriggerProcess, series: &str) -> io::Result<u64> {
     let page = http_client::get(process.web, "/metrics", NETWORK_DEADLINE)?.text();
-    let value = page.lines().find_map(|line| line.strip_prefix(&name));
-    let value = value.and_then(|value| value.trim().parse().ok());
-    value.ok_or_else(|| io::Error::other("the metrics do not say how many records are in memory"))
+    let value = page.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.trim().parse().ok());
+    value.ok_or_else(|| io::Error::other(format!("the metrics have no whole number for {series}")))
 }
 
 /// The files below a directory with their lengths.

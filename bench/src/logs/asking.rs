@@ -156,25 +156,25 @@ fn counts_by_minute(page: &Value, start: Timestamp, minutes: usize) -> io::Resul
 }
 
 /// A connection that questions about one range are asked over.
-pub(super) struct Asker {
+pub(crate) struct Asker {
     asked: Asked,
     range: TimeRange,
 }
 
 impl Asker {
-    pub(super) fn connect(web: SocketAddr, range: TimeRange) -> io::Result<Asker> {
+    pub(crate) fn connect(web: SocketAddr, range: TimeRange) -> io::Result<Asker> {
         Ok(Asker { asked: Asked::connect(web)?, range })
     }
 
     /// Asks for a rare id, and fails when not exactly its records are found.
-    pub(super) fn needle(&mut self, needle: &Needle) -> io::Result<Duration> {
+    pub(crate) fn needle(&mut self, needle: &Needle) -> io::Result<Duration> {
         let (delay, times) = self.search(&needle.query, NEWEST)?;
         same(&needle.query, &times, &needle.times)?;
         Ok(delay)
     }
 
     /// Searches, and gives the times of what was found.
-    pub(super) fn search(&mut self, query: &str, limit: usize) -> io::Result<(Duration, Vec<i64>)> {
+    pub(crate) fn search(&mut self, query: &str, limit: usize) -> io::Result<(Duration, Vec<i64>)> {
         let (delay, page) = self.ask("search", self.range, query, &format!("limit={limit}"))?;
         let mut times = Vec::new();
         for record in page["records"].as_array().into_iter().flatten() {

@@ -19,7 +19,7 @@ use std::thread;
 /// Minutes of a day.
 const MINUTES: usize = 1_440;
 /// How many of the newest records with a word are requested.
-pub(super) const NEWEST: usize = 100;
+pub(crate) const NEWEST: usize = 100;
 /// Room for the states of 50 patterns at once.
 const STATES_BYTES: usize = 256 << 20;
 /// Nanoseconds of a minute.
@@ -61,11 +61,11 @@ pub(super) struct KnownWord {
 
 /// A rare id.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Needle {
+pub(crate) struct Needle {
     /// As it is asked for.
-    pub(super) query: String,
+    pub(crate) query: String,
     /// The times of its records, newest first, in nanoseconds since 1970.
-    pub(super) times: Vec<i64>,
+    pub(crate) times: Vec<i64>,
 }
 
 struct Patterns {
@@ -199,7 +199,7 @@ fn on_all_cores<T: Send>(
 }
 
 /// Rare ids from all over the fleet: trace ids and, in turns with them, UUIDs in bodies.
-pub(super) fn needles(fleet: &Fleet, count: usize) -> Vec<Needle> {
+pub(crate) fn needles(fleet: &Fleet, count: usize) -> Vec<Needle> {
     let uuid = Regex::new("[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-a[0-9a-f]{3}-[0-9a-f]{12}").expect("a fixed pattern");
     let step = fleet.requests() / count as u64;
     (0..count as u64)
