@@ -19,7 +19,7 @@ use crate::error::BucketError;
 use crate::key::Key;
 use crate::limits::{
     AWAY_RETRY_INTERVAL, BLOCK_BYTES, BLOCK_WAIT_MAX, DISK_FREE_BYTES_MIN, FETCHES_AT_ONCE, MEMORY_BYTES_MAX,
-    PENDING_BLOCKS_MAX, PREFETCHES_AT_ONCE, SMALL_FILE_BYTES_MAX, TAIL_BYTES,
+    PENDING_BLOCKS_MAX, PREFETCHES_AT_ONCE, READ_AHEAD_BLOCKS_MAX, SMALL_FILE_BYTES_MAX, TAIL_SHARE,
 };
 use basics::{Disk, DiskFile, OpenMode, carry_on, error_chain};
 use blocks::{BlockId, Blocks, OnDisk};
@@ -138,7 +138,12 @@ impl FileCache {
     /// Drops the copy of an object, because it is damaged or no longer needed. The next reader fetches it again.
     pub fn forget(&self, key: &Key, bytes: u64) {
         let object = self.0.object(key, bytes);
-        (0..object.blocks()).for_each(|number| self.0.drop_block(object.block(number)));
+        // The length is from the bucket, and may be absurd.
+        let state = self.0.state();
+        let cached: Vec<BlockId> =
+            state.on_disk.of_object(object.id).chain(state.in_memory.of_object(object.id)).collect();
+        drop(state);
+        cached.into_iter().for_each(|id| self.0.drop_block(id));
     }
 
     /// The counters since the start.
@@ -163,6 +168,11 @@ impl Object {
         BlockId { object: self.id, number }
     }
 
+    /// The first block of the end, where a data file has its footer.
+    fn first_of_tail(&self) -> u64 {
+        (self.bytes - (self.bytes / TAIL_SHARE).min(READ_AHEAD_BLOCKS_MAX * BLOCK_BYTES)) / BLOCK_BYTES
+    }
+
     fn range_of(&self, number: u64) -> Range<u64> {
         number * BLOCK_BYTES..self.bytes.min((number + 1).saturating_mul(BLOCK_BYTES))
     }
@@ -184,7 +194,7 @@ impl Cache {
         let room = if self.state().is_disk_failing { 0 } else { self.bytes_max }.max(MEMORY_BYTES_MAX);
         // A file that fills much of the cache would evict its own start, and be fetched again at every opening.
         let is_whole = object.bytes <= SMALL_FILE_BYTES_MAX || (fetch == Fetch::Whole && object.bytes <= room / 4);
-        let first = if is_whole { 0 } else { (object.bytes - TAIL_BYTES) / BLOCK_BYTES };
+        let first = if is_whole { 0 } else { object.first_of_tail() };
         self.read_ahead(object, (first..object.blocks()).rev());
     }
 

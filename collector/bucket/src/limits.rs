@@ -50,8 +50,9 @@ pub(crate) const DELETES_AT_ONCE: usize = 16;
 pub const BLOCK_BYTES: u64 = MIB;
 /// A file up to this size is fetched whole at its first use.
 pub(crate) const SMALL_FILE_BYTES_MAX: u64 = 4 * BLOCK_BYTES;
-/// This much of the end of a larger file is fetched at its first use: its footer and its newest rows.
-pub(crate) const TAIL_BYTES: u64 = BLOCK_BYTES;
+/// This share of the end of a larger file is fetched at its first use: its footer, which is about a hundredth of it.
+/// A longer footer takes one more call.
+pub(crate) const TAIL_SHARE: u64 = 64;
 /// The most blocks that are read ahead on each side of a missing one.
 pub(crate) const READ_AHEAD_BLOCKS_MAX: u64 = 8;
 /// Blocks in flight that a reader waits for. Further ones wait.

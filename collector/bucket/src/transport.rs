@@ -81,15 +81,18 @@ impl HttpService for Transport {
         let (begun, mut bytes) = (Instant::now(), Vec::new());
         let announced =
             head.headers.get(http::header::CONTENT_LENGTH).and_then(|text| text.to_str().ok()?.parse().ok());
-        bytes.reserve_exact(usize::try_from(announced.unwrap_or(0).min(bytes_max).min(ANSWER_BYTES_MAX)).unwrap_or(0));
+        // Followers read ahead with a low ceiling, so this is common, and the body is not worth its transfer.
+        if announced.is_some_and(|announced: u64| announced > bytes_max) {
+            return Err(too_large(bytes_max));
+        }
+        bytes.reserve_exact(usize::try_from(announced.unwrap_or(0).min(ANSWER_BYTES_MAX)).unwrap_or(0));
         loop {
             let end = (Instant::now() + silence_max).min(begun + silence_max + transfer_time(bytes.len() as u64));
             let Some(frame) = timeout_at(end, body.frame()).await.map_err(|_| timed_out(silence_max))? else { break };
             let frame = frame.map_err(|error| HttpError::new(HttpErrorKind::Interrupted, error))?;
             let data = frame.into_data().unwrap_or_default();
             if (bytes.len() + data.len()) as u64 > bytes_max {
-                let error = BucketError::TooLarge { url: String::new(), limit: bytes_max, unit: "bytes" };
-                return Err(HttpError::new(HttpErrorKind::Decode, error));
+                return Err(too_large(bytes_max));
             }
             bytes.extend_from_slice(&data);
         }
@@ -103,6 +106,10 @@ impl HttpService for Transport {
 
 fn transfer_time(bytes: u64) -> Duration {
     Duration::from_secs(bytes / BYTES_PER_SECOND_MIN)
+}
+
+fn too_large(limit: u64) -> HttpError {
+    HttpError::new(HttpErrorKind::Decode, BucketError::TooLarge { url: String::new(), limit, unit: "bytes" })
 }
 
 fn timed_out(after: Duration) -> HttpError {

@@ -1,12 +1,12 @@
 //! The cached blocks, in the order of their last use.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 /// A file takes a whole number of these on the disk.
 const PAGE_BYTES: u64 = 4096;
 
 /// A block of an object.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct BlockId {
     /// A hash of the object's URL and length.
     pub(super) object: u128,
@@ -23,7 +23,7 @@ pub(super) struct OnDisk {
 
 /// Blocks with their total size.
 pub(super) struct Blocks<T> {
-    entries: HashMap<BlockId, Entry<T>>,
+    entries: BTreeMap<BlockId, Entry<T>>,
     by_use: BTreeMap<u64, BlockId>,
     uses: u64,
     bytes: u64,
@@ -52,7 +52,7 @@ impl BlockId {
 
 impl<T> Default for Blocks<T> {
     fn default() -> Blocks<T> {
-        Blocks { entries: HashMap::new(), by_use: BTreeMap::new(), uses: 0, bytes: 0 }
+        Blocks { entries: BTreeMap::new(), by_use: BTreeMap::new(), uses: 0, bytes: 0 }
     }
 }
 
@@ -63,6 +63,10 @@ impl<T: Clone> Blocks<T> {
 
     pub(super) fn contains(&self, id: BlockId) -> bool {
         self.entries.contains_key(&id)
+    }
+
+    pub(super) fn of_object(&self, object: u128) -> impl Iterator<Item = BlockId> {
+        self.entries.range(BlockId { object, number: 0 }..=BlockId { object, number: u64::MAX }).map(|(id, _)| *id)
     }
 
     /// Returns a block, and makes it the last to be evicted.

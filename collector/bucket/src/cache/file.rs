@@ -10,7 +10,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 pub(super) struct CachedFile {
     cache: Arc<Cache>,
     object: Object,
-    /// The block of the last read, which the next one is likely to need. It stays readable when it is evicted.
+    /// The block of the last read, which the next one is likely to need. It stays readable when it is evicted. A block
+    /// in memory is not kept: a query may have a thousand files open, and no budget would count them.
     last: Mutex<Option<(u64, Block)>>,
     misses: AtomicU64,
 }
@@ -32,13 +33,17 @@ impl CachedFile {
             block = find()?;
             copy(&block, buffer, offset % BLOCK_BYTES).map_err(io::Error::other)?;
         }
-        *last() = Some((number, block));
+        *last() = matches!(block, Block::File(_)).then_some((number, block));
         Ok(())
     }
 
     /// Searches read from the end and merges from the start, so both sides are fetched. Each miss doubles their width:
     /// a lookup costs three blocks, and a scan soon has many in flight.
     fn read_ahead(&self, first: u64, last: u64) {
+        // Every query reads the footer, also one that the index then keeps away from all rows.
+        if first >= self.object.first_of_tail() {
+            return;
+        }
         let misses = self.misses.fetch_add(1, Ordering::Relaxed);
         let width = (1 << misses.min(8)).min(READ_AHEAD_BLOCKS_MAX);
         let end = (last + width).min(first + READ_AHEAD_BLOCKS_MAX).min(self.object.blocks() - 1);

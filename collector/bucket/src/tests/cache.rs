@@ -81,6 +81,15 @@ fn an_index_is_fetched_at_once_and_of_a_data_file_only_what_is_near_the_reads() 
 }
 
 #[test]
+fn reading_a_footer_fetches_no_rows_before_it() {
+    let fixture = Fixture::new(12 * BLOCK_BYTES + BLOCK_BYTES / 2, 64 * MIB);
+    fixture.store.lie(Lie::Delay(Duration::from_millis(50)));
+    fixture.read(&*fixture.open("a", Fetch::Ranges), fixture.bytes.len() - 100_000, 100_000).unwrap();
+    fixture.wait_for_disk(BLOCK_BYTES / 2);
+    assert_eq!(fixture.fetches(), 1);
+}
+
+#[test]
 fn the_cache_survives_a_restart_and_serves_no_torn_or_damaged_block() {
     let mut fixture = Fixture::new(4 * BLOCK_BYTES, 64 * MIB);
     fixture.read_all("a").unwrap();
@@ -149,4 +158,23 @@ fn a_missing_or_short_object_does_not_look_like_a_damaged_file() {
         let error = fixture.read_all(name).unwrap_err();
         assert!(error.kind() == io::ErrorKind::Other && error.to_string().contains("not in the bucket"), "{error}");
     }
+}
+
+#[test]
+fn an_open_file_keeps_no_block_in_memory() {
+    let fixture = Fixture::new(100, 0);
+    let file = fixture.open("a", Fetch::Ranges);
+    fixture.read(&*file, 0, 10).unwrap();
+    fixture.cache.forget(&key("a"), 100);
+    fixture.read(&*file, 10, 10).unwrap();
+    assert_eq!(fixture.fetches(), 2);
+}
+
+#[test]
+fn an_absurd_length_fails_its_reads_and_is_forgotten_at_once() {
+    let fixture = Fixture::new(100, MIB);
+    let file = fixture.cache.file(&key("a"), u64::MAX, Fetch::Whole).unwrap();
+    assert_eq!(file.read_exact_at(&mut [0; 8], u64::MAX - 8).unwrap_err().kind(), io::ErrorKind::Other);
+    fixture.cache.forget(&key("a"), u64::MAX);
+    assert!(fixture.fetches() < 10, "{} requests", fixture.fetches());
 }

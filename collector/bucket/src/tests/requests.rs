@@ -170,6 +170,9 @@ fn an_object_above_its_ceiling_or_below_its_range_is_an_error() {
     for (name, range) in [("x", 50..101), ("x", 100..101), ("y", 0..1)] {
         assert_eq!(bucket.wait(bucket.get_range(&key(name), range)).unwrap_err().class(), ErrorClass::NotFound);
     }
+    // The announced length is enough, without the body.
+    store.lie(Lie::HalfBody);
+    assert_eq!(bucket.wait(bucket.get(&key("x"), 99)).unwrap_err().class(), ErrorClass::TooLarge);
 }
 
 #[test]
