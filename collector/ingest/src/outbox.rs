@@ -34,8 +34,8 @@ pub struct Outbox {
 pub struct OutboxEntries {
     /// The positions that were read. Those of repeated requests and of lost entries have no entry.
     pub positions: Range<u64>,
-    /// The position, kind and body of each entry.
-    pub entries: Vec<(u64, u8, Bytes)>,
+    /// The entries, each with its position.
+    pub entries: Vec<(u64, NewEntry)>,
 }
 
 /// Called with true when an entry is in the bucket, and with false when the wait for that has ended.
@@ -139,7 +139,7 @@ impl Outbox {
             None => self.read_log(&ready, bytes_max)?,
         };
         let repeats = self.log.retries.repeats_within(&read.positions);
-        read.entries.retain(|(position, ..)| repeats.binary_search(position).is_err());
+        read.entries.retain(|(position, _)| repeats.binary_search(position).is_err());
         Ok(read)
     }
 
@@ -150,7 +150,7 @@ impl Outbox {
             match reader.next() {
                 Ok(Some(entry)) if entry.position.0 < ready.end => {
                     (next, bytes) = (entry.position.0 + 1, bytes + entry.body.len() as u64 + ENTRY_OVERHEAD_BYTES);
-                    entries.push((entry.position.0, entry.kind, entry.body.into()));
+                    entries.push((entry.position.0, NewEntry { kind: entry.kind, slices: vec![entry.body.into()] }));
                 }
                 Ok(Some(_) | None) => next = ready.end,
                 // The log counts them as lost.
@@ -255,8 +255,7 @@ impl OutboxState {
             taken.push((wanted, entry.clone()));
         }
         let positions = ready.start..ready.start + taken.len() as u64;
-        let entries = taken.into_iter().map(|(position, entry)| (position, entry.kind, entry.slices.concat().into()));
-        (ready.is_empty() || !positions.is_empty()).then(|| OutboxEntries { positions, entries: entries.collect() })
+        (ready.is_empty() || !positions.is_empty()).then_some(OutboxEntries { positions, entries: taken })
     }
 
     fn lock(&self) -> MutexGuard<'_, Queues> {

@@ -18,6 +18,7 @@ use parts::manifest::ManifestState;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
+use wal::NewEntry;
 
 const LOG_MAGIC: [u8; 8] = *b"ORBUCLOG";
 const STATE_MAGIC: [u8; 8] = *b"ORBUCSTA";
@@ -132,8 +133,14 @@ pub struct SideFile {
 impl LogObject {
     /// Encodes the object.
     pub fn encode(&self) -> Bytes {
-        let entry_bytes: usize = self.entries.iter().map(|entry| ENTRY_HEADER_BYTES + entry.body.len()).sum();
-        let mut out = Vec::with_capacity(128 + entry_bytes + self.samples.len());
+        let whole =
+            |entry: &LogEntry| (entry.position, NewEntry { kind: entry.kind, slices: vec![entry.body.clone()] });
+        self.encode_with(&self.entries.iter().map(whole).collect::<Vec<_>>())
+    }
+
+    /// Encodes the object with these entries and their positions in place of its own. Their slices need not be joined first.
+    pub(crate) fn encode_with(&self, entries: &[(u64, NewEntry)]) -> Bytes {
+        let mut out = Vec::new();
         out.extend(self.run.to_le_bytes());
         out.extend(self.collector.0.to_le_bytes());
         out.extend(self.written_at.0.to_le_bytes());
@@ -141,15 +148,20 @@ impl LogObject {
         for number in [self.state.number, self.state.run, self.positions.start, self.positions.end, self.samples_base] {
             out.extend(number.to_le_bytes());
         }
-        put_count(&mut out, self.entries.len());
-        for entry in &self.entries {
-            out.extend(entry.position.to_le_bytes());
-            out.push(entry.kind);
-            put_count(&mut out, entry.body.len());
-            out.extend_from_slice(&entry.body);
+        put_count(&mut out, entries.len());
+        let mut headers = Vec::with_capacity(ENTRY_HEADER_BYTES * entries.len());
+        for (position, NewEntry { kind, slices }) in entries {
+            headers.extend(position.to_le_bytes());
+            headers.push(*kind);
+            put_count(&mut headers, slices.iter().map(Bytes::len).sum());
         }
-        out.extend_from_slice(&self.samples);
-        frame::wrap(LOG_MAGIC, &out)
+        let mut pieces = vec![&out[..]];
+        for (header, (_, entry)) in headers.chunks(ENTRY_HEADER_BYTES).zip(entries) {
+            pieces.push(header);
+            pieces.extend(entry.slices.iter().map(|slice| &slice[..]));
+        }
+        pieces.push(&self.samples);
+        frame::wrap_pieces(LOG_MAGIC, &pieces)
     }
 
     /// Decodes an object. Its entries and samples share one buffer of [`plain_bytes`].

@@ -11,6 +11,8 @@ pub const NAME_BYTES_MAX: usize = 63;
 pub const SIDE_PATH_BYTES_MAX: usize = 128;
 /// Level 1 takes twice the processor time, and log objects are deleted within hours.
 pub(crate) const ZSTD_LEVEL: i32 = -3;
+/// At most this much is compressed at a time. It is the window of that level, so more would hardly compress better.
+pub(crate) const ZSTD_FRAME_BYTES: usize = 512 << 10;
 
 /// A running collector creates a log object at least this often.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);

@@ -1,9 +1,10 @@
 //! The frame around every log object and state: magic, version, length, checksum and compression.
 
 use super::{FormatError, damaged};
-use crate::limits::{OBJECT_BYTES_MAX, ZSTD_LEVEL};
+use crate::limits::{OBJECT_BYTES_MAX, ZSTD_FRAME_BYTES, ZSTD_LEVEL};
 use basics::ByteReader;
 use bytes::Bytes;
+use std::io::Cursor;
 
 const VERSION: u16 = 1;
 const HEADER_BYTES: usize = 14;
@@ -11,13 +12,34 @@ const CHECKSUM_BYTES: usize = 4;
 
 /// Compresses `plain` and frames it.
 pub(crate) fn wrap(magic: [u8; 8], plain: &[u8]) -> Bytes {
-    let length = u32::try_from(plain.len()).expect("objects are far smaller than 4 GiB");
-    let packed = zstd::bulk::compress(plain, ZSTD_LEVEL).expect("compression into memory does not fail");
-    let mut out = Vec::with_capacity(HEADER_BYTES + packed.len() + CHECKSUM_BYTES);
+    wrap_pieces(magic, &[plain])
+}
+
+/// Like [`wrap`], for the concatenation of `pieces`. They pass through a small buffer, because the page faults of a whole copy
+/// cost more than the copying.
+pub(crate) fn wrap_pieces(magic: [u8; 8], pieces: &[&[u8]]) -> Bytes {
+    let length: usize = pieces.iter().map(|piece| piece.len()).sum();
+    let mut out = Vec::with_capacity(HEADER_BYTES + zstd::compress_bound(length) + CHECKSUM_BYTES);
     out.extend(magic);
     out.extend(VERSION.to_le_bytes());
-    out.extend(length.to_le_bytes());
-    out.extend_from_slice(&packed);
+    out.extend(u32::try_from(length).expect("objects are far smaller than 4 GiB").to_le_bytes());
+    let mut compressor = zstd::bulk::Compressor::new(ZSTD_LEVEL).expect("the level exists");
+    let mut compress = |plain: &[u8]| {
+        out.reserve(zstd::compress_bound(plain.len()));
+        let written = out.len() as u64;
+        let mut end = Cursor::new(&mut out);
+        end.set_position(written);
+        compressor.compress_to_buffer(plain, &mut end).expect("there is room for the worst case");
+    };
+    let mut gathered = Vec::with_capacity(length.min(ZSTD_FRAME_BYTES));
+    for piece in pieces.iter().flat_map(|piece| piece.chunks(ZSTD_FRAME_BYTES)) {
+        if gathered.len() + piece.len() > ZSTD_FRAME_BYTES {
+            compress(&gathered);
+            gathered.clear();
+        }
+        gathered.extend_from_slice(piece);
+    }
+    compress(&gathered);
     out.extend(crc32c::crc32c(&out).to_le_bytes());
     out.into()
 }

@@ -4,7 +4,7 @@
 
 use super::claim::claim;
 use super::{Offer, PublishError, Shared, Work};
-use crate::format::{LogEntry, LogObject, State, StateName};
+use crate::format::{LogObject, State, StateName};
 use crate::limits::{
     HEARTBEAT_INTERVAL, KEPT_OBJECTS_MAX, LOG_BYTES, LOG_BYTES_MIN, LONG_SLEEP, SAMPLES_BYTES, WAITERS_INTERVAL,
 };
@@ -19,8 +19,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// An entry is in memory as it was read, in the object, and compressed.
-const COPIES: u64 = 3;
+/// An entry is in memory as it was read, and compressed.
+const COPIES: u64 = 2;
 
 struct LogWriter<'a> {
     shared: &'a Shared,
@@ -168,12 +168,12 @@ impl LogWriter<'_> {
             is_complete: acknowledged_end.is_some_and(|end| next >= end) && !self.in_force.1.is_partial,
             is_last,
             positions,
-            entries: entries.into_iter().map(|(position, kind, body)| LogEntry { position, kind, body }).collect(),
+            entries: Vec::new(),
             samples_base: samples.base,
             samples: samples.bytes.into(),
         };
-        let (written_at, bytes) = (object.written_at, object.encode());
-        drop(object);
+        let (written_at, bytes) = (object.written_at, object.encode_with(&entries));
+        drop((object, entries));
         shared.retry(Work::Log, async || self.create(number, state_bytes.clone(), bytes.clone()).await).await?;
         (self.number, self.written_at) = (number, written_at);
         outbox.confirm(next);
