@@ -49,6 +49,9 @@ pub(crate) struct StartArgs {
     /// Only show what is in the bucket: take no telemetry, change nothing, and use the data directory as a cache
     #[arg(long)]
     pub(crate) read_only: bool,
+    /// Start on data of a later patch release, such as 0.1.0 after 0.1.1
+    #[arg(long, env = "OUTRIGGER_ALLOW_DOWNGRADE")]
+    pub(crate) allow_downgrade: bool,
 }
 
 /// The option that selects a configuration.

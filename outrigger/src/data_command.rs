@@ -11,7 +11,9 @@ pub(crate) use bucket::{AdoptArgs, FetchArgs, adopt, fetch};
 
 use crate::command_line::ConfigArgs;
 use crate::config;
+use crate::data_version::{self, Downgrade};
 use crate::failure::Failure;
+use crate::services::ServiceSelection;
 use basics::{Disk, OsDisk};
 use clap::Args;
 use collector::{CollectorError, PartId, RebuildReport, Signal, StoreCheck, Telemetry};
@@ -52,6 +54,9 @@ fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Fai
     if has_other_files && !has_data {
         return Err(Failure::usage(format!("{} is neither a data directory nor a backup", dir.display())));
     }
+    // A patch release changes no format, and these commands start no service.
+    let directories = data_version::directories(&dir, ServiceSelection::ALL);
+    data_version::refuse_newer(&OsDisk, &directories, crate::VERSION, Downgrade::Allowed)?;
     collector::refuse_earlier_build(&OsDisk, &dir).map_err(|error| Failure::of(error.class(), &error))?;
     Ok(dir)
 }

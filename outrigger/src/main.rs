@@ -12,6 +12,7 @@ mod config_command;
 mod connection;
 mod credentials;
 mod data_command;
+mod data_version;
 mod delete_command;
 mod demo_command;
 mod diff_command;

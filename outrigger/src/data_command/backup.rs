@@ -82,6 +82,8 @@ async fn ask(args: &BackupArgs, data_dir: &Path) -> Result<(), Failure> {
         )));
     }
     move_to(&made, &args.to)?;
+    let copied = crate::data_version::copy(&OsDisk, data_dir, &args.to);
+    basics::carry_on(copied, "a backup without the file is complete, and each of its files has its own version");
     warn_of_evicted(&args.to);
     let left_out: Vec<&str> = ONLY_OFFLINE.into_iter().filter(|name| data_dir.join(name).is_dir()).collect();
     if !left_out.is_empty() {
