@@ -71,8 +71,8 @@ class Archive(Installation):
         self.upgrade(release)
 
     def upgrade(self, release):
-        self.root.as_root("tar", "-xzf", self.download(release.archive), "-C", "/tmp")
-        self.root.as_root("install", f"/tmp/{release.archive.name.removesuffix('.tar.gz')}/outrigger", "/usr/local/bin/")
+        self.root.as_root("tar", "-xf", self.download(release.archive), "-C", "/tmp")
+        self.root.as_root("install", f"/tmp/{release.archive.name.removesuffix('.tar.xz')}/outrigger", "/usr/local/bin/")
 
     def remove(self):
         self.stop()

@@ -4,6 +4,7 @@ Everything runs in namespaces of its own, so the machine's ports, mounts and pro
 """
 
 import argparse
+import functools
 import os
 import shutil
 import subprocess
@@ -24,17 +25,18 @@ class Release:
 
     def __init__(self, folder, architecture):
         run("sha256sum", "--check", "--quiet", "SHA256SUMS", cwd=folder)
-        archives = list(folder.glob(f"outrigger-*-linux-{architecture}.tar.gz"))
+        archives = list(folder.glob(f"outrigger-*-linux-{architecture}.tar.xz"))
         require(len(archives) == 1, f"{folder} must hold one archive for {architecture}")
         self.archive, self.version = archives[0], archives[0].name.split("-")[1]
         self.architecture = DEBIAN_NAMES[architecture]
         self.package = folder / f"outrigger_{self.version}_{self.architecture}.deb"
         self.image = folder / f"outrigger-{self.version}.oci.tar"
 
+    @functools.cache
     def member(self, name):
         """Returns the bytes of a file in the archive."""
-        path = f"{self.archive.name.removesuffix('.tar.gz')}/{name}"
-        return subprocess.run(["tar", "-xzOf", self.archive, path], check=True, capture_output=True).stdout
+        path = f"{self.archive.name.removesuffix('.tar.xz')}/{name}"
+        return subprocess.run(["tar", "-xOf", self.archive, path], check=True, capture_output=True).stdout
 
 
 def prove_installation(installation, release, newer):
@@ -96,15 +98,14 @@ def in_image(_, options, release, newer):
 
 def on_oldest_glibc(_, options, release, newer):
     with roots.overlay(options.oldest_glibc, options.work / "run") as root:
-        archive = installations.Unpacked(root, release)
-        steps.demo_and_stop(archive)
+        steps.demo_and_stop(installations.Unpacked(root, release))
     print(f"  it ran with {next(options.oldest_glibc.glob('lib64/libc-*.so')).name}, and found the demo's incidents")
 
 
-# For each place: the suite of Debian and the packages beyond its minimum, and the proof. The README's commands need curl.
+# For each place: the suite of Debian and the packages beyond its minimum, and the proof. The README needs curl, and the archive xz.
 PLACES = {
-    "debian-11": (("bullseye", "curl"), on_debian),
-    "debian-12": (("bookworm", "curl"), on_debian),
+    "debian-11": (("bullseye", "curl,xz-utils"), on_debian),
+    "debian-12": (("bookworm", "curl,xz-utils"), on_debian),
     "systemd": (("bookworm", "curl,systemd"), under_systemd),
     "image": (None, in_image),
     "oldest-glibc": (None, on_oldest_glibc),

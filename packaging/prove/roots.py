@@ -131,10 +131,12 @@ def booted(root):
             exec /lib/systemd/systemd --unit=multi-user.target
         """
         command = ["unshare", "--cgroup", "--mount", "sh", "-c", script, root.path, boot]
-        shell = stack.enter_context(subprocess.Popen(command, env={**ENVIRONMENT, "container": "other"}, stdin=subprocess.DEVNULL))
+        log = root.path.with_name("boot.log")
+        output, environment = stack.enter_context(log.open("w")), {**ENVIRONMENT, "container": "other"}
+        shell = stack.enter_context(subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output))
 
         def has_started():
-            require(shell.poll() is None, "systemd did not boot")
+            require(shell.poll() is None, f"systemd did not boot:\n{log.read_text()}")
             return (root.path / "run/systemd/private").exists()
 
         wait_until(has_started, "systemd")

@@ -2,8 +2,8 @@
 //!
 //! Always true:
 //! - each architecture has one binary, and its archive, package and image hold the same bytes of it;
-//! - the files depend on the commit, on packaging/pins.txt and on the versions of tar, gzip and dpkg-deb. They do not
-//!   depend on the time, the user or the folder.
+//! - the files depend on the commit, on packaging/pins.txt and on the versions of tar, gzip, xz and dpkg-deb. They do
+//!   not depend on the time, the user or the folder.
 //!
 //! Start at [`make`].
 
@@ -145,7 +145,7 @@ fn require_no_foreign_files(out: &Path) -> Result<(), Failure> {
 }
 
 fn is_artefact(name: &str) -> bool {
-    let has_ending = [".tar.gz", ".deb", ".tgz", ".oci.tar", ".cdx.json"].iter().any(|ending| name.ends_with(ending));
+    let has_ending = [".tar.xz", ".deb", ".tgz", ".oci.tar", ".cdx.json"].iter().any(|ending| name.ends_with(ending));
     name == CHECKSUMS || (name.starts_with("outrigger") && has_ending && !name.contains('/'))
 }
 

@@ -15,6 +15,8 @@ pub(super) struct Architecture {
     pub(super) loader: &'static str,
     /// The package of conda-forge that holds glibc.
     pub(super) sysroot: &'static str,
+    /// Makes machine code compress better. The filter for ARM is too new for old systems.
+    pub(super) xz_filter: Option<&'static str>,
 }
 
 pub(super) const ARCHITECTURES: &[Architecture] = &[
@@ -24,6 +26,7 @@ pub(super) const ARCHITECTURES: &[Architecture] = &[
         elf_machine: 62,
         loader: "lib64/ld-linux-x86-64.so.2",
         sysroot: "sysroot_linux-64",
+        xz_filter: Some("--x86"),
     },
     Architecture {
         name: "aarch64",
@@ -31,6 +34,7 @@ pub(super) const ARCHITECTURES: &[Architecture] = &[
         elf_machine: 183,
         loader: "lib/ld-linux-aarch64.so.1",
         sysroot: "sysroot_linux-aarch64",
+        xz_filter: None,
     },
 ];
 

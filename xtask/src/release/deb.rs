@@ -51,7 +51,7 @@ pub(super) fn make(release: &Release<'_>, program: &Program, completions: &Path)
 
     let file = release.out.join(format!("outrigger_{}_{architecture}.deb", release.version));
     // The dpkg of Debian 11 cannot read zstd.
-    let mut build = stage::program("dpkg-deb", &["--root-owner-group", "-Zxz", "-z6", "--build"]);
+    let mut build = stage::program("dpkg-deb", &["--root-owner-group", "-Zxz", "-z9", "--build"]);
     files::output(build.arg(&root).arg(&file).env("SOURCE_DATE_EPOCH", &checkout.time))?;
     Ok(file)
 }

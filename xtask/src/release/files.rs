@@ -138,7 +138,10 @@ pub(super) fn pack_compressed(folder: &Path, time: &str, file: &Path) -> Result<
 }
 
 pub(super) fn gzip(from: &Path, to: &Path) -> Result<(), Failure> {
-    create_parent(to)?;
-    let file = fs::File::create(to).map_err(failed("write", to))?;
-    output(stage::program("gzip", &["-9", "--no-name", "--stdout"]).arg(from).env_remove("GZIP").stdout(file)).map(drop)
+    write_output(stage::program("gzip", &["-9", "--no-name", "--stdout"]).arg(from).env_remove("GZIP"), to)
+}
+
+/// Runs a program with its output going to a file.
+pub(super) fn write_output(command: &mut Command, file: &Path) -> Result<(), Failure> {
+    output(command.stdout(fs::File::create(file).map_err(failed("write", file))?)).map(drop)
 }

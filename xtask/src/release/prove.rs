@@ -43,7 +43,7 @@ pub(super) fn run(arguments: &[String]) -> Result<(), Failure> {
 fn architectures_in(release: &Path) -> Result<Vec<&'static Architecture>, Failure> {
     let checksums = files::read(&release.join(super::CHECKSUMS)).unwrap_or_default();
     let found: Vec<_> =
-        ARCHITECTURES.iter().filter(|one| checksums.contains(&format!("{}.tar.gz", one.name))).collect();
+        ARCHITECTURES.iter().filter(|one| checksums.contains(&format!("{}.tar.xz", one.name))).collect();
     if found.is_empty() {
         let folder = release.display();
         return Err(Failure::Refused(format!("{folder} holds no release; run `cargo xtask release` or pass --from")));
