@@ -35,9 +35,19 @@ fn write_map(out: &mut String, root: &Value, schema: &Value, defaults: Option<&V
                 write_map(out, root, resolved.schema, None, depth + 1);
             }
             Some(default) if !default.is_null() => out.push_str(&format!("{indent}{name}: {}\n", scalar(default))),
+            Some(_) | None if has_keys => {
+                let mut keys = format!("{indent}{name}:\n");
+                write_map(&mut keys, root, resolved.schema, None, depth + 1);
+                keys.lines().for_each(|line| out.push_str(&commented_out(line)));
+            }
             Some(_) | None => out.push_str(&format!("{indent}# {name}: {}\n", describe(resolved.schema))),
         }
     }
+}
+
+fn commented_out(line: &str) -> String {
+    let (indent, text) = line.split_at(line.len() - line.trim_start().len());
+    format!("{indent}{}{text}\n", if text.starts_with('#') { "" } else { "# " })
 }
 
 /// The description above the key: the field's own, else its type's.
