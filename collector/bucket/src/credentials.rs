@@ -148,6 +148,12 @@ fn role(
     let is_pod = has("AWS_CONTAINER_CREDENTIALS_FULL_URI") && has("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     let is_container = is_pod || has("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
     let is_instance = web_identity.is_none() && !is_container;
+    // The role of the machine would silently stand in for that of the container.
+    if is_instance && has("AWS_CONTAINER_CREDENTIALS_FULL_URI") {
+        let message =
+            "AWS_CONTAINER_CREDENTIALS_FULL_URI needs its token in a file: set AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
+        return Err(BucketError::Settings(message.to_owned()));
+    }
     let from = match &web_identity {
         Some(_) => "the web identity",
         None if is_container => "the agent of the container",

@@ -71,6 +71,8 @@ fn a_pod_and_an_instance_get_the_keys_of_their_role() {
     let token_file = ("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", token.path().to_str().unwrap());
     assert_eq!(access_key(&[("AWS_CONTAINER_CREDENTIALS_FULL_URI", &url), token_file]).unwrap(), "role");
     assert!(heads.join().unwrap().contains("authorization: pod-token"));
+    let without_token = access_key(&[("AWS_CONTAINER_CREDENTIALS_FULL_URI", &url)]).unwrap_err().to_string();
+    assert!(without_token.contains("set AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"), "{without_token}");
     let (url, heads) = agent(&["session", "collector", ROLE]);
     assert_eq!(access_key(&[("AWS_EC2_METADATA_SERVICE_ENDPOINT", &url)]).unwrap(), "role");
     assert!(heads.join().unwrap().contains("security-credentials/collector"));
