@@ -49,3 +49,28 @@ groups:
         expr: increase(outrigger_event_loop_stall_seconds_sum[5m]) > 3
         labels: { severity: ticket }
         annotations: { summary: "the event loop {{ $labels.loop }} stalled for over 3 s in 5 minutes; run `outrigger doctor`" }
+      - alert: OutriggerPublishingStuck
+        expr: outrigger_publish_lag_seconds > 60
+        for: 2m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} does not reach the bucket; its newest data is on one disk only" }
+      - alert: OutriggerPartsUnpublished
+        expr: outrigger_unpublished_bytes{kind="parts"} > 0 and deriv(outrigger_unpublished_bytes{kind="parts"}[10m]) >= 0
+        for: 30m
+        labels: { severity: ticket }
+        annotations: { summary: "the parts of {{ $labels.instance }} that wait for the bucket do not get fewer; its log says why" }
+      - alert: OutriggerCollectorMissing
+        expr: outrigger_other_collectors{state=~"silent|behind"} > 0
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} sees a collector that is {{ $labels.state }}; /api/v1/collectors names it" }
+      - alert: OutriggerCollectorIncomplete
+        expr: outrigger_other_collectors{state="incomplete"} > 0
+        for: 1h
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} lacks some data of a collector; /api/v1/collectors says why" }
+      - alert: OutriggerBucketRequestsFail
+        expr: rate(outrigger_bucket_failures_total[5m]) / rate(outrigger_bucket_requests_total[5m]) > 0.1
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "over a tenth of the requests of {{ $labels.instance }} to the bucket fail: {{ $labels.operation }}" }

@@ -21,6 +21,9 @@ use tests::real_input::{Encoding, Fleet};
 /// The variable that names the data source of logs.
 const LOGS: &str = "${logs}";
 
+/// The panels of this row need a bucket; `bucket/operations.rs` fills them.
+pub(crate) const BUCKET_ROW: &str = "Bucket";
+
 fn board_files() -> Vec<PathBuf> {
     let files = fs::read_dir(repository().join("dashboards")).unwrap().map(|entry| entry.unwrap().path());
     let mut boards: Vec<PathBuf> = files.filter(|path| path.extension().is_some_and(|end| end == "json")).collect();
@@ -33,6 +36,8 @@ fn board_files() -> Vec<PathBuf> {
 pub(crate) struct Question {
     /// Board and panel.
     pub(crate) place: String,
+    /// The title of the row that the panel is in.
+    pub(crate) row: String,
     pub(crate) expression: String,
     /// The variable that names its data source.
     source: String,
@@ -68,13 +73,18 @@ pub(crate) fn questions(path: &Path) -> Vec<Question> {
             query.trim_start_matches("label_values(").trim_end_matches(')').rsplit_once(", ").unwrap();
         questions.push(Question {
             place: format!("{} / variable {}", text(&board["title"]), text(&variable["name"])),
+            row: String::new(),
             expression: format!("count by ({label}) ({})", filled(metric)),
             source: text(&variable["datasource"]["uid"]).to_owned(),
             is_of_now: true,
             links: Vec::new(),
         });
     }
+    let mut row = String::new();
     for panel in list(&board["panels"]) {
+        if panel["type"] == "row" {
+            text(&panel["title"]).clone_into(&mut row);
+        }
         let field = &panel["fieldConfig"];
         let overrides = list(&field["overrides"]).into_iter().flat_map(|one| list(&one["properties"]));
         let of_columns = overrides.filter(|property| property["id"] == "links").flat_map(|one| list(&one["value"]));
@@ -82,6 +92,7 @@ pub(crate) fn questions(path: &Path) -> Vec<Question> {
         let links: Vec<String> = links.map(|link| text(&link["url"]).to_owned()).collect();
         questions.extend(list(&panel["targets"]).into_iter().map(|target| Question {
             place: format!("{} / {}", text(&board["title"]), text(&panel["title"])),
+            row: row.clone(),
             expression: filled(text(&target["expr"])),
             source: text(&target.get("datasource").unwrap_or(&panel["datasource"])["uid"]).to_owned(),
             is_of_now: target["instant"] == true,
@@ -97,6 +108,7 @@ fn questions_of_spans(trace_id: &str) -> Vec<Question> {
     let queries = sources.lines().filter_map(|line| line.trim_start().strip_prefix("query: "));
     let question = |query: &str| Question {
         place: "from a span".to_owned(),
+        row: String::new(),
         expression: query
             .trim_matches('\'')
             .replace("$$__tags", "service=\"cart\"")
@@ -181,6 +193,32 @@ fn the_board_of_gateways_counts_a_request_that_two_sidecars_of_istio_report_once
     promtool_passes(
         &json!({ "tests": [{ "interval": "15s", "input_series": series, "promql_expr_test": wanted.map(check) }] }),
     );
+}
+
+#[test]
+fn the_alerts_about_the_bucket_fire_for_lasting_trouble_and_not_for_a_backlog_that_shrinks() {
+    require_program("promtool");
+    let series = [
+        ("publish_lag_seconds", "", "0+60x70", "2x70"),
+        ("unpublished_bytes", "kind=\"parts\"", "900x70", "9000-10x70"),
+        ("other_collectors", "state=\"silent\"", "1x70", "0x67 1x2"),
+        ("other_collectors", "state=\"incomplete\"", "1x70", "0x40 1x29"),
+        ("other_collectors", "state=\"stopped\"", "0x70", "1x70"),
+        ("bucket_requests_total", "operation=\"write\"", "0+100x70", "0+100x70"),
+        ("bucket_failures_total", "operation=\"write\"", "0+50x70", "0+1x70"),
+    ];
+    let series = series.map(|(name, label, ill, well)| {
+        [("ill", ill), ("well", well)].map(|(instance, values)| {
+            json!({ "series": format!("outrigger_{name}{{instance=\"{instance}\",{label}}}"), "values": values })
+        })
+    });
+    let firing =
+        ["PublishingStuck", "PartsUnpublished", "CollectorMissing", "CollectorIncomplete", "BucketRequestsFail"]
+            .map(|name| json!({ "labels": format!("{{alertname=\"Outrigger{name}\",instance=\"ill\"}}"), "value": 1 }));
+    let expr = "count by (alertname, instance) (ALERTS{alertstate=\"firing\"})";
+    let checks = [json!({ "expr": expr, "eval_time": "70m", "exp_samples": firing })];
+    let tests = [json!({ "interval": "1m", "input_series": series.as_flattened(), "promql_expr_test": checks })];
+    promtool_passes(&json!({ "rule_files": [repository().join("dashboards/alerts.yml")], "tests": tests }));
 }
 
 /// The labels of Istio's standard metrics that the board reads, for requests to `cart`.
@@ -329,7 +367,7 @@ pub(crate) fn counts(prometheus: &Prometheus, query: &str, wanted: f64) {
 
 /// Looks until a question has an answer with a number in it.
 #[track_caller]
-fn answer(prometheus: &Prometheus, question: &Question) -> Vec<Series> {
+pub(crate) fn answer(prometheus: &Prometheus, question: &Question) -> Vec<Series> {
     let begun = Instant::now();
     loop {
         let expression = &question.expression;
@@ -463,7 +501,7 @@ fn prometheus_counts_each_request_of_the_fleet_and_every_panel_has_data() {
     let ours = [None, Some("_self")].map(|tenant| Prometheus::at(process.web, tenant));
     for path in board_files() {
         let is_of_fleet = ["services.json", "gateway.json"].iter().any(|name| path.ends_with(name));
-        for question in questions(&path) {
+        for question in questions(&path).into_iter().filter(|question| question.row != BUCKET_ROW) {
             if question.is_of_logs() {
                 finds_lines(&process, &question);
                 continue;
